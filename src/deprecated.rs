@@ -7,7 +7,7 @@ use std::rc::Rc;
 use crate::dev::{DevCluster, DevError, Faults, TypeArguments, temporary_directory};
 use crate::testbed::{ClusterPlan, Preparation, Testbed, TestbedError};
 use crate::transcript::{Player, Stage};
-use ::hsmd::faults::{DirectError, Direction};
+use ::hsmd::faults::{FaultSpec, InjectError};
 
 /// The names that [`crate::cli`] re-exports.
 pub(crate) mod cli {
@@ -292,7 +292,7 @@ impl Testbed {
 impl DevCluster {
     /// The earlier name of [`inject`](Self::inject).
     #[deprecated = "use `inject`"]
-    pub fn direct(&self, fault: &Direction) -> Result<(), DirectError> {
+    pub fn direct(&self, fault: &FaultSpec) -> Result<(), InjectError> {
         self.inject(fault)
     }
 
@@ -320,7 +320,7 @@ impl DevCluster {
     ///
     /// Names the first fault that cannot be injected.
     #[deprecated = "use `Testbed::start`"]
-    pub fn direct_all(&self, faults: &[Direction], report: impl Fn(&str)) -> Result<(), String> {
+    pub fn direct_all(&self, faults: &[FaultSpec], report: impl Fn(&str)) -> Result<(), String> {
         for fault in faults {
             self.inject(fault).map_err(|error| format!("--fault {fault}: {error}"))?;
             report(&format!("FAULT ON PURPOSE: {fault}"));
@@ -333,14 +333,14 @@ impl Faults {
     /// Returns the setting for the faults of a command line.
     #[deprecated = "every development cluster can have faults"]
     #[must_use]
-    pub fn of(faults: &[Direction]) -> Self {
+    pub fn of(faults: &[FaultSpec]) -> Self {
         if faults.is_empty() { Self::None } else { Self::OnPurpose }
     }
 
     /// Returns the setting for a session, whose script may have directives.
     #[deprecated = "every development cluster can have faults"]
     #[must_use]
-    pub fn of_session(faults: &[Direction], directory: Option<&Path>, is_script: bool) -> Self {
+    pub fn of_session(faults: &[FaultSpec], directory: Option<&Path>, is_script: bool) -> Self {
         if faults.is_empty() && !(is_script && directory.is_none()) { Self::None } else { Self::OnPurpose }
     }
 }

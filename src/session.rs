@@ -12,7 +12,7 @@ use crate::command_log::CommandLog;
 use crate::console::Console;
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::waiting::watched;
-use client::cluster::{Cluster, Dial, proven_users};
+use client::cluster::{Cluster, Dial, authenticated_users};
 use client::interrupt::Interrupt;
 use protocol::user::UserId;
 use wire::Limits;
@@ -70,7 +70,7 @@ impl<'a> SessionCore<'a> {
     ) {
         let dial = self.cluster.servers().get(server).map(|server| Dial::clone(&server.dial()));
         let dials = Vec::from_iter(dial.filter(|_| !ids.is_empty()));
-        let lists = self.runtime.block_on(proven_users(&dials, Limits::default().call));
+        let lists = self.runtime.block_on(authenticated_users(&dials, Limits::default().call));
         for user in lists.into_iter().flatten().flatten().filter(|user| ids.contains(&user.id)) {
             self.log.note(&format!("# user {} is {} {}", user.id, user.user_type, user.name));
         }

@@ -24,8 +24,8 @@ fn the_cmu_reference_is_current() {
 fn the_kmu_reference_is_current() {
     check("docs/key_mgmt_util.md", kmu::COMMANDS, |command| {
         let page = kmu::page(command);
-        let demands = cmu::demands(command.permission);
-        let today = cmu::today(command.name);
+        let demands = cmu::permission_lines(command.permission);
+        let today = cmu::successor_line(command.name);
         format!("{}\n\nExample: {}\n{demands}{today}", page.trim_end(), command.example)
     });
 }

@@ -86,7 +86,7 @@ fn configured(text: &str, files: impl Fn(&Path) -> Files) -> Option<String> {
     let configure = || {
         let update = Update::Server(HostPort { hostname: HOST.to_owned(), port: PORT });
         let prepared = files(&path).prepare(&update, Limits::default()).now_or_never().unwrap();
-        prepared.map(|plan| plan.replacements.into_iter().for_each(|change| drop(change.make().unwrap())))
+        prepared.map(|plan| plan.replacements.into_iter().for_each(|change| drop(change.commit().unwrap())))
     };
     let done = configure();
     let after = fs::read_to_string(&path).unwrap();

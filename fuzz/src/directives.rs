@@ -1,13 +1,13 @@
 //! Transcripts with `#!` directives, as `check` reads them before it starts a cluster. No command is run.
 
 use cloudhsm::testbed::ClusterPlan;
-use cloudhsm::transcript::{Saved, masked_passwords, typed_passwords};
-use hsmd::faults::Direction;
+use cloudhsm::transcript::{SavedText, masked_passwords, typed_passwords};
+use hsmd::faults::FaultSpec;
 
 /// Checks that directives survive formatting and parsing, and that diagnostics name lines that exist.
 pub(crate) fn run(bytes: &[u8]) {
     let Ok(content) = str::from_utf8(bytes) else { return };
-    let saved = Saved::read(content);
+    let saved = SavedText::read(content);
     let text = &saved.text;
 
     // `record` writes this directive, and `check` must read the same cluster from it.
@@ -15,8 +15,8 @@ pub(crate) fn run(bytes: &[u8]) {
         assert_eq!(ClusterPlan::default().as_stated_in(&directive).directive(), Some(directive));
     }
     for line in text.lines() {
-        if let Some(Ok(fault)) = line.strip_prefix("#!").map(str::parse::<Direction>) {
-            assert_eq!(fault.to_string().parse::<Direction>().unwrap(), fault);
+        if let Some(Ok(fault)) = line.strip_prefix("#!").map(str::parse::<FaultSpec>) {
+            assert_eq!(fault.to_string().parse::<FaultSpec>().unwrap(), fault);
         }
     }
 

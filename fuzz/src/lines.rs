@@ -1,7 +1,7 @@
 //! Command lines: nothing that may be a password is shown, saved in the history or offered as a completion.
 
 use cloudhsm::cmu;
-use cloudhsm::command::{Kind, Known};
+use cloudhsm::command::{CompletionData, Kind};
 use cloudhsm::console::Completion;
 use cloudhsm::kmu;
 use protocol::user::UserType;
@@ -22,7 +22,7 @@ const CMU: Tool = Tool {
     redact: |line| cmu::COMMANDS.redact(line),
     recall: |line| cmu::COMMANDS.recall(line),
     is_public: |line| cmu::COMMANDS.is_public(line),
-    complete: |line| cmu::COMMANDS.complete(line, &Known::default()),
+    complete: |line| cmu::COMMANDS.complete(line, &CompletionData::default()),
     hint: |line| cmu::COMMANDS.hint(line),
 };
 
@@ -30,7 +30,7 @@ const KMU: Tool = Tool {
     redact: |line| kmu::COMMANDS.redact(line),
     recall: |line| kmu::COMMANDS.recall(line),
     is_public: |line| kmu::COMMANDS.is_public(line),
-    complete: |line| kmu::COMMANDS.complete(line, &Known::default()),
+    complete: |line| kmu::COMMANDS.complete(line, &CompletionData::default()),
     hint: |line| kmu::COMMANDS.hint(line),
 };
 

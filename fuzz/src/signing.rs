@@ -4,7 +4,7 @@ use std::path::Path;
 
 use cloudhsm::signing::approval::{ApprovalFile, Approver, MAX_APPROVALS};
 use cloudhsm::signing::authdata::AuthData;
-use cloudhsm::signing::private_key::Locked;
+use cloudhsm::signing::private_key::PrivateKeyPem;
 use cloudhsm::signing::public_key;
 use protocol::quorum::{SIGNATURE, Token};
 use protocol::user::UserType;
@@ -66,7 +66,7 @@ fn authdata(path: &str) {
 
 /// Checks that an encrypted key does not open without a passphrase.
 fn private_key(path: &str) {
-    let Ok(key) = Locked::load(path) else { return };
+    let Ok(key) = PrivateKeyPem::load(path) else { return };
     let opened = key.open(None);
     assert!(opened.is_err() || !key.is_encrypted());
 }

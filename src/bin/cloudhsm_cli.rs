@@ -114,7 +114,7 @@ fn main() -> ExitCode {
         .unwrap_or_else(|error| cloudhsm::cli::with_successor(error).exit());
     let ran = match (arguments.generate, arguments.mode.is_some()) {
         (Some(artifact), _) => generate(Arguments::command(), artifact, ManualSection::Commands, &[])
-            .and_then(|made| console::put(&made))
+            .and_then(|made| console::write_stdout(&made))
             .map_err(|error| (1, error.to_string()))
             .map(|()| 0),
         (None, true) => match env::var_os(SCRATCH) {
@@ -157,7 +157,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     });
     piped.stop(|| interrupt.is_raised());
     if let Some(signal) = console.ended_by() {
-        console::end_by(signal);
+        console::exit_by_signal(signal);
     }
     code.map_err(usage_error)
 }
@@ -166,8 +166,8 @@ fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Conso
     let language = language();
     match (is_interactive, console::is_at_terminal()) {
         (true, true) => console::open(language, interrupt, console::history_file(PROGRAM).as_deref()),
-        (true, false) => console::open_aside(language.redact, interrupt, io::sink()),
-        (false, _) => console::open_aside(language.redact, interrupt, io::stderr()),
+        (true, false) => console::open_split(language.redact, interrupt, io::sink()),
+        (false, _) => console::open_split(language.redact, interrupt, io::stderr()),
     }
 }
 
@@ -183,8 +183,8 @@ fn clusters(arguments: &Arguments) -> Result<(Vec<Cluster>, Testbed), ExitError>
     arguments.preparation.must_be_empty().map_err(usage_error)?;
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = arguments.config.clone().or(named).unwrap_or_else(|| DEFAULT_CONFIG.into());
-    let config =
-        Pkcs11Config::load(&path).map_err(|error| usage_error(cloudhsm::configure::no_config(&error)))?;
+    let config = Pkcs11Config::load(&path)
+        .map_err(|error| usage_error(cloudhsm::configure::describe_config_error(&error)))?;
     console::start_log_as(&config.logging);
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {

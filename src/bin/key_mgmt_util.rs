@@ -13,12 +13,12 @@ use clap::{CommandFactory, Parser};
 use client::cluster::{Cluster, Dial, all_unlisted, members};
 use client::interrupt::Interrupt;
 use cloudhsm::arguments::arguments;
-use cloudhsm::command::Known;
+use cloudhsm::command::CompletionData;
 use cloudhsm::command_log::CommandLog;
 use cloudhsm::configure::advice;
 use cloudhsm::console::{self, Language, Lines, Output};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
-use cloudhsm::kmu::{Build, COMMANDS, Session, Single, list_commands, start_up};
+use cloudhsm::kmu::{Build, COMMANDS, Session, SingleCommand, list_commands, start_up};
 use cloudhsm::outcome::Outcome;
 use cloudhsm::plural::counted;
 use cloudhsm::shell::{self, OnError, Operator, Prompt, Tool, for_command_line};
@@ -166,7 +166,12 @@ fn main() -> ExitCode {
 }
 
 fn print_artifact(artifact: Artifact) -> io::Result<()> {
-    console::put(&generate(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())?)
+    console::write_stdout(&generate(
+        Arguments::command(),
+        artifact,
+        ManualSection::Commands,
+        &COMMANDS.at_prompt(),
+    )?)
 }
 
 /// An exit code and the error to report.
@@ -209,7 +214,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     });
     piped.stop(|| interrupt.is_raised());
     if let Some(signal) = console.ended_by() {
-        console::end_by(signal);
+        console::exit_by_signal(signal);
     }
     code.map_err(usage_error)
 }
@@ -221,7 +226,7 @@ fn language() -> Language {
         is_answer: |_| false,
         recall: |line| COMMANDS.recall(line),
         is_kept: |line| COMMANDS.is_public(line),
-        complete: Rc::new(|line| COMMANDS.complete(line, &Known::default())),
+        complete: Rc::new(|line| COMMANDS.complete(line, &CompletionData::default())),
         hint: |line| COMMANDS.hint(line),
     }
 }
@@ -233,7 +238,7 @@ enum Source {
     /// A file, one per line.
     File(PathBuf),
     /// The program's command line.
-    Single(Single),
+    Single(SingleCommand),
 }
 
 impl Source {
@@ -265,7 +270,7 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitErro
     match rest {
         [] => Ok((config, Source::Session)),
         [first, command @ ..] if first == SINGLE => {
-            Ok((config, Source::Single(Single::parse(command).map_err(usage_error)?)))
+            Ok((config, Source::Single(SingleCommand::parse(command).map_err(usage_error)?)))
         }
         [first, file] if first == FILE => Ok((config, Source::File(file.into()))),
         [first, ..] if first == FILE => Err(usage_error("scriptfile: it takes one file")),
@@ -310,7 +315,7 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
     let no_config = |error| {
         usage_error(format!(
             "{}{}",
-            cloudhsm::configure::no_config(&error),
+            cloudhsm::configure::describe_config_error(&error),
             usage_hint(&[path.display().to_string()])
         ))
     };
@@ -372,7 +377,7 @@ fn run_commands(session: &mut Session<'_>, source: &Source) -> u8 {
     shell::run(session, OnError::Continue).report(PROGRAM, operator)
 }
 
-fn run_single(session: &mut Session<'_>, single: Single) -> u8 {
+fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
     session.console.commence();
     let outcome = single.run(session);
     session.wait(async |cluster, _| cluster.close().await);

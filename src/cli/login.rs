@@ -107,7 +107,7 @@ impl Login {
                 Some(DigestFile::load(&file)?.signed()?)
             }
         };
-        session.result.account(Effect::LoggedInUser, self.role.user_type(), &self.username, &password);
+        session.result.account(Effect::LoggedIn, self.role.user_type(), &self.username, &password);
         log_in(session, self.role.user_type(), &self.username, password, signed)?;
         success(User::new(&self.username, self.role.user_type()))
     }

@@ -3,14 +3,14 @@
 use super::{Site, TestbedError};
 use crate::dev::TypeArguments;
 use crate::shell::{Tool, masked};
-use hsmd::faults::Direction;
+use hsmd::faults::FaultSpec;
 
 /// An instruction for the testbed.
 pub(crate) enum Directive<'a> {
     /// `cluster 2`, `cluster 3 hsm2m.medium NON_FIPS`
     Cluster(u32, TypeArguments),
     /// `server 1 dies after 2`
-    Fault(Direction),
+    Fault(FaultSpec),
     /// `setup createUser CU alice crypto123`
     Setup(&'a str),
     /// `file public.pem`

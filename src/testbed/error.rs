@@ -3,7 +3,7 @@
 use std::io;
 
 use crate::dev::DevError;
-use hsmd::faults::DirectError;
+use hsmd::faults::InjectError;
 
 /// An error from preparing a test cluster or running a directive.
 #[derive(Debug, thiserror::Error)]
@@ -13,7 +13,7 @@ pub enum TestbedError {
     #[error(transparent)]
     Dev(#[from] DevError),
     #[error(transparent)]
-    Fault(#[from] DirectError),
+    Fault(#[from] InjectError),
     #[error("{}", files::os_error_text(.0))]
     Io(#[from] io::Error),
     #[error(transparent)]

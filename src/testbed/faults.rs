@@ -4,12 +4,12 @@ use std::process;
 
 use super::{Testbed, TestbedError};
 use crate::shell::Tool;
-use hsmd::faults::{self, Direction, FaultId, Injector, What};
+use hsmd::faults::{self, FaultId, FaultKind, FaultSpec, Injector};
 
 /// An injected fault, which fires only if a request or a connection triggers it.
 pub(super) struct InjectedFault {
     id: FaultId,
-    fault: Direction,
+    fault: FaultSpec,
     /// The number of servers that have the fault. Firing on one of them is enough.
     servers: usize,
 }
@@ -17,7 +17,7 @@ pub(super) struct InjectedFault {
 impl Testbed {
     /// Returns the faults that no request or connection has met.
     #[must_use]
-    pub fn unfired(&self) -> Vec<Direction> {
+    pub fn unfired(&self) -> Vec<FaultSpec> {
         let injected = self.injected.borrow();
         if injected.is_empty() {
             return Vec::new();
@@ -39,14 +39,14 @@ impl Testbed {
     }
 
     /// Injects a fault. The clone's servers are numbered after the original's.
-    pub(super) fn inject(&self, fault: &Direction) -> Result<(), TestbedError> {
+    pub(super) fn inject(&self, fault: &FaultSpec) -> Result<(), TestbedError> {
         self.require_directives()?;
         let mut injected = self.injected.borrow_mut();
         // The process id keeps fault ids unique among the programs that share the HSMs.
         let id = FaultId((u64::from(process::id()) << 32) + injected.len() as u64);
         // Only the two older tools keep their connections, so only with them can a connection fault fail to fire.
         let keeps_connections = matches!(self.tool.get(), Some(Tool::Console | Tool::Keys));
-        let is_watched = keeps_connections || !matches!(fault.what, What::Door(_));
+        let is_watched = keeps_connections || !matches!(fault.what, FaultKind::Door(_));
         let servers = faults::inject(&self.injectors.borrow(), fault, is_watched.then_some(id))?;
         injected.push(InjectedFault { id, fault: fault.clone(), servers });
         Ok(())

@@ -12,7 +12,7 @@ use crate::dev::{DevCluster, TypeArguments, temporary_directory, temporary_paren
 use client::cluster::Dial;
 use files::Protection;
 use hsmd::engine::Violations;
-use hsmd::faults::{CLUSTER_VARIABLE, Direction, Injector};
+use hsmd::faults::{CLUSTER_VARIABLE, FaultSpec, Injector};
 
 /// The cluster to start.
 #[derive(Clone, Default)]
@@ -52,7 +52,7 @@ pub struct Preparation {
 
     /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
     #[arg(long = "fault", value_name = "FAULT")]
-    pub faults: Vec<Direction>,
+    pub faults: Vec<FaultSpec>,
 }
 
 impl ClusterPlan {

@@ -9,7 +9,7 @@ use super::{Stage, UnplayedLine, UnplayedReason};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::shell::{self, Event, OnError, Shell};
 use crate::testbed::{Directive, ShownFile, Testbed};
-use hsmd::faults::Direction;
+use hsmd::faults::FaultSpec;
 
 /// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
 #[derive(Clone, Default)]
@@ -23,9 +23,9 @@ pub(super) struct Log {
     pub(super) printed: String,
     pub(super) unplayed: Vec<UnplayedLine>,
     /// Each injected fault, with its line number.
-    pub(super) faults: Vec<(usize, Direction)>,
+    pub(super) faults: Vec<(usize, FaultSpec)>,
     /// The faults that had not fired when the last session ended.
-    pub(super) unfired: Option<Vec<Direction>>,
+    pub(super) unfired: Option<Vec<FaultSpec>>,
     /// The error of the first directive that failed.
     pub(super) error: Rc<RefCell<Option<String>>>,
     /// The whole session as a terminal would show it.

@@ -11,7 +11,7 @@ use super::part::Strictness;
 use super::wildcards::Wildcards;
 use super::{line, saved_outcome};
 use crate::outcome::{CommandResult, Unstable};
-use hsmd::faults::Direction;
+use hsmd::faults::FaultSpec;
 
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
@@ -178,8 +178,8 @@ fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
 }
 
 fn never_fired(log: &Log) -> Vec<UnplayedLine> {
-    let mut faults: Vec<&(usize, Direction)> = log.faults.iter().collect();
-    let locate = |fault: &Direction| {
+    let mut faults: Vec<&(usize, FaultSpec)> = log.faults.iter().collect();
+    let locate = |fault: &FaultSpec| {
         let at = faults.iter().rposition(|(_, injected)| injected == fault);
         // A fault of the set-up file has no line here.
         let number = at.map_or(1, |at| faults.remove(at).0);

@@ -232,7 +232,7 @@ fn an_unauthenticated_peer_is_refused() {
         runtime.block_on(Link::open_as(0x8001, &address, tls, &Limits::default())).unwrap()
     };
     let send_frame =
-        |link: Link, frame| runtime.block_on(link.ask::<Result<(), u32>>(frame, &Limits::default()));
+        |link: Link, frame| runtime.block_on(link.request::<Result<(), u32>>(frame, &Limits::default()));
     let proof = encode(&([0_u8; 32], 1_u32, [0_u8; 32], vec![7_u8; 70])).unwrap();
     let (link, output) = send_frame(open(), proof.clone()).unwrap();
     assert_eq!(output, Err(0));

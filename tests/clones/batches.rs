@@ -2,7 +2,7 @@
 
 use client::cluster::ServerError;
 use protocol::key::KeySpec;
-use protocol::masked::{Existing, ExtractKeys, InsertKeys, Inserted, KeyCopy};
+use protocol::masked::{ExtractKeys, InsertKeys, InsertOutcome, KeyCopy, OnConflict};
 use testutils::in_process::TestCluster;
 use wire::frame::MAX_CALL;
 
@@ -19,11 +19,11 @@ async fn a_long_batch_is_accepted_only_after_a_login() {
         handles.extend(console.generate(0, KeySpec::GenericSecret { bytes: 3584 }).await);
     }
     let objects = console.send(0, ExtractKeys { handles: handles.clone() }).await.unwrap();
-    let copy = |object| KeyCopy { object, existing: Existing::Compare };
+    let copy = |object| KeyCopy { object, existing: OnConflict::Compare };
     let copies: Vec<_> = objects.into_iter().map(|object| copy(object.unwrap())).collect();
     assert!(copies.iter().map(|copy| copy.object.0.len()).sum::<usize>() > 2 * MAX_CALL);
     let rows = console.send(1, InsertKeys { copies: copies.clone() }).await.unwrap();
-    assert!(rows == handles.into_iter().map(|handle| Ok(Inserted::Created(handle))).collect::<Vec<_>>());
+    assert!(rows == handles.into_iter().map(|handle| Ok(InsertOutcome::Created(handle))).collect::<Vec<_>>());
     console.log_out().await;
     let unread = console.send(1, InsertKeys { copies }).await;
     assert!(matches!(unread, Err(ServerError::NoAnswer(_))), "the connection is closed");

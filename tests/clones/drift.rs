@@ -10,11 +10,13 @@ use client::interrupt::Interrupt;
 use cloudhsm::cmu::{Caution, Session};
 use cloudhsm::console::{EchoedBy, Script};
 use cloudhsm::shell::{self, Unreachable};
-use hsmd::faults::{Door, Fault};
+use hsmd::faults::{ConnectionFault, Fault};
 use protocol::Refusal;
 use protocol::compare::{PrintKeys, PrintUsers};
 use protocol::key::KeyHandle;
-use protocol::masked::{Existing, ExtractKeys, InsertKeys, Inserted, KeyCopy, MAX_BATCH, MaskedObject};
+use protocol::masked::{
+    ExtractKeys, InsertKeys, InsertOutcome, KeyCopy, MAX_BATCH, MaskedObject, OnConflict,
+};
 use testutils::in_process::TestCluster;
 use tokio::join;
 use tokio::runtime::Runtime;
@@ -107,7 +109,7 @@ impl Family {
         let Some(change) = Change::on(&mut self.console, server, random).await else { return };
         let done = self.execute(&change, server, random).await;
         if !matches!(done, Ok(()) | Err(ServerError::Refused(_))) {
-            self.cluster.relays[server].set_door(Door::Open).await.unwrap();
+            self.cluster.relays[server].set_connection_fault(ConnectionFault::Open).await.unwrap();
             self.console = Console::connect(&self.cluster).await;
         }
         self.console.as_officer().await;
@@ -175,7 +177,7 @@ async fn play_with_fault(cluster: &mut TestCluster, random: &mut Random, lines: 
         cluster.kill(server).await;
     }
     let output = playing.await.unwrap();
-    cluster.relays[server].set_door(Door::Open).await.unwrap();
+    cluster.relays[server].set_connection_fault(ConnectionFault::Open).await.unwrap();
     // Disarms the fault, in case it was not triggered.
     cluster.relays[server].fail_after(usize::MAX, fault);
     format!("{server} {kills} {calls} {fault:?} {delay:?}: {output}")
@@ -232,12 +234,12 @@ async fn a_bad_object_does_not_stop_the_rest_of_its_batch() {
     let cut = objects[1][..objects[1].len() - 1].to_vec();
     let batch = [altered, cut, objects[2].clone(), user, Vec::new(), objects[0].clone(), objects[0].clone()];
     let copy =
-        |object: &Vec<u8>| KeyCopy { object: MaskedObject(object.clone()), existing: Existing::Replace };
+        |object: &Vec<u8>| KeyCopy { object: MaskedObject(object.clone()), existing: OnConflict::Replace };
     let insert = || InsertKeys { copies: batch.iter().map(copy).collect() };
     let rows = console.send(1, insert()).await.unwrap();
     let invalid = Err(Refusal::MaskedObjectInvalid);
-    let created = Ok(Inserted::Created(KeyHandle(6)));
-    let equal = Ok(Inserted::Equal(KeyHandle(6)));
+    let created = Ok(InsertOutcome::Created(KeyHandle(6)));
+    let equal = Ok(InsertOutcome::Equal(KeyHandle(6)));
     let foreign = Err(Refusal::MaskedObjectForeign);
     let expected =
         [invalid.clone(), invalid.clone(), foreign, invalid.clone(), invalid, created, equal.clone()];

@@ -17,7 +17,7 @@ use console::{AES, Console, Random, secret};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, KeySpec, ShareKey, Sharing};
-use protocol::masked::{Difference, Existing, ExtractKey, InsertKey, Inserted, Place};
+use protocol::masked::{Difference, ExtractKey, HandleChoice, InsertKey, InsertOutcome, OnConflict};
 use protocol::user::{ChangePassword, UserType};
 use testutils::in_process::TestCluster;
 
@@ -43,11 +43,11 @@ async fn a_clone_holds_what_the_original_held_and_gets_what_came_later() {
     both.as_cu_on(0, "bob").await;
     let late = both.generate(0, AES).await[0];
     both.as_officer().await;
-    let refused = both.sync_key(late, 0, 2, Existing::Compare).await;
+    let refused = both.sync_key(late, 0, 2, OnConflict::Compare).await;
     assert_eq!(refused, Err(ServerError::Refused(Refusal::MaskedOwnerMissing)));
     both.sync_user("bob", 0, 2).await.unwrap();
-    assert_eq!(both.sync_key(late, 0, 2, Existing::Compare).await, Ok(Inserted::Created(late)));
-    assert_eq!(both.sync_key(late, 0, 2, Existing::Compare).await, Ok(Inserted::Equal(late)));
+    assert_eq!(both.sync_key(late, 0, 2, OnConflict::Compare).await, Ok(InsertOutcome::Created(late)));
+    assert_eq!(both.sync_key(late, 0, 2, OnConflict::Compare).await, Ok(InsertOutcome::Equal(late)));
     assert_eq!(both.hash(2).await, both.hash(0).await);
     assert_ne!(both.hash(2).await, before);
     // The password was copied, too.
@@ -70,10 +70,13 @@ async fn a_differing_copy_is_reported_and_replaced_only_on_request() {
     let share = ShareKey { handle, users: vec![bob], sharing: Sharing::Share };
     console.send(0, share).await.unwrap();
     console.as_officer().await;
-    let compared = console.sync_key(handle, 0, 1, Existing::Compare).await;
-    assert_eq!(compared, Ok(Inserted::Differs(handle, vec![Difference::Sharing])));
+    let compared = console.sync_key(handle, 0, 1, OnConflict::Compare).await;
+    assert_eq!(compared, Ok(InsertOutcome::Differs(handle, vec![Difference::Sharing])));
     assert_ne!(console.hash(0).await, console.hash(1).await, "comparing changes nothing");
-    assert_eq!(console.sync_key(handle, 0, 1, Existing::Replace).await, Ok(Inserted::Replaced(handle)));
+    assert_eq!(
+        console.sync_key(handle, 0, 1, OnConflict::Replace).await,
+        Ok(InsertOutcome::Replaced(handle))
+    );
     assert_eq!(console.hash(0).await, console.hash(1).await);
 
     let name = "bob".to_owned();
@@ -81,11 +84,16 @@ async fn a_differing_copy_is_reported_and_replaced_only_on_request() {
         ChangePassword { user_type: UserType::Cu, name, password: secret("rotated12"), second_factor: None };
     console.send(0, change).await.unwrap();
     let object = console.extract_user("bob", 0).await;
-    let output = console.insert_user(&object, 1, Existing::Compare).await.unwrap();
-    assert!(matches!(output, Inserted::Differs(_, differences) if differences == [Difference::Password]));
-    let output = console.insert_user(&object, 1, Existing::Replace).await.unwrap();
-    assert!(matches!(output, Inserted::Replaced(_)));
-    assert!(matches!(console.insert_user(&object, 1, Existing::Compare).await, Ok(Inserted::Equal(_))));
+    let output = console.insert_user(&object, 1, OnConflict::Compare).await.unwrap();
+    assert!(
+        matches!(output, InsertOutcome::Differs(_, differences) if differences == [Difference::Password])
+    );
+    let output = console.insert_user(&object, 1, OnConflict::Replace).await.unwrap();
+    assert!(matches!(output, InsertOutcome::Replaced(_)));
+    assert!(matches!(
+        console.insert_user(&object, 1, OnConflict::Compare).await,
+        Ok(InsertOutcome::Equal(_))
+    ));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -101,8 +109,11 @@ async fn a_forbidden_copy_is_refused_and_changes_nothing() {
     console.as_cu("alice").await;
     let handle = console.generate(0, AES).await[0];
     let object = console.send(0, ExtractKey { handle }).await.unwrap();
-    let insert =
-        || InsertKey { object: object.clone(), place: Place::SameHandle, existing: Existing::Replace };
+    let insert = || InsertKey {
+        object: object.clone(),
+        place: HandleChoice::SameHandle,
+        existing: OnConflict::Replace,
+    };
     let refusal = |result: Result<_, ServerError>| match result {
         Err(ServerError::Refused(refusal)) => refusal,
         other => panic!("{other:?}"),
@@ -141,8 +152,8 @@ async fn an_old_copy_does_not_bring_back_a_cos_trust() {
         if delete {
             console.send(0, DeleteKey { handle }).await.unwrap();
         }
-        let place = Place::SameHandle;
-        let existing = Existing::Replace;
+        let place = HandleChoice::SameHandle;
+        let existing = OnConflict::Replace;
         console.send(0, InsertKey { object: object.clone(), place, existing }).await.unwrap();
         assert!(!console.describe(0, handle).await.1.trusted, "deleted before: {delete}");
     }
@@ -161,7 +172,7 @@ async fn a_handle_that_is_another_key_is_refused() {
     let handle = console.generate(1, AES).await[0];
     assert_eq!(console.generate(2, AES).await, [handle]);
     let before = console.describe(2, handle).await;
-    for existing in [Existing::Compare, Existing::Replace] {
+    for existing in [OnConflict::Compare, OnConflict::Replace] {
         let refused = console.sync_key(handle, 1, 2, existing).await;
         assert_eq!(refused, Err(ServerError::Refused(Refusal::HandleTaken)));
     }

@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 use client::cluster::{Cluster, Dial};
 use client::interrupt::Interrupt;
 use files::config::Config;
-use hsm::{State, Version};
+use hsm::{KeyState, Version};
 use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::init::{self, Names, NewCluster, identity};
 use hsmd::provisioning::member;
-use hsmd::provisioning::pki::Vouching;
-use hsmd::serving::run::Running;
+use hsmd::provisioning::pki::CaChoice;
+use hsmd::serving::run::RunningHsm;
 use hsmd::storage::directory::{CONFIG, SETTINGS};
 use protocol::device::Member;
 use protocol::key::KeyHandle;
@@ -36,7 +36,7 @@ pub(crate) struct Members {
     home: TempDir,
     net: Ipv4Addr,
     port: u16,
-    hsms: Vec<Option<Running>>,
+    hsms: Vec<Option<RunningHsm>>,
     traffic: Arc<Traffic>,
 }
 
@@ -60,7 +60,7 @@ impl Members {
         let (net, port) = unused_net();
         let home = tempfile::tempdir().unwrap();
         let names = Names::Random;
-        let vouching = Vouching::MadeHere;
+        let vouching = CaChoice::MadeHere;
         let new = NewCluster { nodes, net, port, names, password_hash: HashCost::LEAST, vouching };
         init::cluster(&home.path().join("cluster"), &new).unwrap();
         let hsms = (0..nodes).map(|_| None).collect();
@@ -80,8 +80,8 @@ impl Members {
     pub(crate) async fn run(&mut self, node: u32) {
         self.set(node, "members", serde_json::to_value(self.all()).unwrap());
         self.set(node, "follow_keys_seconds", 1.into());
-        let running = Running::start(&self.directory(node), None).await.unwrap();
-        running.follow_keys_in(NAME);
+        let running = RunningHsm::start(&self.directory(node), None).await.unwrap();
+        running.start_replication_in(NAME);
         self.hsms[node as usize] = Some(running);
     }
 
@@ -142,7 +142,7 @@ impl Members {
         &self,
         handle: KeyHandle,
         without: &[u32],
-        predicate: impl Fn(Option<State>) -> bool,
+        predicate: impl Fn(Option<KeyState>) -> bool,
     ) {
         let start = Instant::now();
         loop {
@@ -150,7 +150,7 @@ impl Members {
             for node in 0..u32::try_from(self.hsms.len()).unwrap() {
                 if self.hsms[node as usize].is_some() {
                     let state = self.version(node, handle).await.map(|version| version.state);
-                    let exists = state.is_some_and(|state| state != State::DELETED);
+                    let exists = state.is_some_and(|state| state != KeyState::DELETED);
                     assert!(!exists || !without.contains(&node), "the key is back on {node}");
                     all_match &= predicate(state);
                 }

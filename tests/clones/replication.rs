@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use hsm::State;
+use hsm::KeyState;
 use protocol::key::{DeleteKey, KeyHandle};
 use protocol::user::{CreateUser, DeleteUser, ListUsers, UserType};
 use testutils::bulk_keys::generate_keys;
@@ -15,15 +15,15 @@ use crate::members::Members;
 /// The maximum size of a cluster.
 const MAX_HSMS: u32 = 32;
 
-fn is_deleted(state: Option<State>) -> bool {
-    state == Some(State::DELETED)
+fn is_deleted(state: Option<KeyState>) -> bool {
+    state == Some(KeyState::DELETED)
 }
 
-fn exists(state: Option<State>) -> bool {
-    state.is_some_and(|state| state != State::DELETED)
+fn exists(state: Option<KeyState>) -> bool {
+    state.is_some_and(|state| state != KeyState::DELETED)
 }
 
-fn is_unknown(state: Option<State>) -> bool {
+fn is_unknown(state: Option<KeyState>) -> bool {
     state.is_none()
 }
 

@@ -1,6 +1,6 @@
 //! Ciphers, MACs, and the RSA variants that only applications use.
 
-use hsmd::cryptography::data::{authenticate, decrypt, encrypt, verify};
+use hsmd::cryptography::data::{compute_mac, decrypt, encrypt, verify};
 use hsmd::cryptography::signing;
 use protocol::cipher::{CipherMechanism, MacMechanism};
 use protocol::key::{Hash, SignMechanism, SignScheme};
@@ -61,7 +61,7 @@ fn macs_match_openssl() {
     openssl.write("data", b"an order");
     let check = |mechanism: MacMechanism, key: &[u8], options: &str| {
         let theirs = openssl.run(&format!("mac -binary -in data -macopt hexkey:{} {options}", hex(key)));
-        assert_eq!(authenticate(mechanism, key, b"an order").unwrap(), theirs, "{options}");
+        assert_eq!(compute_mac(mechanism, key, b"an order").unwrap(), theirs, "{options}");
         verify(mechanism, key, b"an order", &theirs).unwrap();
         assert!(verify(mechanism, key, b"another", &theirs).is_err());
         assert!(verify(mechanism, key, b"an order", &theirs[1..]).is_err());

@@ -1,8 +1,8 @@
 //! Key derivation, compared with openssl.
 
-use hsmd::cryptography::data::authenticate;
+use hsmd::cryptography::data::compute_mac;
 use hsmd::cryptography::derivation::derive;
-use hsmd::cryptography::keys::{NotAKey, public};
+use hsmd::cryptography::keys::{InvalidKeyError, public};
 use protocol::cipher::MacMechanism;
 use protocol::derivation::{Derivation, X963};
 use protocol::key::{Hash, KeyType};
@@ -26,7 +26,7 @@ fn agreement(with: &Pair, kdf: Option<X963>) -> Derivation {
 }
 
 /// Derives a generic secret, and returns its value.
-fn derived(derivation: &Derivation, base: &[u8], bytes: usize) -> Result<Vec<u8>, NotAKey> {
+fn derived(derivation: &Derivation, base: &[u8], bytes: usize) -> Result<Vec<u8>, InvalidKeyError> {
     let key = derive(derivation, base, (KeyType::GenericSecret, u32::try_from(bytes).unwrap()))?;
     assert!(key.attributes.local);
     Ok(key.value.to_vec())
@@ -126,7 +126,7 @@ fn the_counter_has_the_requested_position_and_width() {
         let after = b"after".to_vec();
         derived(&Derivation::Counter { mechanism, before, counter_bytes, after }, b"key", bytes)
     };
-    let mac = |message: &[u8]| authenticate(mechanism, b"key", message).unwrap();
+    let mac = |message: &[u8]| compute_mac(mechanism, b"key", message).unwrap();
     let expected = [mac(b"before\x00\x01after"), mac(b"before\x00\x02after")].concat();
     assert_eq!(with(2, 50).unwrap(), expected[..50]);
     assert_eq!(with(1, 32).unwrap(), mac(b"before\x01after"));

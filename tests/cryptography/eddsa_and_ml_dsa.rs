@@ -5,8 +5,8 @@ use aws_lc_rs::signature::{
     UnparsedPublicKey,
 };
 use data_encoding::HEXLOWER;
-use hsmd::cryptography::keys::{self, Fresh};
-use hsmd::cryptography::signing::{NotVerified, sign, verify};
+use hsmd::cryptography::keys::{self, PlaintextKey};
+use hsmd::cryptography::signing::{VerifyError, sign, verify};
 use protocol::key::{Curve, Hash, KeySpec, KeyType, ParameterSet, SignMechanism, SignScheme};
 
 use crate::openssl::Openssl;
@@ -17,12 +17,12 @@ fn mechanism(scheme: SignScheme) -> SignMechanism {
     SignMechanism { scheme, hash: Hash::Sha512 }
 }
 
-fn pair(spec: KeySpec) -> [Fresh; 2] {
+fn pair(spec: KeySpec) -> [PlaintextKey; 2] {
     keys::generate(spec).unwrap().try_into().ok().unwrap()
 }
 
 /// Returns the raw key, without its algorithm identifier.
-fn raw_key(public: &Fresh, length: usize) -> &[u8] {
+fn raw_key(public: &PlaintextKey, length: usize) -> &[u8] {
     &public.value[public.value.len() - length..]
 }
 
@@ -56,9 +56,9 @@ fn ed25519ph_signs_as_published() {
     let [public, private] = pair(KeySpec::Ec(Curve::Ed25519));
     let signature = sign(&private.value, ph, hash.as_ref()).unwrap();
     assert_eq!(verify(&public.value, ph, hash.as_ref(), &signature), Ok(()));
-    assert_eq!(verify(&public.value, ph, &[7; 64], &signature), Err(NotVerified::Wrong));
+    assert_eq!(verify(&public.value, ph, &[7; 64], &signature), Err(VerifyError::Wrong));
     let pure = verify(&public.value, mechanism(SignScheme::Ed25519), hash.as_ref(), &signature);
-    assert_eq!(pure, Err(NotVerified::Wrong), "a signature of the hash as a message is another one");
+    assert_eq!(pure, Err(VerifyError::Wrong), "a signature of the hash as a message is another one");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn ml_dsa_matches_aws_lc_and_signs_an_external_mu() {
             for (scheme, signed) in [(SignScheme::MlDsa, MESSAGE), (SignScheme::MlDsaMu, &mu)] {
                 let check = |signed: &[u8]| verify(&public.value, mechanism(scheme), signed, &signature);
                 assert_eq!(check(signed), Ok(()), "{set:?} {scheme:?}");
-                assert_eq!(check(&[7; 64]), Err(NotVerified::Wrong), "{set:?} {scheme:?}");
+                assert_eq!(check(&[7; 64]), Err(VerifyError::Wrong), "{set:?} {scheme:?}");
             }
         }
     }

@@ -1,6 +1,8 @@
 //! Key generation and import.
 
-use hsmd::cryptography::keys::{Fresh, NotAKey, NotGenerated, generate, private, public, secret};
+use hsmd::cryptography::keys::{
+    GenerateError, InvalidKeyError, PlaintextKey, generate, private, public, secret,
+};
 use protocol::key::{Curve, KeyClass, KeySpec, KeyType};
 
 use crate::openssl::{KINDS, Openssl, UNSUPPORTED, hex};
@@ -28,7 +30,8 @@ const PAIRS: [KeySpec; 12] = [
 fn openssl_reads_generated_pairs_and_they_can_be_imported_again() {
     let openssl = Openssl::new();
     for spec in PAIRS {
-        let [public_half, private_half] = <[Fresh; 2]>::try_from(generate(spec).unwrap()).ok().unwrap();
+        let [public_half, private_half] =
+            <[PlaintextKey; 2]>::try_from(generate(spec).unwrap()).ok().unwrap();
         openssl.write("private", &private_half.value);
         // openssl's check of a DSA key needs fields that only openssl writes.
         if !matches!(spec, KeySpec::Dsa { .. }) {
@@ -82,7 +85,7 @@ fn sizes_and_exponents_that_aws_does_not_offer_are_refused() {
     refused.extend([0, 15, 17, 33].map(|bytes| KeySpec::Aes { bytes }));
     refused.extend([0, 3585, u32::MAX].map(|bytes| KeySpec::GenericSecret { bytes }));
     for spec in refused {
-        assert_eq!(generate(spec).err(), Some(NotGenerated), "{spec:?}");
+        assert_eq!(generate(spec).err(), Some(GenerateError), "{spec:?}");
     }
 }
 
@@ -137,7 +140,7 @@ fn a_compressed_point_is_accepted_only_in_a_private_key() {
         let [long, short] = [long, short].map(|pkcs8| private(KeyType::Ec, &pkcs8).unwrap());
         assert_eq!((long.value, long.attributes), (short.value, short.attributes), "{curve}");
         let public_key = openssl.run("ec -in short.pem -pubout -conv_form compressed -outform DER");
-        assert_eq!(public(&public_key).err(), Some(NotAKey), "{curve}");
+        assert_eq!(public(&public_key).err(), Some(InvalidKeyError), "{curve}");
     }
 }
 
@@ -145,14 +148,19 @@ fn a_compressed_point_is_accepted_only_in_a_private_key() {
 fn unsupported_key_types_are_refused() {
     let openssl = Openssl::new();
     for pair in UNSUPPORTED.map(|kind| openssl.pair(kind)) {
-        assert_eq!(private(pair.kind.key_type, &pair.private).err(), Some(NotAKey), "{:?}", pair.kind);
-        assert_eq!(public(&pair.public).err(), Some(NotAKey), "{:?}", pair.kind);
+        assert_eq!(
+            private(pair.kind.key_type, &pair.private).err(),
+            Some(InvalidKeyError),
+            "{:?}",
+            pair.kind
+        );
+        assert_eq!(public(&pair.public).err(), Some(InvalidKeyError), "{:?}", pair.kind);
     }
     for algorithm in ["ED25519", "X25519"] {
         openssl.run(&format!("genpkey -algorithm {algorithm} -out other.pem"));
         let private_key = openssl.run("pkcs8 -topk8 -nocrypt -in other.pem -outform DER");
         let public_key = openssl.run("pkey -in other.pem -pubout -outform DER");
-        assert_eq!(public(&public_key).err(), Some(NotAKey));
+        assert_eq!(public(&public_key).err(), Some(InvalidKeyError));
         for key_type in [KeyType::Rsa, KeyType::Ec, KeyType::Dsa] {
             let is_supported = (algorithm, key_type) == ("ED25519", KeyType::Ec);
             assert_eq!(private(key_type, &private_key).is_ok(), is_supported, "{algorithm} {key_type:?}");
@@ -194,11 +202,11 @@ fn secret_keys_of_other_lengths_and_types_are_refused() {
         assert_eq!(is_accepted(KeyType::GenericSecret), length > 0, "{length}");
         assert!(![KeyType::Rsa, KeyType::Ec, KeyType::Dsa].into_iter().any(is_accepted), "{length}");
     }
-    assert_eq!(secret(KeyType::GenericSecret, &[5; 3585]).err(), Some(NotAKey));
+    assert_eq!(secret(KeyType::GenericSecret, &[5; 3585]).err(), Some(InvalidKeyError));
     for third in [5, 7] {
         let single = [[5; 8], [7; 8], [third; 8]].concat();
-        assert_eq!(secret(KeyType::TripleDes, &single).err(), Some(NotAKey), "two parts are equal");
+        assert_eq!(secret(KeyType::TripleDes, &single).err(), Some(InvalidKeyError), "two parts are equal");
     }
     let weak = [[5; 8], [7; 8], [1; 8]].concat();
-    assert_eq!(secret(KeyType::TripleDes, &weak).err(), Some(NotAKey));
+    assert_eq!(secret(KeyType::TripleDes, &weak).err(), Some(InvalidKeyError));
 }

@@ -5,7 +5,7 @@ use crypto_bigint::{BoxedUint, Odd, Resize};
 use data_encoding::HEXLOWER;
 use der::asn1::UintRef;
 use der::{Decode, Encode};
-use hsmd::cryptography::keys::{NotAKey, private, public};
+use hsmd::cryptography::keys::{InvalidKeyError, private, public};
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::SubjectPublicKeyInfoRef;
 use proptest::prelude::*;
@@ -19,16 +19,20 @@ fn truncated_keys_and_trailing_bytes_are_refused() {
     for pair in [RSA_2048, P256, DSA_2048].map(|kind| openssl.pair(kind)) {
         let key_type = pair.kind.key_type;
         for end in 0..pair.private.len() {
-            assert_eq!(private(key_type, &pair.private[..end]).err(), Some(NotAKey), "{key_type:?} {end}");
+            assert_eq!(
+                private(key_type, &pair.private[..end]).err(),
+                Some(InvalidKeyError),
+                "{key_type:?} {end}"
+            );
         }
         for end in 0..pair.public.len() {
-            assert_eq!(public(&pair.public[..end]).err(), Some(NotAKey), "{key_type:?} {end}");
+            assert_eq!(public(&pair.public[..end]).err(), Some(InvalidKeyError), "{key_type:?} {end}");
         }
-        assert_eq!(private(key_type, &[pair.private.as_slice(), &[0]].concat()).err(), Some(NotAKey));
-        assert_eq!(public(&[pair.public.as_slice(), &[0]].concat()).err(), Some(NotAKey));
+        assert_eq!(private(key_type, &[pair.private.as_slice(), &[0]].concat()).err(), Some(InvalidKeyError));
+        assert_eq!(public(&[pair.public.as_slice(), &[0]].concat()).err(), Some(InvalidKeyError));
         // A private key is not accepted as a public one, or vice versa.
-        assert_eq!(private(key_type, &pair.public).err(), Some(NotAKey));
-        assert_eq!(public(&pair.private).err(), Some(NotAKey));
+        assert_eq!(private(key_type, &pair.public).err(), Some(InvalidKeyError));
+        assert_eq!(public(&pair.private).err(), Some(InvalidKeyError));
     }
 }
 
@@ -154,7 +158,7 @@ fn invalid_dsa_parameters_are_refused() {
         ("y is p", &|numbers| numbers.last = numbers.p.clone()),
     ];
     for (what, change) in changes {
-        assert_eq!(fresh(change), Err(NotAKey), "{what}");
+        assert_eq!(fresh(change), Err(InvalidKeyError), "{what}");
     }
 }
 
@@ -174,7 +178,7 @@ fn a_composite_order_is_refused() {
     let g = power(&BoxedUint::from(2u8), &((&p - &BoxedUint::one()) / q.to_nz().unwrap()), &p);
     let last = power(&g, &BoxedUint::from(7u8), &p);
     assert_eq!(power(&g, &q, &p), BoxedUint::one());
-    assert_eq!(public(&Dsa { p, q, g, last }.spki()).err(), Some(NotAKey));
+    assert_eq!(public(&Dsa { p, q, g, last }.spki()).err(), Some(InvalidKeyError));
 }
 
 /// The value is congruent to a valid public key modulo p.
@@ -185,7 +189,7 @@ fn a_public_value_above_p_is_refused() {
     let Dsa { p, q, g, .. } = Dsa::public(&pair);
     let keys = (1u32..).map(|number| power(&g, &BoxedUint::from(number), &p));
     let last = keys.map(|key| key.concatenating_add(&p)).find(|number| number.bit_width() <= 2048).unwrap();
-    assert_eq!(public(&Dsa { p, q, g, last }.spki()).err(), Some(NotAKey));
+    assert_eq!(public(&Dsa { p, q, g, last }.spki()).err(), Some(InvalidKeyError));
 }
 
 fn power(base: &BoxedUint, exponent: &BoxedUint, modulus: &BoxedUint) -> BoxedUint {
@@ -228,7 +232,7 @@ fn a_dsa_private_value_must_be_below_the_order() {
     assert!(import(&BoxedUint::one()).is_ok());
     assert!(import(&(q.clone() - BoxedUint::one())).is_ok());
     for wrong in [BoxedUint::zero(), q, p] {
-        assert_eq!(import(&wrong), Err(NotAKey));
+        assert_eq!(import(&wrong), Err(InvalidKeyError));
     }
 }
 
@@ -241,7 +245,7 @@ fn a_point_off_the_curve_is_refused() {
             let mut altered = pair.public.clone();
             let at = altered.len() - from_the_end;
             altered[at] ^= 1;
-            assert_eq!(public(&altered).err(), Some(NotAKey), "{kind:?}");
+            assert_eq!(public(&altered).err(), Some(InvalidKeyError), "{kind:?}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Signatures, compared with openssl.
 
-use hsmd::cryptography::signing::{NotVerified, Unfit, sign, verify};
+use hsmd::cryptography::signing::{SignError, VerifyError, sign, verify};
 use protocol::key::{Hash, KeyType, SignMechanism, SignScheme};
 
 use proptest::prelude::*;
@@ -41,10 +41,10 @@ fn openssl_verifies_every_signature_and_its_own_are_accepted() {
             assert_eq!(verify(&pair.public, mechanism, &hash, &theirs), Ok(()), "{case}");
             for altered in altered(&theirs) {
                 let verified = verify(&pair.public, mechanism, &hash, &altered);
-                assert_eq!(verified, Err(NotVerified::Wrong), "{case}");
+                assert_eq!(verified, Err(VerifyError::Wrong), "{case}");
             }
             let other = vec![7; hash.len()];
-            assert_eq!(verify(&pair.public, mechanism, &other, &theirs), Err(NotVerified::Wrong), "{case}");
+            assert_eq!(verify(&pair.public, mechanism, &other, &theirs), Err(VerifyError::Wrong), "{case}");
         }
     }
 }
@@ -113,15 +113,20 @@ fn a_mechanism_for_another_key_type_is_refused() {
     for pair in [RSA_2048, P256].map(|kind| openssl.pair(kind)) {
         for (mechanism, _) in mechanisms(|scheme| !fits(pair.kind, scheme)) {
             let hash = vec![7; mechanism.hash.bytes()];
-            assert_eq!(sign(&pair.private, mechanism, &hash), Err(Unfit), "{:?} {mechanism:?}", pair.kind);
+            assert_eq!(
+                sign(&pair.private, mechanism, &hash),
+                Err(SignError),
+                "{:?} {mechanism:?}",
+                pair.kind
+            );
             let verified = verify(&pair.public, mechanism, &hash, &[7; 256]);
-            assert_eq!(verified, Err(NotVerified::Unfit(Unfit)), "{:?} {mechanism:?}", pair.kind);
+            assert_eq!(verified, Err(VerifyError::Unfit(SignError)), "{:?} {mechanism:?}", pair.kind);
         }
         for (mechanism, _) in mechanisms(|scheme| fits(pair.kind, scheme)) {
             for length in [0, mechanism.hash.bytes() - 1, mechanism.hash.bytes() + 1] {
-                assert_eq!(sign(&pair.private, mechanism, &vec![7; length]), Err(Unfit));
+                assert_eq!(sign(&pair.private, mechanism, &vec![7; length]), Err(SignError));
                 let verified = verify(&pair.public, mechanism, &vec![7; length], &[7; 256]);
-                assert_eq!(verified, Err(NotVerified::Unfit(Unfit)));
+                assert_eq!(verified, Err(VerifyError::Unfit(SignError)));
             }
         }
     }
@@ -135,7 +140,7 @@ fn a_signature_by_another_key_or_with_another_hash_function_is_wrong() {
         for (mechanism, _) in mechanisms(|each| each == scheme) {
             let hash = vec![7; mechanism.hash.bytes()];
             let signature = sign(&pair.private, mechanism, &hash).unwrap();
-            assert_eq!(verify(&other.public, mechanism, &hash, &signature), Err(NotVerified::Wrong));
+            assert_eq!(verify(&other.public, mechanism, &hash, &signature), Err(VerifyError::Wrong));
             for (second, _) in mechanisms(|_| true).into_iter().filter(|(second, _)| *second != mechanism) {
                 let hash = vec![7; second.hash.bytes()];
                 assert!(verify(&pair.public, second, &hash, &signature).is_err(), "{mechanism:?} {second:?}");
@@ -165,7 +170,7 @@ fn out_of_range_signature_values_are_invalid() {
         for r in [&[][..], &[0], &[1], &[0xff], &long, &[0x7f; 32]] {
             for s in [&[][..], &[0], &[1], &[0xff], &long, &[0x7f; 32]] {
                 let verified = verify(&public, mechanism, &[7; 32], &numbers(r, s));
-                assert_eq!(verified, Err(NotVerified::Wrong), "{scheme:?} {r:?} {s:?}");
+                assert_eq!(verified, Err(VerifyError::Wrong), "{scheme:?} {r:?} {s:?}");
             }
         }
     }
@@ -179,7 +184,7 @@ fn arbitrary_bytes_are_an_invalid_signature() {
         for pair in &pairs {
             for (mechanism, _) in mechanisms(|scheme| fits(pair.kind, scheme)) {
                 if mechanism.hash == Hash::Sha1 {
-                    prop_assert_eq!(verify(&pair.public, mechanism, &hash, &bytes), Err(NotVerified::Wrong));
+                    prop_assert_eq!(verify(&pair.public, mechanism, &hash, &bytes), Err(VerifyError::Wrong));
                 }
             }
         }

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::{LazyLock, Mutex};
 
 use data_encoding::HEXLOWER;
-use hsm::{Copied, CopiedKey, NewKey};
+use hsm::{CopiedKey, CopiedObject, NewKey};
 use hsmd::storage::vault::{Family, Vault, random_key};
 use protocol::Refusal;
 use protocol::key::{Curve, Hash, KeyClass, KeyHandle, KeySpec, KeyType, SignMechanism, SignScheme};
@@ -155,7 +155,7 @@ fn every_key_type_is_unmasked_only_within_its_family() {
     for spec in all.chain(more) {
         for key in shared_keys(spec) {
             let object = source.mask(copied(&key)).unwrap();
-            let Ok(Copied::Key(arrived)) = destination.unmask(&object) else { panic!("{spec:?}") };
+            let Ok(CopiedObject::Key(arrived)) = destination.unmask(&object) else { panic!("{spec:?}") };
             assert_eq!(destination.value(&arrived.material).unwrap(), source.value(&key.material).unwrap());
             assert!(arrived.material.fingerprint == key.material.fingerprint);
             assert!(arrived.material.wrapped != key.material.wrapped, "each HSM has its own master key");
@@ -181,7 +181,9 @@ fn an_object_of_the_first_release_still_opens() {
     let value = "308187020100301306072a8648ce3d020106082a8648ce3d030107046d306b02010104206984940510f876113bc4455c\
         29d74a17b02623fedab6a84c058d4d763b4435cba144034200044e2a35a2daec66f53ceb5d4fc1f19de436aee80bbcfb\
         c84ffed02de5b3d5e92bf0996f9a4a19e271cc8f2211eb4cd2af36fac6a9f150cfab0a2259dc2fed718e";
-    let Ok(Copied::Key(key)) = vault.unmask(&HEXLOWER.decode(object.as_bytes()).unwrap()) else { panic!() };
+    let Ok(CopiedObject::Key(key)) = vault.unmask(&HEXLOWER.decode(object.as_bytes()).unwrap()) else {
+        panic!()
+    };
     assert_eq!(HEXLOWER.encode(&vault.value(&key.material).unwrap()), value);
     assert_eq!((key.attributes.class, key.attributes.key_type), (KeyClass::Private, KeyType::Ec));
     assert_eq!((key.handle, key.m_value, key.approved), (KeyHandle(6), 2, 3));
@@ -221,8 +223,8 @@ fn shared_keys(spec: KeySpec) -> Vec<NewKey> {
     keys
 }
 
-fn copied(key: &NewKey) -> Copied {
-    Copied::Key(CopiedKey {
+fn copied(key: &NewKey) -> CopiedObject {
+    CopiedObject::Key(CopiedKey {
         handle: KeyHandle(6),
         attributes: key.attributes.clone(),
         material: key.material.clone(),

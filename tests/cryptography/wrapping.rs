@@ -1,7 +1,7 @@
 //! Key wrapping, compared with openssl.
 
 use hsmd::cryptography::keys;
-use hsmd::cryptography::wrapping::{NotUnwrapped, NotWrapped, WrappingKey, unwrap, unwrap_key, wrap};
+use hsmd::cryptography::wrapping::{KeyUnwrapError, KeyWrapError, WrappingKey, unwrap, unwrap_key, wrap};
 use proptest::prelude::*;
 use protocol::key::{Hash, KeyClass, KeyType};
 use protocol::wrap::WrappedBytes;
@@ -137,8 +137,8 @@ fn values_too_long_for_rsa_and_keys_that_do_not_fit_are_refused() {
         let value = vec![3; limit + 1];
         let wrapped = wrap(&mechanism, wrapping, &value[..limit]).unwrap();
         assert_eq!(*unwrap(&mechanism, unwrapping, &wrapped).unwrap(), value[..limit]);
-        assert_eq!(wrap(&mechanism, wrapping, &value), Err(NotWrapped::LengthUnfit), "{mechanism:?}");
-        assert_eq!(wrap(&mechanism, wrapping, &[]), Err(NotWrapped::LengthUnfit), "{mechanism:?}");
+        assert_eq!(wrap(&mechanism, wrapping, &value), Err(KeyWrapError::LengthUnfit), "{mechanism:?}");
+        assert_eq!(wrap(&mechanism, wrapping, &[]), Err(KeyWrapError::LengthUnfit), "{mechanism:?}");
     }
     let keys = [WrappingKey::Aes(KEKS[0]), wrapping, unwrapping];
     for mechanism in mechanisms() {
@@ -149,7 +149,9 @@ fn values_too_long_for_rsa_and_keys_that_do_not_fit_are_refused() {
             assert_eq!(unwrap(&mechanism, key, &wrapped).is_ok(), at == fitting.1, "{mechanism:?} {at}");
         }
         let garbage = [WrappingKey::Aes(&[1; 20]), WrappingKey::RsaPublic(&[1; 20])];
-        assert!(garbage.into_iter().all(|key| wrap(&mechanism, key, &[7; 32]) == Err(NotWrapped::KeyUnfit)));
+        assert!(
+            garbage.into_iter().all(|key| wrap(&mechanism, key, &[7; 32]) == Err(KeyWrapError::KeyUnfit))
+        );
     }
 }
 
@@ -196,10 +198,10 @@ fn every_key_type_round_trips() {
             assert_eq!((key.attributes.class, key.attributes.key_type), (*class, *kind));
             assert!(!key.attributes.local && !key.attributes.always_sensitive);
             let as_public = unwrap_key(&mechanism, unwrapping, &wrapped, (KeyClass::Public, *kind));
-            assert_eq!(as_public.err(), Some(NotUnwrapped));
+            assert_eq!(as_public.err(), Some(KeyUnwrapError));
             let wrong = if *kind == KeyType::Rsa { KeyType::Ec } else { KeyType::Rsa };
             let as_other = unwrap_key(&mechanism, unwrapping, &wrapped, (KeyClass::Private, wrong));
-            assert_eq!(as_other.err(), Some(NotUnwrapped));
+            assert_eq!(as_other.err(), Some(KeyUnwrapError));
         }
     }
 }
@@ -218,14 +220,14 @@ fn the_iv_is_separate_or_prepended_depending_on_the_mechanism() {
     assert_ne!(wrap(&separate, key, &value).unwrap().iv, wrapped.iv);
     for iv in [&[][..], &wrapped.iv[..11], &[0; 12], &[0; 16]] {
         let other = wrapped_bytes(wrapped.bytes.clone(), iv);
-        assert_eq!(unwrap(&separate, key, &other), Err(NotUnwrapped), "{iv:?}");
+        assert_eq!(unwrap(&separate, key, &other), Err(KeyUnwrapError), "{iv:?}");
     }
     for mechanism in
         [prepended, WrapMechanism::AesWrap, WrapMechanism::AesWrapPad, WrapMechanism::AesWrapPkcs5]
     {
         let wrapped = wrap(&mechanism, key, &value).unwrap();
         assert!(wrapped.iv.is_empty());
-        assert_eq!(unwrap(&mechanism, key, &wrapped_bytes(wrapped.bytes, &[0; 12])), Err(NotUnwrapped));
+        assert_eq!(unwrap(&mechanism, key, &wrapped_bytes(wrapped.bytes, &[0; 12])), Err(KeyUnwrapError));
     }
 }
 
@@ -249,11 +251,11 @@ proptest! {
         let mut altered = wrapped.clone();
         let at = at.index(altered.bytes.len());
         altered.bytes[at] ^= 1 << bit;
-        prop_assert_eq!(unwrap(&mechanism, key, &altered), Err(NotUnwrapped));
+        prop_assert_eq!(unwrap(&mechanism, key, &altered), Err(KeyUnwrapError));
         let cut = wrapped_bytes(wrapped.bytes[..cut.index(wrapped.bytes.len())].to_vec(), &wrapped.iv);
-        prop_assert_eq!(unwrap(&mechanism, key, &cut), Err(NotUnwrapped));
+        prop_assert_eq!(unwrap(&mechanism, key, &cut), Err(KeyUnwrapError));
         let another = vec![0x99; kek.len()];
-        prop_assert_eq!(unwrap(&mechanism, WrappingKey::Aes(&another), &wrapped), Err(NotUnwrapped));
+        prop_assert_eq!(unwrap(&mechanism, WrappingKey::Aes(&another), &wrapped), Err(KeyUnwrapError));
         for other in mechanisms().into_iter().filter(|other| *other != mechanism) {
             let unwrapped = unwrap(&other, key, &wrapped);
             // A value may happen to end with valid PKCS #5 padding.
@@ -278,17 +280,17 @@ fn rsa_wrapping_round_trips_and_detects_changes() {
         for at in (0..wrapped.bytes.len()).step_by(step) {
             let mut altered = wrapped.clone();
             altered.bytes[at] ^= 1;
-            assert_eq!(unwrap(&mechanism, unwrapping, &altered), Err(NotUnwrapped), "{mechanism:?} {at}");
+            assert_eq!(unwrap(&mechanism, unwrapping, &altered), Err(KeyUnwrapError), "{mechanism:?} {at}");
         }
         for end in [0, 1, 255, wrapped.bytes.len() - 1] {
             let cut = wrapped_bytes(wrapped.bytes[..end].to_vec(), &[]);
-            assert_eq!(unwrap(&mechanism, unwrapping, &cut), Err(NotUnwrapped), "{mechanism:?} {end}");
+            assert_eq!(unwrap(&mechanism, unwrapping, &cut), Err(KeyUnwrapError), "{mechanism:?} {end}");
         }
         let longer = wrapped_bytes([wrapped.bytes.as_slice(), &[0; 8]].concat(), &[]);
-        assert_eq!(unwrap(&mechanism, unwrapping, &longer), Err(NotUnwrapped), "{mechanism:?}");
+        assert_eq!(unwrap(&mechanism, unwrapping, &longer), Err(KeyUnwrapError), "{mechanism:?}");
         assert_eq!(
             unwrap(&mechanism, wrapping_keys(&another).1, &wrapped),
-            Err(NotUnwrapped),
+            Err(KeyUnwrapError),
             "{mechanism:?}"
         );
     }

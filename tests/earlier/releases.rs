@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use client::cluster::{Cluster, Dial, Failure, Question};
+use client::cluster::{Cluster, Dial, PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
 use client::{Client, Error, Settings};
 use files::config::Config;
@@ -36,10 +36,10 @@ async fn an_older_hsm_refuses_what_it_cannot_do_and_the_login_stays() {
     let dial = Dial { address: Address::Socket(older), ..Dial::new(&config.entries()[0]).unwrap() };
     let mut cluster = Cluster::new(vec![dial], Limits::default(), Interrupt::default());
     cluster.open(&[0], |_| (), |_, _| ()).await;
-    assert!(cluster.servers()[0].is_trusted(), "{}", cluster.servers()[0].why_down());
-    assert!(cluster.perform(&[0], &Question::new(login()).unwrap()).await[0].is_ok());
+    assert!(cluster.servers()[0].is_trusted(), "{}", cluster.servers()[0].down_reason());
+    assert!(cluster.execute(&[0], &PreparedRequest::new(login()).unwrap()).await[0].is_ok());
     let refused = cluster.read(&[0], DescribePartition).await.unwrap().pop().unwrap();
-    assert_eq!(refused.err(), Some(Failure::Refused(Refusal::OlderRelease)));
+    assert_eq!(refused.err(), Some(ServerError::Refused(Refusal::OlderRelease)));
     let m_value = GetMValue { service: Service::MiscCo };
     assert_eq!(cluster.read(&[0], m_value).await.unwrap(), [Ok(2)], "only who is logged in may ask");
     cluster.close().await;

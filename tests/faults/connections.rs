@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use client::cluster::proven_users;
+use client::cluster::authenticated_users;
 use client::interrupt::Interrupt;
-use hsmd::faults::{Door, Fault};
+use hsmd::faults::{ConnectionFault, Fault};
 use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
 use tokio::net::TcpStream;
 use wire::Limits;
@@ -19,20 +19,20 @@ use crate::{ALL_SERVERS, describe, faulty_cluster};
 async fn a_connection_fault_affects_only_its_server_and_is_reported() {
     let cluster = faulty_cluster().await;
     for (fault, expected) in [
-        (Door::Refuses, "Connection refused"),
-        (Door::StallsInHandshake, "Connection timed out (TLS handshake not done within 2s)"),
-        (Door::SpeaksNoTls, "the TLS handshake failed (the answer was not TLS)"),
-        (Door::WrongCertificate, "limited"),
+        (ConnectionFault::Refuses, "Connection refused"),
+        (ConnectionFault::StallsInHandshake, "Connection timed out (TLS handshake not done within 2s)"),
+        (ConnectionFault::SpeaksNoTls, "the TLS handshake failed (the answer was not TLS)"),
+        (ConnectionFault::WrongCertificate, "limited"),
     ] {
         for faulty in ALL_SERVERS {
-            cluster.relays[faulty].set_door(fault).await.unwrap();
+            cluster.relays[faulty].set_connection_fault(fault).await.unwrap();
             let mut console = cluster.console(&Interrupt::default());
             let mut outcomes = Vec::new();
             console.open(&ALL_SERVERS, |_| (), |_, opened| outcomes.push(describe(opened))).await;
             let mut wanted = ["trusted"; 3];
             wanted[faulty] = expected;
             assert_eq!(outcomes, wanted, "{fault:?} on server {faulty}");
-            cluster.relays[faulty].set_door(Door::Open).await.unwrap();
+            cluster.relays[faulty].set_connection_fault(ConnectionFault::Open).await.unwrap();
         }
     }
 }
@@ -51,10 +51,10 @@ async fn a_relay_stops_and_resumes_listening_while_processes_are_spawned() {
         }
     });
     for _ in 0..500 {
-        cluster.relays[0].set_door(Door::Refuses).await.unwrap();
+        cluster.relays[0].set_connection_fault(ConnectionFault::Refuses).await.unwrap();
         let refused = TcpStream::connect(cluster.relays[0].address).await.unwrap_err();
         assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
-        cluster.relays[0].set_door(Door::Open).await.unwrap();
+        cluster.relays[0].set_connection_fault(ConnectionFault::Open).await.unwrap();
     }
     is_finished.store(true, Ordering::Relaxed);
     starting.join().unwrap();
@@ -67,19 +67,23 @@ async fn users_are_listed_only_from_authenticated_servers_that_respond() {
     let dials = cluster.dials();
     let counts = async || {
         let start = Instant::now();
-        let lists = proven_users(&dials, SHORT_TIMEOUTS.connect).await;
+        let lists = authenticated_users(&dials, SHORT_TIMEOUTS.connect).await;
         // The given timeout applies, and not the much longer default for a request.
         assert!(start.elapsed() < Limits::default().call, "{:?}", start.elapsed());
         lists.into_iter().map(|list| list.map(|users| users.len())).collect::<Vec<_>>()
     };
     assert_eq!(counts().await, [Some(2); 3]);
     let all_but = |faulty: usize| ALL_SERVERS.map(|number| (number != faulty).then_some(2));
-    let connection_faults =
-        [Door::Refuses, Door::StallsInHandshake, Door::SpeaksNoTls, Door::WrongCertificate];
+    let connection_faults = [
+        ConnectionFault::Refuses,
+        ConnectionFault::StallsInHandshake,
+        ConnectionFault::SpeaksNoTls,
+        ConnectionFault::WrongCertificate,
+    ];
     for (fault, faulty) in connection_faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()) {
-        cluster.relays[faulty].set_door(fault).await.unwrap();
+        cluster.relays[faulty].set_connection_fault(fault).await.unwrap();
         assert_eq!(counts().await, all_but(faulty), "{fault:?} on server {faulty}");
-        cluster.relays[faulty].set_door(Door::Open).await.unwrap();
+        cluster.relays[faulty].set_connection_fault(ConnectionFault::Open).await.unwrap();
     }
     let faults = [Fault::ClosesWithin, Fault::Garbage, Fault::WrongReply, Fault::Stalls];
     for (fault, faulty) in faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()) {

@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
-use client::cluster::{Answer, Choice, Cluster, Failure, Opened, Question, Server, Supervisor};
+use client::cluster::{
+    Choice, Cluster, OpenOutcome, PreparedRequest, Server, ServerError, ServerResult, Supervisor,
+};
 use client::interrupt::Interrupt;
 use hsmd::faults::Fault;
 use hsmd::storage::settings::HashCost;
@@ -59,7 +61,7 @@ async fn create_user_with_fault(
     let request = create_user(user);
     cluster.relays[faulty].fail_after(usize::from(round == Round::Commit), fault);
     let start = Instant::now();
-    let dry_run = console.rehearse(&ALL_SERVERS, &request).await;
+    let dry_run = console.dry_run(&ALL_SERVERS, &request).await;
     match round {
         Round::DryRun => {
             assert_only_faulty_failed(&dry_run, &[(); 3], faulty, fault, round, &context);
@@ -67,20 +69,20 @@ async fn create_user_with_fault(
         }
         Round::Commit => assert_eq!(dry_run, [Ok(()), Ok(()), Ok(())], "{context}"),
     }
-    let committed = console.perform(&ALL_SERVERS, &request).await;
+    let committed = console.execute(&ALL_SERVERS, &request).await;
     assert!(start.elapsed() < limit(), "{context}: {:?}", start.elapsed());
     if round == Round::Commit {
         assert_only_faulty_failed(&committed, &[UserId(user - 1); 3], faulty, fault, round, &context);
     }
     log_in(console).await;
-    let again = console.perform(&ALL_SERVERS, &request).await;
+    let again = console.execute(&ALL_SERVERS, &request).await;
     assert_eq!(again, vec![Ok(UserId(user - 1)); 3], "{context}: asked again");
     assert_eq!(count_users(console).await, [user as usize - 1; 3], "{context}");
 }
 
 /// Asserts that the two healthy servers succeeded and the faulty one failed, in server order.
 fn assert_only_faulty_failed<R: PartialEq + Debug>(
-    responses: &[Answer<R>],
+    responses: &[ServerResult<R>],
     good: &[R],
     faulty: usize,
     fault: Fault,
@@ -94,9 +96,9 @@ fn assert_only_faulty_failed<R: PartialEq + Debug>(
             continue;
         }
         match (response, round) {
-            (Err(Failure::NoAnswer(_)), Round::Commit) => {}
-            (Err(Failure::NotReached(_)), Round::DryRun) => {}
-            (Err(Failure::NotReached(_)), Round::Commit) if fault == Fault::ClosesBefore => {}
+            (Err(ServerError::NoAnswer(_)), Round::Commit) => {}
+            (Err(ServerError::NotReached(_)), Round::DryRun) => {}
+            (Err(ServerError::NotReached(_)), Round::Commit) if fault == Fault::ClosesBefore => {}
             other => panic!("{context}: {other:?}"),
         }
     }
@@ -122,10 +124,10 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
             let request = create_user_named(&format!("{choice:?}_{round:?}_{user}"));
             cluster.relays[faulty].fail_after(usize::from(round == Round::Commit), fault);
             let mut failures = Vec::new();
-            let mut supervisor = |server: &Server, failure: &Failure| {
+            let mut supervisor = |server: &Server, failure: &ServerError| {
                 failures.push((server.number(), failure.clone()));
                 // A new connection is not logged in, so the retry is refused, which ends the retries.
-                if matches!(failure, Failure::Refused(_)) { Choice::LeaveOut } else { choice }
+                if matches!(failure, ServerError::Refused(_)) { Choice::LeaveOut } else { choice }
             };
             let changed = console.change(&ALL_SERVERS, &request, &mut supervisor).await;
             log_in(&mut console).await;
@@ -179,7 +181,7 @@ async fn an_interrupt_ends_the_wait_and_keeps_the_responses_received() {
     console.open(&ALL_SERVERS, |_| (), |_, _| ()).await;
     cluster.relays[1].fail_after(0, Fault::Stalls);
     let pending = console.pending();
-    let request = Question::new(ListUsers).unwrap();
+    let request = PreparedRequest::new(ListUsers).unwrap();
     let start = Instant::now();
     let raise = async {
         while pending.names(|number, _| number.to_string()) != ["1"] {
@@ -188,9 +190,9 @@ async fn an_interrupt_ends_the_wait_and_keeps_the_responses_received() {
         }
         interrupt.raise();
     };
-    let (responses, ()) = tokio::join!(console.perform(&ALL_SERVERS, &request), raise);
+    let (responses, ()) = tokio::join!(console.execute(&ALL_SERVERS, &request), raise);
     assert!(responses[0].is_ok() && responses[2].is_ok());
-    assert_eq!(responses[1], Err(Failure::Interrupted));
+    assert_eq!(responses[1], Err(ServerError::Interrupted));
 }
 
 /// syncHSM relies on this to wait for the requests in flight.
@@ -201,11 +203,11 @@ async fn a_replaced_interrupt_does_not_cancel_requests() {
     let mut console = cluster.console(&interrupt);
     console.open(&[0], |_| (), |_, _| ()).await;
     interrupt.raise();
-    let previous = console.obey(Interrupt::default());
+    let previous = console.set_interrupt(Interrupt::default());
     assert_eq!(count_users(&mut console).await, [2]);
-    console.obey(previous);
-    let request = Question::new(ListUsers).unwrap();
-    assert_eq!(console.perform(&[0], &request).await, [Err(Failure::Interrupted)]);
+    console.set_interrupt(previous);
+    let request = PreparedRequest::new(ListUsers).unwrap();
+    assert_eq!(console.execute(&[0], &request).await, [Err(ServerError::Interrupted)]);
 }
 
 /// Only a commit counts failed logins, but a change must be refused before any server commits it.
@@ -215,10 +217,10 @@ async fn a_dry_run_compares_passwords_for_changes_but_not_for_logins() {
     let mut console = activate_and_log_in(&cluster).await;
     let password = Secret::new("wrongpassword".to_owned());
     let login = Login { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None };
-    assert_eq!(console.rehearse(&[0], &Question::new(login).unwrap()).await, [Ok(())]);
-    console.perform(&[0], &create_user(1)).await[0].clone().unwrap();
-    let again = console.rehearse(&ALL_SERVERS, &create_user(1)).await;
-    assert_eq!(again, [Err(Failure::Refused(Refusal::CreatedAlready)), Ok(()), Ok(())]);
+    assert_eq!(console.dry_run(&[0], &PreparedRequest::new(login).unwrap()).await, [Ok(())]);
+    console.execute(&[0], &create_user(1)).await[0].clone().unwrap();
+    let again = console.dry_run(&ALL_SERVERS, &create_user(1)).await;
+    assert_eq!(again, [Err(ServerError::Refused(Refusal::CreatedAlready)), Ok(()), Ok(())]);
 }
 
 /// A supervisor that records which servers agreed, and always retries.
@@ -229,13 +231,13 @@ struct RecordingSupervisor {
 }
 
 impl Supervisor<ListUsers> for RecordingSupervisor {
-    fn failed(&mut self, server: &Server, _failure: &Failure) -> Choice {
+    fn failed(&mut self, server: &Server, _failure: &ServerError) -> Choice {
         assert_eq!(self.agreed.get(&server.number()), Some(&false));
         self.failed += 1;
         Choice::Retry
     }
 
-    fn dry_run_completed(&mut self, server: &Server, response: Result<(), &Failure>) {
+    fn dry_run_completed(&mut self, server: &Server, response: Result<(), &ServerError>) {
         self.agreed.insert(server.number(), response.is_ok());
     }
 }
@@ -246,8 +248,9 @@ async fn the_supervisor_is_told_when_a_retry_succeeds() {
     let mut console = activate_and_log_in(&cluster).await;
     cluster.relays[1].fail_after(0, Fault::ClosesBefore);
     let mut supervisor = RecordingSupervisor::default();
-    let agreement = console.agree(&ALL_SERVERS, &Question::new(ListUsers).unwrap(), &mut supervisor).await;
-    assert_eq!((agreement.willing(), supervisor.failed), (&ALL_SERVERS[..], 1));
+    let agreement =
+        console.prepare(&ALL_SERVERS, &PreparedRequest::new(ListUsers).unwrap(), &mut supervisor).await;
+    assert_eq!((agreement.servers(), supervisor.failed), (&ALL_SERVERS[..], 1));
     assert_eq!(supervisor.agreed, BTreeMap::from(ALL_SERVERS.map(|number| (number, true))));
 }
 
@@ -281,16 +284,16 @@ async fn hashing_a_password_does_not_block_other_sessions() {
     let login = |user_type, password: &str| {
         let name = "admin".to_owned();
         let password = Secret::new(password.to_owned());
-        Question::new(Login { user_type, name, password, second_factor: None }).unwrap()
+        PreparedRequest::new(Login { user_type, name, password, second_factor: None }).unwrap()
     };
-    busy.perform(&[0], &login(UserType::PreCo, "password")).await[0].clone().unwrap();
+    busy.execute(&[0], &login(UserType::PreCo, "password")).await[0].clone().unwrap();
     let user_type = UserType::PreCo;
     let name = "admin".to_owned();
     let password = Secret::new("password1".to_owned());
     let change = ChangePassword { user_type, name, password, second_factor: None };
-    busy.perform(&[0], &Question::new(change).unwrap()).await[0].clone().unwrap();
+    busy.execute(&[0], &PreparedRequest::new(change).unwrap()).await[0].clone().unwrap();
     let login = login(UserType::Co, "password1");
-    let logging_in = tokio::spawn(async move { busy.perform(&[0], &login).await });
+    let logging_in = tokio::spawn(async move { busy.execute(&[0], &login).await });
     let mut listed = 0;
     while !logging_in.is_finished() && listed < 20 {
         assert_eq!(count_users(&mut other).await, [2]);
@@ -310,7 +313,7 @@ async fn faulty_cluster() -> TestCluster {
 
 async fn activate_and_log_in(cluster: &TestCluster) -> Cluster {
     let mut console = cluster.console(&Interrupt::default());
-    let scope = console.everywhere();
+    let scope = console.server_numbers();
     console.open(&scope, |_| (), |_, _| ()).await;
     let secret = |text: &str| Secret::new(text.to_owned());
     let name = || "admin".to_owned();
@@ -322,31 +325,31 @@ async fn activate_and_log_in(cluster: &TestCluster) -> Cluster {
         password: secret(PASSWORD),
         second_factor: None,
     };
-    let login = Question::new(login).unwrap();
-    assert!(console.perform(&scope, &login).await.iter().all(Answer::is_ok));
-    let activate = Question::new(activate).unwrap();
-    assert!(console.perform(&scope, &activate).await.iter().all(Answer::is_ok));
+    let login = PreparedRequest::new(login).unwrap();
+    assert!(console.execute(&scope, &login).await.iter().all(ServerResult::is_ok));
+    let activate = PreparedRequest::new(activate).unwrap();
+    assert!(console.execute(&scope, &activate).await.iter().all(ServerResult::is_ok));
     console
 }
 
 /// Reconnects where necessary, and logs in on every server.
 async fn log_in(console: &mut Cluster) {
-    let scope = console.everywhere();
+    let scope = console.server_numbers();
     console.reconnect(&scope).await;
     let password = Secret::new(PASSWORD.to_owned());
     let login = Login { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None };
-    let login = Question::new(login).unwrap();
-    let responses = console.perform(&scope, &login).await;
-    assert!(responses.iter().all(Answer::is_ok), "{responses:?}");
+    let login = PreparedRequest::new(login).unwrap();
+    let responses = console.execute(&scope, &login).await;
+    assert!(responses.iter().all(ServerResult::is_ok), "{responses:?}");
 }
 
-fn create_user(number: u32) -> Question<CreateUser> {
+fn create_user(number: u32) -> PreparedRequest<CreateUser> {
     create_user_named(&format!("user_{number}"))
 }
 
-fn create_user_named(name: &str) -> Question<CreateUser> {
+fn create_user_named(name: &str) -> PreparedRequest<CreateUser> {
     let password = Secret::new("password1".to_owned());
-    Question::new(CreateUser {
+    PreparedRequest::new(CreateUser {
         user_type: UserType::Cu,
         name: name.to_owned(),
         password,
@@ -356,17 +359,17 @@ fn create_user_named(name: &str) -> Question<CreateUser> {
 }
 
 async fn count_users(console: &mut Cluster) -> Vec<usize> {
-    let request = Question::new(ListUsers).unwrap();
-    let scope = console.everywhere();
-    let responses = console.perform(&scope, &request).await;
+    let request = PreparedRequest::new(ListUsers).unwrap();
+    let scope = console.server_numbers();
+    let responses = console.execute(&scope, &request).await;
     responses.into_iter().map(|response| response.unwrap().len()).collect()
 }
 
-fn describe(opened: &Opened) -> String {
+fn describe(opened: &OpenOutcome) -> String {
     match opened {
-        Opened::Trusted(_) => "trusted".to_owned(),
-        Opened::Limited(..) => "limited".to_owned(),
-        Opened::Failed(reason) => reason.clone(),
+        OpenOutcome::Trusted(_) => "trusted".to_owned(),
+        OpenOutcome::Limited(..) => "limited".to_owned(),
+        OpenOutcome::Failed(reason) => reason.clone(),
     }
 }
 

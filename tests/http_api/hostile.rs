@@ -6,7 +6,7 @@ use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof};
 use proptest::sample::Index;
 use proptest::test_runner::TestRunner;
-use service::front::auth::Entry;
+use service::front::auth::AccessPolicy;
 use service::front::limits::Limits;
 
 use crate::cbor;
@@ -68,7 +68,7 @@ fn a_head_may_have_64_kib() {
 
 #[test]
 fn slow_clients_are_disconnected() {
-    let service = Service::start(Entry::Everybody, SHORT_LIMITS);
+    let service = Service::start(AccessPolicy::Everybody, SHORT_LIMITS);
     // These exceed the connection limit, so the last ones are served only after the first have timed out.
     let mut slow: Vec<_> = (0..6).map(|_| Connection::to(service.address)).collect();
     for (connection, sent) in
@@ -134,7 +134,7 @@ fn a_foreign_host_header_is_refused_to_prevent_dns_rebinding() {
 fn arbitrary_bytes_get_a_response_or_a_closed_connection() {
     let limits =
         Limits { head: Duration::from_millis(200), body: Duration::from_millis(200), ..SHORT_LIMITS };
-    let service = Service::start(Entry::Everybody, limits);
+    let service = Service::start(AccessPolicy::Everybody, limits);
     let config = ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) };
     let bytes = prop_oneof![
         vec(any::<u8>(), 0..200),

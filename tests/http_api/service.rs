@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use hsmd::storage::settings::HashCost;
 use service::account::{Account, Options};
-use service::front::Front;
+use service::front::ApiServer;
 use service::front::auth::credentials::Credentials;
-use service::front::auth::{Entry, Gate};
+use service::front::auth::{AccessPolicy, Authenticator};
 use service::front::limits::Limits;
-use service::front::listening::Listening;
+use service::front::listening::Listener;
 use service::model::names::Region;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
@@ -36,24 +36,24 @@ pub(crate) const SHORT_LIMITS: Limits =
 
 impl Service {
     pub(crate) fn open() -> Self {
-        Self::start(Entry::Everybody, Limits::default())
+        Self::start(AccessPolicy::Everybody, Limits::default())
     }
 
     pub(crate) fn with_credentials(file: &Path) -> Self {
-        Self::start(Entry::Owners(Credentials::read(file).unwrap()), Limits::default())
+        Self::start(AccessPolicy::Owners(Credentials::read(file).unwrap()), Limits::default())
     }
 
-    pub(crate) fn start(entry: Entry, limits: Limits) -> Self {
+    pub(crate) fn start(entry: AccessPolicy, limits: Limits) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let runtime = Runtime::new().unwrap();
         let stop = CancellationToken::new();
         let _context = runtime.enter();
-        let listening = Listening::on("127.0.0.1:0".parse().unwrap()).unwrap();
+        let listening = Listener::on("127.0.0.1:0".parse().unwrap()).unwrap();
         let address = listening.address;
         let options = Options { password_hash: HashCost::LEAST, ..Options::default() };
         let account = runtime.block_on(Account::open(&dir.path().join("account"), options)).unwrap();
-        let gate = Gate::new(entry, Region::parse(REGION).unwrap());
-        let front = Front::new(account.clone(), gate, limits);
+        let gate = Authenticator::new(entry, Region::parse(REGION).unwrap());
+        let front = ApiServer::new(account.clone(), gate, limits);
         let serving = Some(runtime.spawn(listening.serve(front, stop.clone())));
         drop(_context);
         Self { address, stop, serving, account: Some(account), runtime, _dir: dir }

@@ -9,7 +9,7 @@ use testutils::process::run;
 use testutils::test_keys::{pem_key, rsa_key};
 use time::OffsetDateTime;
 use wire::anchor::Anchor;
-use wire::certificate::Distrust;
+use wire::certificate::TrustError;
 use wire::pem_file::load_only;
 
 use crate::fixture::Fixture;
@@ -75,7 +75,7 @@ fn every_key_and_signature_of_the_guide_is_verified() {
             assert_eq!(anchor.check(&certificate, now()), Ok(()), "{options}");
             let serial_number = 16;
             certificate[serial_number] ^= 1;
-            assert_eq!(anchor.check(&certificate, now()), Err(Distrust::Signature), "{options}");
+            assert_eq!(anchor.check(&certificate, now()), Err(TrustError::Signature), "{options}");
         }
         assert_eq!(fixture.initialize("cluster.crt", "root.crt"), Ok(()));
         let daemon = fixture.run("D");
@@ -144,28 +144,28 @@ fn every_client_trusts_a_chain_or_its_root() {
 #[test]
 fn the_pkcs11_library_signs_on_a_cluster_below_an_intermediate_ca() {
     needs!("pkcs11-tool");
-    let desk = Workplace::with_csr(2);
-    certify(&desk, "root", "root", CA, "");
-    certify(&desk, "issuing", "root", CA, "");
-    certify(&desk, "sibling", "root", CA, "");
-    sign(&desk, "issuing", "");
-    join(&desk, "issuing root");
-    assert_eq!(desk.initialize("cluster.crt", "chain.crt"), Ok(()));
-    let _daemon = desk.run("D");
-    desk.console(CONFIG, &format!("{ACTIVATE}createUser CU app password1\ny\n"));
-    desk.write("data", "to be signed");
+    let fixture = Fixture::with_csr(2);
+    certify(&fixture, "root", "root", CA, "");
+    certify(&fixture, "issuing", "root", CA, "");
+    certify(&fixture, "sibling", "root", CA, "");
+    sign(&fixture, "issuing", "");
+    join(&fixture, "issuing root");
+    assert_eq!(fixture.initialize("cluster.crt", "chain.crt"), Ok(()));
+    let _daemon = fixture.run("D");
+    fixture.console(CONFIG, &format!("{ACTIVATE}createUser CU app password1\ny\n"));
+    fixture.write("data", "to be signed");
     let pkcs11_tool = |words: &str| {
         let mut command = Command::new("pkcs11-tool");
         command.arg("--module").arg(env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so"));
         command.args(["--login", "--pin", "app:password1", "--id", "01"]).args(words.split(' '));
         command
-            .env("CLOUDHSM_CONFIG_FILENAME", desk.path("D/cloudhsm-pkcs11.cfg"))
-            .current_dir(desk.path("."));
+            .env("CLOUDHSM_CONFIG_FILENAME", fixture.path("D/cloudhsm-pkcs11.cfg"))
+            .current_dir(fixture.path("."));
         run(&mut command, "")
     };
     let trust = |names| {
-        join(&desk, names);
-        fs::copy(desk.path("chain.crt"), desk.path("D/customerCA.crt")).unwrap();
+        join(&fixture, names);
+        fs::copy(fixture.path("chain.crt"), fixture.path("D/customerCA.crt")).unwrap();
     };
     pkcs11_tool("--keypairgen --key-type EC:prime256v1 --private --usage-sign").with_code(0);
     let sign = "--sign --mechanism ECDSA-SHA256 --input-file data --output-file signature";

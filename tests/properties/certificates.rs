@@ -12,7 +12,7 @@ use protocol::{Operation, Refusal, Reply, Request, Secret};
 use rcgen::{CertificateParams, DnType, Issuer, KeyPair};
 use time::OffsetDateTime;
 use wire::anchor::Anchor;
-use wire::certificate::Distrust;
+use wire::certificate::TrustError;
 
 #[test]
 fn each_kind_has_its_own_certificate() {
@@ -122,7 +122,7 @@ fn a_certificate_altered_anywhere_is_rejected() {
     let longer = [&[0x30, 0x83, 0][..], &created.der()[2..]].concat();
     let appended = [created.der(), &[0][..]].concat();
     for other in [longer, appended] {
-        assert_eq!(anchor.check(&other, now), Err(Distrust::Malformed));
+        assert_eq!(anchor.check(&other, now), Err(TrustError::Malformed));
     }
 }
 

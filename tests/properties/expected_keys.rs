@@ -6,7 +6,7 @@ use hsm::{SessionId, Verdict};
 use proptest::prelude::*;
 use protocol::attribute::{Attribute, ReadAttributes};
 use protocol::key::{
-    DescribeKey, FindKeys, Hold, KeyHandle, Lifetime, ListKeys, ShareKey, Sharing, Template,
+    DescribeKey, FindKeys, KeyHandle, KeyRelation, Lifetime, ListKeys, ShareKey, Sharing, Template,
 };
 use protocol::user::{UserId, UserType};
 use protocol::{Reply, Request};
@@ -143,8 +143,8 @@ impl ExpectedKeys {
         prop_assert_eq!(listed(world, None).0, expected);
         for (id, name) in OWNERS {
             let hold = |key: &Entry| match key {
-                key if key.owner == id => Some(Some(Hold::Owned)),
-                key if key.sharers.contains(&id) => Some(Some(Hold::Shared)),
+                key if key.owner == id => Some(Some(KeyRelation::Owned)),
+                key if key.sharers.contains(&id) => Some(Some(KeyRelation::Shared)),
                 _ => None,
             };
             let held = token.clone().filter_map(|(handle, key)| Some((*handle, hold(key)?)));
@@ -166,7 +166,7 @@ impl Entry {
     }
 }
 
-pub(crate) type Listed = (Vec<(KeyHandle, Option<Hold>)>, Option<[u8; 32]>);
+pub(crate) type Listed = (Vec<(KeyHandle, Option<KeyRelation>)>, Option<[u8; 32]>);
 
 /// Lists the keys as a CO, on a separate session.
 pub(crate) fn listed(world: &mut World, user: Option<UserId>) -> Listed {

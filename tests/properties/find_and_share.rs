@@ -5,7 +5,7 @@ use protocol::key::{
     CreatePublicKey, DescribeKey, FindKeys, GenerateKey, KeyClass, KeyHandle, KeyType, Lifetime, ListKeys,
     SetKeyQuorum, ShareKey, Sharing, Template,
 };
-use protocol::masked::Place;
+use protocol::masked::HandleChoice;
 use protocol::user::{UserId, UserType};
 
 use crate::key_users::{AES, ALICE, BOB, CARL, OFFICER, RSA, Simulation, id};
@@ -23,7 +23,7 @@ fn a_search_matches_all_its_criteria() {
     let session = sim.send(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
     let modulus = sim.attributes(ALICE, private).modulus;
     let with_kcv = altered(&sim.mask(ALICE, aes).unwrap(), |copied| copied.attributes.kcv = Some([1, 2, 3]));
-    sim.insert(OFFICER, &with_kcv, Place::SameHandle).unwrap();
+    sim.insert(OFFICER, &with_kcv, HandleChoice::SameHandle).unwrap();
     let any = FindKeys::default;
     for (op, expected) in [
         (any(), vec![public, private, aes, session]),

@@ -7,7 +7,7 @@
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
 use hsm::audit::{AuditRecord, KeyField, Opcode};
-use hsm::{EVENTS, Event, Hsm, MutualTlsChange, NotRead, SNAPSHOT, SessionId};
+use hsm::{EVENTS, Event, Hsm, MutualTlsChange, SNAPSHOT, SessionId, StoredFormatError};
 use protocol::attribute::{Attribute, Value};
 use protocol::key::{
     Curve, DeleteKey, GenerateByTemplate, GenerateKey, KeyHandle, KeySpec, Lifetime, Template,
@@ -189,15 +189,15 @@ fn the_stores_format_is_the_first_releases() {
     }
     let without = today.replace(gave, "00");
     assert!(row(1, earlier).is_ok_and(|events| hex(&events) == without));
-    assert!(row(EVENTS, earlier).is_err_and(|reason| reason == NotRead::Damaged));
-    assert!(row(EVENTS + 1, response).is_err_and(|reason| reason == NotRead::Newer));
+    assert!(row(EVENTS, earlier).is_err_and(|reason| reason == StoredFormatError::Damaged));
+    assert!(row(EVENTS + 1, response).is_err_and(|reason| reason == StoredFormatError::Newer));
     let snapshot = |format: u8, response: &str| {
         let hsm = format!("{format:02x}{identity}{users}000000010304{}{audit}", &response[6..]);
         Hsm::read_snapshot(&bytes(&hsm)).map(|hsm| hex(&hsm))
     };
     assert_eq!(snapshot(1, response), Ok(hex(&world.hsm)));
     assert_eq!(snapshot(1, earlier), Ok(hex(&world.hsm).replace(gave, "00")));
-    assert_eq!(snapshot(SNAPSHOT + 1, response), Err(NotRead::Newer));
+    assert_eq!(snapshot(SNAPSHOT + 1, response), Err(StoredFormatError::Newer));
     assert_eq!(
         Hsm::read_snapshot(&store_row(SNAPSHOT, &world.hsm.snapshot())).map(|hsm| hex(&hsm)),
         Ok(hex(&world.hsm))

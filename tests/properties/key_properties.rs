@@ -1,12 +1,12 @@
 //! Every combination of a key's properties, through every format that holds a key.
 
-use hsm::{Copied, EVENTS, Event, Hsm, SNAPSHOT};
+use hsm::{CopiedObject, EVENTS, Event, Hsm, SNAPSHOT};
 use protocol::attribute::{Attribute, Value};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{Curve, GenerateByTemplate, KeyHandle};
 use protocol::key_properties::{KeyProperties, ReadKeyProperties};
 use protocol::key_templates::KeyTemplates;
-use protocol::masked::Place;
+use protocol::masked::HandleChoice;
 use wire::frame::{decode, encode};
 
 use crate::key_users::{AES, ALICE, OFFICER, Simulation};
@@ -32,7 +32,7 @@ fn create(sim: &mut Simulation, bits: u8) -> (KeyHandle, KeyProperties) {
     let source = KeySource::Generate(GenerateByTemplate { spec: AES, templates: vec![key_template("", "")] });
     let handle = sim.send(ALICE, CreateKeys { source, properties: vec![properties] }).unwrap()[0].handle;
     let object = sim.mask(ALICE, handle).unwrap();
-    sim.insert(ALICE, &object, Place::SameHandle).unwrap();
+    sim.insert(ALICE, &object, HandleChoice::SameHandle).unwrap();
     (handle, expected)
 }
 
@@ -54,7 +54,7 @@ fn properties_survive_events_snapshots_copies_and_replication() {
         let stored = |events: &[Event]| Event::read_stored(&encode(&(EVENTS, events)).unwrap()).unwrap();
         sim.world.history[before..].iter().for_each(|events| replayed.apply_all(&stored(events)));
         let restored = Hsm::read_snapshot(&encode(&(SNAPSHOT, sim.world.hsm.snapshot())).unwrap()).unwrap();
-        member.apply_all(&stored(&member.follow(sim.world.hsm.offer(&[handle]), 0).events));
+        member.apply_all(&stored(&member.replicate_keys(sim.world.hsm.offer(&[handle]), 0).events));
         for hsm in [&replayed, &restored, &member] {
             assert_eq!(properties_on(hsm, handle), expected);
             assert_eq!(hsm.version(handle), sim.world.hsm.version(handle));
@@ -62,10 +62,10 @@ fn properties_survive_events_snapshots_copies_and_replication() {
         states.push(member.version(handle));
 
         let object = sim.mask(ALICE, handle).unwrap();
-        let copy = sim.insert(ALICE, &object, Place::NewHandle).unwrap();
+        let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
         assert_eq!(properties_on(&sim.world.hsm, copy), expected);
         // Earlier releases read the variants up to 3.
-        let Copied::Key(copied) = decode(&object.0).unwrap() else { panic!("it is a key") };
+        let CopiedObject::Key(copied) = decode(&object.0).unwrap() else { panic!("it is a key") };
         let (variant, since) =
             [(0, None), (2, Some(7)), (3, Some(9)), (3, Some(9)), (4, Some(10))][usize::from(bits.min(4))];
         assert_eq!((object.0[0], copied.since()), (variant, since));

@@ -7,7 +7,7 @@ use protocol::attribute::{Attribute, Value};
 use protocol::flags::Flags;
 use protocol::key::{GenerateByTemplate, KeyHandle, KeyTemplate, SetKeyQuorum};
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates, Values};
-use protocol::masked::{Existing, ExtractKey, InsertKey, Inserted, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertOutcome, OnConflict};
 use protocol::wrap::UnwrapByTemplate;
 use protocol::wrapping::WrapMechanism;
 use wire::frame::{decode, encode};
@@ -76,7 +76,11 @@ fn an_older_copy_does_not_undo_an_amendment() {
         sim.send(ALICE, AmendKey { handle, amendment }).unwrap();
         sim.send(
             ALICE,
-            InsertKey { object: object.clone(), place: Place::SameHandle, existing: Existing::Replace },
+            InsertKey {
+                object: object.clone(),
+                place: HandleChoice::SameHandle,
+                existing: OnConflict::Replace,
+            },
         )
         .unwrap();
         assert_eq!(sim.wrap(ALICE, handle, wrapping), Err(Refusal::KeyNotExtractable));
@@ -131,16 +135,17 @@ fn copies_have_the_templates_and_an_older_copy_does_not_remove_them() {
     let older = sim.mask(ALICE, key).unwrap();
     set(&mut sim, key, &own).unwrap();
     let object = sim.mask(ALICE, key).unwrap();
-    for place in [Place::SameHandle, Place::NewHandle] {
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
         let handle = sim.insert(ALICE, &object, place).unwrap();
         assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle }).as_ref(), Ok(&own));
     }
-    let again = InsertKey { object: older.clone(), place: Place::SameHandle, existing: Existing::Replace };
-    assert_eq!(sim.send(ALICE, again), Ok(Inserted::Equal(key)));
+    let again =
+        InsertKey { object: older.clone(), place: HandleChoice::SameHandle, existing: OnConflict::Replace };
+    assert_eq!(sim.send(ALICE, again), Ok(InsertOutcome::Equal(key)));
     // An officer's copy replaces the key completely, so that it is the same everywhere.
-    sim.insert(OFFICER, &older, Place::SameHandle).unwrap();
+    sim.insert(OFFICER, &older, HandleChoice::SameHandle).unwrap();
     assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle: key }), Ok(KeyTemplates::default()));
-    sim.insert(OFFICER, &object, Place::SameHandle).unwrap();
+    sim.insert(OFFICER, &object, HandleChoice::SameHandle).unwrap();
     assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle: key }), Ok(own));
 }
 

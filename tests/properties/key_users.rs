@@ -3,7 +3,7 @@
 use hsm::{SessionId, Verdict};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value as Setting};
 use protocol::key::{GenerateKey, KeyHandle, KeySpec, ShareKey, Sharing, Template};
-use protocol::masked::{Existing, ExtractKey, InsertKey, Inserted, MaskedObject, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertOutcome, MaskedObject, OnConflict};
 use protocol::user::{UserId, UserType};
 use protocol::wrap::{UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
@@ -158,10 +158,11 @@ impl Simulation {
         &mut self,
         caller: SessionId,
         object: &MaskedObject,
-        place: Place,
+        place: HandleChoice,
     ) -> Result<KeyHandle, Refusal> {
         let object = object.clone();
-        let existing = Existing::Replace;
-        self.send(caller, InsertKey { object, place, existing }).map(|inserted: Inserted<_>| *inserted.id())
+        let existing = OnConflict::Replace;
+        self.send(caller, InsertKey { object, place, existing })
+            .map(|inserted: InsertOutcome<_>| *inserted.id())
     }
 }

@@ -1,10 +1,10 @@
 //! Keys on the model HSM: their owners, permissions and lifetimes.
 
-use hsm::{Event, Hsm, Key, Material, Prints, SessionId, Verdict, Wrapped};
+use hsm::{Event, FingerprintCache, Hsm, Key, Material, SessionId, Verdict, Wrapped};
 use proptest::option;
 use proptest::prelude::*;
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value};
-use protocol::compare::{KeyPrints, PrintKeys};
+use protocol::compare::{KeyFingerprints, PrintKeys};
 use protocol::flags::Flags;
 use protocol::key::{
     CreatePublicKey, DeleteKey, DescribeKey, GenerateKey, HANDLES_PER_NODE, KeyClass, KeyHandle, KeySpec,
@@ -74,7 +74,7 @@ fn the_key_hash_tells_handles_values_owners_sharers_and_quorums_apart() {
         m_value,
         approved: 0,
         properties: Default::default(),
-        prints: Prints::default(),
+        prints: FingerprintCache::default(),
     };
     let hash = |names: [&str; 3], handle, key| {
         let mut world = World::new();
@@ -109,7 +109,7 @@ fn an_hsm_holds_16666_keys_and_1024_users() {
         m_value: 0,
         approved: 0,
         properties: Default::default(),
-        prints: Prints::default(),
+        prints: FingerprintCache::default(),
     };
     let handles = (6..).map(KeyHandle).take(16_666 - 1);
     world.apply(handles.map(|handle| Event::KeyCreated { handle, key: key(), session: None }).collect());
@@ -195,7 +195,7 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
 }
 
 /// Returns the keys' fingerprints, as a CO on a separate session sees them.
-fn fingerprints(world: &mut World) -> KeyPrints {
+fn fingerprints(world: &mut World) -> KeyFingerprints {
     world.execute(&model::login(UserType::Co, OFFICER.1, true), SessionId(8));
     match world.execute(&Request::PrintKeys(PrintKeys { after: None }), SessionId(8)).verdict {
         Verdict::Reply(Reply::PrintKeys(prints)) => prints,

@@ -12,7 +12,7 @@ use protocol::attribute::{Attribute, Attributes, ReadAttributes};
 use protocol::key::{
     CreatePublicKey, DeleteKey, GenerateKey, Hash, KeyClass, KeyHandle, Lifetime, ShareKey, Sharing, Template,
 };
-use protocol::masked::{MaskedObject, Place};
+use protocol::masked::{HandleChoice, MaskedObject};
 use protocol::wrap::{WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
@@ -171,7 +171,7 @@ impl Scenario {
             }
             MoveKind::Insert => {
                 let object = self.objects.get(second % self.objects.len().max(1))?.clone();
-                let place = if flag { Place::NewHandle } else { Place::SameHandle };
+                let place = if flag { HandleChoice::NewHandle } else { HandleChoice::SameHandle };
                 // An officer's copy may restore an earlier state, which is an officer's right.
                 let caller = if caller == OFFICER { BOB } else { caller };
                 let _ = self.sim.insert(caller, &object, place);

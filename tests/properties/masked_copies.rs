@@ -1,11 +1,11 @@
 //! Inserting a masked copy of a key or user that the HSM already has, in whole or in part.
 
-use hsm::{Copied, CopiedKey, CopiedUser, Event, Key, MAX_KEYS, PasswordHash, Prints};
+use hsm::{CopiedKey, CopiedObject, CopiedUser, Event, FingerprintCache, Key, MAX_KEYS, PasswordHash};
 use protocol::Refusal;
 use protocol::attribute::Attribute;
 use protocol::key::{DeleteKey, GenerateKey, KeyHandle, Template};
 use protocol::masked::{
-    Difference, Existing, ExtractUser, InsertKey, InsertUser, Inserted, MaskedObject, Place,
+    Difference, ExtractUser, HandleChoice, InsertKey, InsertOutcome, InsertUser, MaskedObject, OnConflict,
 };
 use protocol::session::Logout;
 use protocol::user::UserType;
@@ -24,14 +24,14 @@ fn users_copy_their_own_keys_and_officers_any() {
     assert_eq!(sim.mask(BOB, key), Err(Refusal::KeyAccessDenied));
     let object = sim.mask(ALICE, key).unwrap();
     assert_eq!(sim.mask(OFFICER, key), Ok(object.clone()));
-    for place in [Place::SameHandle, Place::NewHandle] {
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
         assert_eq!(sim.insert(BOB, &object, place), Err(Refusal::KeyAccessDenied));
     }
     // The copy names bob as its owner, but the existing key is not his.
     let owner = (UserType::Cu, "bob".to_owned());
     let bobs = altered(&object, |copied| copied.owner = owner);
-    assert_eq!(sim.insert(BOB, &bobs, Place::SameHandle), Err(Refusal::KeyAccessDenied));
-    assert!(sim.insert(OFFICER, &object, Place::NewHandle).is_ok());
+    assert_eq!(sim.insert(BOB, &bobs, HandleChoice::SameHandle), Err(Refusal::KeyAccessDenied));
+    assert!(sim.insert(OFFICER, &object, HandleChoice::NewHandle).is_ok());
 }
 
 #[test]
@@ -48,14 +48,14 @@ fn a_copy_is_compared_in_every_respect_and_replaces_what_is_there_only_if_asked(
         let key = sim.generate_aes(ALICE);
         let object = sim.mask(ALICE, key).unwrap();
         let other = altered(&object, alter);
-        for existing in [Existing::Compare, Existing::Replace] {
-            assert_eq!(insert(&mut sim, &object, existing), Ok(Inserted::Equal(key)));
+        for existing in [OnConflict::Compare, OnConflict::Replace] {
+            assert_eq!(insert(&mut sim, &object, existing), Ok(InsertOutcome::Equal(key)));
         }
-        let differs = Ok(Inserted::Differs(key, vec![difference]));
-        assert_eq!(insert(&mut sim, &other, Existing::Compare), differs);
-        assert_eq!(insert(&mut sim, &other, Existing::Compare), differs, "nothing was changed");
-        assert_eq!(insert(&mut sim, &other, Existing::Replace), Ok(Inserted::Replaced(key)));
-        assert_eq!(insert(&mut sim, &other, Existing::Compare), Ok(Inserted::Equal(key)));
+        let differs = Ok(InsertOutcome::Differs(key, vec![difference]));
+        assert_eq!(insert(&mut sim, &other, OnConflict::Compare), differs);
+        assert_eq!(insert(&mut sim, &other, OnConflict::Compare), differs, "nothing was changed");
+        assert_eq!(insert(&mut sim, &other, OnConflict::Replace), Ok(InsertOutcome::Replaced(key)));
+        assert_eq!(insert(&mut sim, &other, OnConflict::Compare), Ok(InsertOutcome::Equal(key)));
     }
 }
 
@@ -64,7 +64,7 @@ fn a_copy_of_another_key_does_not_take_its_handle() {
     let mut sim = Simulation::new();
     let [key, other] = [sim.generate_aes(ALICE), sim.generate_aes(ALICE)];
     let object = altered(&sim.mask(ALICE, key).unwrap(), |copied| copied.handle = other);
-    for existing in [Existing::Compare, Existing::Replace] {
+    for existing in [OnConflict::Compare, OnConflict::Replace] {
         assert_eq!(insert(&mut sim, &object, existing), Err(Refusal::HandleTaken));
     }
 }
@@ -77,18 +77,21 @@ fn a_copy_with_fewer_approvals_is_older() {
     let plain = sim.mask(ALICE, key).unwrap();
     let with =
         |m_value, approved| altered(&plain, |copied| (copied.m_value, copied.approved) = (m_value, approved));
-    assert_eq!(insert(&mut sim, &with(2, 3), Existing::Replace), Ok(Inserted::Replaced(key)));
+    assert_eq!(insert(&mut sim, &with(2, 3), OnConflict::Replace), Ok(InsertOutcome::Replaced(key)));
     for is_deleted in [false, true] {
         if is_deleted {
             sim.send(ALICE, DeleteKey { handle: key }).unwrap();
         }
         for older in [with(2, 2), with(3, 0)] {
-            assert_eq!(insert(&mut sim, &older, Existing::Compare), Err(Refusal::CopyIsOlder));
-            assert_eq!(sim.insert(OFFICER, &older, Place::NewHandle), Err(Refusal::CopyIsOlder));
+            assert_eq!(insert(&mut sim, &older, OnConflict::Compare), Err(Refusal::CopyIsOlder));
+            assert_eq!(sim.insert(OFFICER, &older, HandleChoice::NewHandle), Err(Refusal::CopyIsOlder));
         }
-        let same = insert(&mut sim, &with(2, 3), Existing::Compare);
-        assert_eq!(same, Ok(if is_deleted { Inserted::Created(key) } else { Inserted::Equal(key) }));
-        assert!(insert(&mut sim, &with(1, 0), Existing::Compare).is_ok());
+        let same = insert(&mut sim, &with(2, 3), OnConflict::Compare);
+        assert_eq!(
+            same,
+            Ok(if is_deleted { InsertOutcome::Created(key) } else { InsertOutcome::Equal(key) })
+        );
+        assert!(insert(&mut sim, &with(1, 0), OnConflict::Compare).is_ok());
     }
 }
 
@@ -98,9 +101,9 @@ fn a_record_of_approvals_does_not_guard_a_key() {
     let mut sim = Simulation::new();
     let key = sim.generate_aes(ALICE);
     let object = altered(&sim.mask(ALICE, key).unwrap(), |copied| (copied.m_value, copied.approved) = (2, 3));
-    insert(&mut sim, &object, Existing::Replace).unwrap();
+    insert(&mut sim, &object, OnConflict::Replace).unwrap();
     sim.send(ALICE, DeleteKey { handle: key }).unwrap();
-    sim.insert(ALICE, &object, Place::SameHandle).unwrap();
+    sim.insert(ALICE, &object, HandleChoice::SameHandle).unwrap();
     assert!(!sim.attributes(ALICE, key).wrap_with_trusted);
 }
 
@@ -111,7 +114,7 @@ fn a_copy_is_guarded_only_if_its_key_is() {
     let guarded = sim.generate_aes(ALICE);
     sim.set(ALICE, guarded, Attribute::WrapWithTrusted, 1).unwrap();
     let object = sim.mask(ALICE, key).unwrap();
-    let copy = sim.insert(ALICE, &object, Place::NewHandle).unwrap();
+    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
     assert!(!sim.attributes(ALICE, copy).wrap_with_trusted);
 }
 
@@ -132,7 +135,7 @@ fn a_full_hsm_takes_no_more_keys() {
     let object = sim.mask(ALICE, key).unwrap();
     let CopiedKey { attributes, material, .. } = copied(&object);
     let owner = id(ALICE);
-    let prints = Prints::default();
+    let prints = FingerprintCache::default();
     let same = Key {
         attributes,
         material,
@@ -147,10 +150,13 @@ fn a_full_hsm_takes_no_more_keys() {
     let created = |handle| Event::KeyCreated { handle, key: same.clone(), session: None };
     sim.world.apply(handles.map(created).collect());
     let elsewhere = altered(&object, |copied| copied.handle = KeyHandle(400_000));
-    assert_eq!(insert(&mut sim, &elsewhere, Existing::Compare), Ok(Inserted::Created(KeyHandle(400_000))));
+    assert_eq!(
+        insert(&mut sim, &elsewhere, OnConflict::Compare),
+        Ok(InsertOutcome::Created(KeyHandle(400_000)))
+    );
     let further = altered(&object, |copied| copied.handle = KeyHandle(400_001));
-    assert_eq!(insert(&mut sim, &further, Existing::Compare), Err(Refusal::TooManyKeys));
-    assert_eq!(insert(&mut sim, &object, Existing::Compare), Ok(Inserted::Equal(key)));
+    assert_eq!(insert(&mut sim, &further, OnConflict::Compare), Err(Refusal::TooManyKeys));
+    assert_eq!(insert(&mut sim, &object, OnConflict::Compare), Ok(InsertOutcome::Equal(key)));
     let generate = GenerateKey { spec: AES, template: Template::default() };
     assert_eq!(sim.send(ALICE, generate.clone()), Err(Refusal::TooManyKeys));
     sim.send(ALICE, DeleteKey { handle: key }).unwrap();
@@ -165,42 +171,50 @@ fn a_copied_user_is_compared_and_replaced_when_logged_out() {
         sim.send(OFFICER, InsertUser { object: object.clone(), existing })
     };
     let user = id(ALICE);
-    for existing in [Existing::Compare, Existing::Replace] {
-        assert_eq!(send(&mut sim, &object, existing), Ok(Inserted::Equal(user)));
+    for existing in [OnConflict::Compare, OnConflict::Replace] {
+        assert_eq!(send(&mut sim, &object, existing), Ok(InsertOutcome::Equal(user)));
     }
     let Event::QuorumKeySet { key, .. } = officers::registered(0, false) else {
         panic!("it registers a key")
     };
     let with = |password: &str, quorum_key| {
-        let Copied::User(copied) = decode(&object.0).unwrap() else { panic!("it is a user") };
+        let CopiedObject::User(copied) = decode(&object.0).unwrap() else { panic!("it is a user") };
         let password = PasswordHash(password.to_owned());
-        MaskedObject(encode(&Copied::User(CopiedUser { password, quorum_key, ..copied })).unwrap().to_vec())
+        MaskedObject(
+            encode(&CopiedObject::User(CopiedUser { password, quorum_key, ..copied })).unwrap().to_vec(),
+        )
     };
     for (other, difference) in
         [(with("another1", None), Difference::Password), (with("another1", key), Difference::QuorumKey)]
     {
-        assert_eq!(send(&mut sim, &other, Existing::Compare), Ok(Inserted::Differs(user, vec![difference])));
+        assert_eq!(
+            send(&mut sim, &other, OnConflict::Compare),
+            Ok(InsertOutcome::Differs(user, vec![difference]))
+        );
         sim.log_in();
-        assert_eq!(send(&mut sim, &other, Existing::Compare), Ok(Inserted::Differs(user, vec![difference])));
+        assert_eq!(
+            send(&mut sim, &other, OnConflict::Compare),
+            Ok(InsertOutcome::Differs(user, vec![difference]))
+        );
         if difference == Difference::Password {
-            assert_eq!(send(&mut sim, &other, Existing::Replace), Err(Refusal::UserIsLoggedIn));
+            assert_eq!(send(&mut sim, &other, OnConflict::Replace), Err(Refusal::UserIsLoggedIn));
             sim.send(ALICE, Logout).unwrap();
         }
-        assert_eq!(send(&mut sim, &other, Existing::Replace), Ok(Inserted::Replaced(user)));
-        assert_eq!(send(&mut sim, &other, Existing::Compare), Ok(Inserted::Equal(user)));
+        assert_eq!(send(&mut sim, &other, OnConflict::Replace), Ok(InsertOutcome::Replaced(user)));
+        assert_eq!(send(&mut sim, &other, OnConflict::Compare), Ok(InsertOutcome::Equal(user)));
     }
 }
 
 fn insert(
     sim: &mut Simulation,
     object: &MaskedObject,
-    existing: Existing,
-) -> Result<Inserted<KeyHandle>, Refusal> {
-    sim.send(OFFICER, InsertKey { object: object.clone(), place: Place::SameHandle, existing })
+    existing: OnConflict,
+) -> Result<InsertOutcome<KeyHandle>, Refusal> {
+    sim.send(OFFICER, InsertKey { object: object.clone(), place: HandleChoice::SameHandle, existing })
 }
 
 fn copied(object: &MaskedObject) -> CopiedKey {
-    let Copied::Key(copied) = decode(&object.0).unwrap() else { panic!("it is a key") };
+    let CopiedObject::Key(copied) = decode(&object.0).unwrap() else { panic!("it is a key") };
     copied
 }
 
@@ -208,5 +222,5 @@ fn copied(object: &MaskedObject) -> CopiedKey {
 pub(crate) fn altered(object: &MaskedObject, alter: impl FnOnce(&mut CopiedKey)) -> MaskedObject {
     let mut copied = copied(object);
     alter(&mut copied);
-    MaskedObject(encode(&Copied::Key(copied)).unwrap().to_vec())
+    MaskedObject(encode(&CopiedObject::Key(copied)).unwrap().to_vec())
 }

@@ -1,12 +1,12 @@
 //! The HSMs of a cluster as values, with changes, replication, partitions and crashes.
 
-use hsm::{Event, Hsm, Identity, Order, SessionId, Verdict, Version};
+use hsm::{Event, Hsm, Identity, SessionId, Verdict, Version, VersionOrder};
 use hsmd::replication::deletions::DeletionTracker;
 use proptest::prelude::*;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, GenerateKey, KeyHandle, ShareKey, Sharing, Template};
 use protocol::key_templates::{KeyTemplates, SetKeyTemplates};
-use protocol::masked::{Existing, ExtractKey, InsertKey, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, OnConflict};
 use protocol::message::OperationId;
 use protocol::user::{UserId, UserRow, UserType};
 use protocol::{Operation, Refusal};
@@ -202,8 +202,8 @@ impl Cluster {
         self.keys.push(*handle);
         for (member, _) in self.members.iter_mut().zip(copies).filter(|(_, is_copied)| **is_copied) {
             let object = object.clone();
-            let place = Place::SameHandle;
-            let existing = Existing::Compare;
+            let place = HandleChoice::SameHandle;
+            let existing = OnConflict::Compare;
             member.send(ALICE, id + 2, InsertKey { object, place, existing }).unwrap();
         }
     }
@@ -245,11 +245,11 @@ impl Cluster {
         message.extend(from.deletions.settled(&named));
         to.deletions.learn(&message, other, |handle| to.world.hsm.version(handle));
         let wanted = from.hsm().versions().filter(|(handle, version)| {
-            to.hsm().order(*handle, *version, None) != Order::Known
+            to.hsm().order(*handle, *version, None) != VersionOrder::Known
                 && !to.deletions.is_forgotten(*handle, *version)
         });
         let wanted: Vec<_> = wanted.map(|(handle, _)| handle).collect();
-        let followed = to.hsm().follow(from.hsm().offer(&wanted), 0);
+        let followed = to.hsm().replicate_keys(from.hsm().offer(&wanted), 0);
         prop_assert!(followed.waiting.is_empty());
         to.world.apply(followed.events);
         let settled = to.deletions.to_forget();

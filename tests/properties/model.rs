@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use hsm::{
     Certificates, Decision, Env, Event, Hsm, Identity, OwnerCertificates, PasswordHash, SessionId, User,
-    UserName, Verdict, Work, Worked,
+    UserName, Verdict, Work, WorkOutput,
 };
 use proptest::prelude::*;
 use protocol::certificate::{Certificate, CertificateKind, GetCertificate};
@@ -93,11 +93,11 @@ pub(crate) fn create_user(name: &str) -> Request {
 }
 
 /// Returns the result of hashing or verifying a correct password.
-pub(crate) fn right_password(request: &Request) -> Worked {
+pub(crate) fn right_password(request: &Request) -> WorkOutput {
     let hash = PasswordHash(request.password().map_or(RIGHT, Secret::expose).to_owned());
     match request {
-        Request::Login(_) | Request::ResumeLogin(_) => Worked::Checked { hash, right: true },
-        _ => Worked::Hashed(hash),
+        Request::Login(_) | Request::ResumeLogin(_) => WorkOutput::Checked { hash, right: true },
+        _ => WorkOutput::Hashed(hash),
     }
 }
 
@@ -221,7 +221,7 @@ impl World {
         request: &Request,
         session: SessionId,
         round: Round,
-        worked: Option<&Worked>,
+        worked: Option<&WorkOutput>,
     ) -> Decision {
         let now = self.now;
         let certificates = &certificates();
@@ -241,19 +241,19 @@ impl World {
     }
 }
 
-fn done(work: &Work, request: &Request, number: usize) -> Worked {
+fn done(work: &Work, request: &Request, number: usize) -> WorkOutput {
     let given = || request.password().unwrap().expose().to_owned();
     match work {
-        Work::HashPassword => Worked::Hashed(PasswordHash(given())),
-        Work::CheckPassword(hash) => Worked::Checked { hash: hash.clone(), right: hash.0 == given() },
+        Work::HashPassword => WorkOutput::Hashed(PasswordHash(given())),
+        Work::CheckPassword(hash) => WorkOutput::Checked { hash: hash.clone(), right: hash.0 == given() },
         Work::Generate(spec) => {
-            Worked::Generated(symbolic_crypto::generated(*spec, u32::try_from(number).unwrap()))
+            WorkOutput::Generated(symbolic_crypto::generated(*spec, u32::try_from(number).unwrap()))
         }
         // The bytes are predictable, but never repeat.
         Work::Random => {
             let mut bytes = [0; 32];
             bytes[..8].copy_from_slice(&number.to_be_bytes());
-            Worked::Random(bytes)
+            WorkOutput::Random(bytes)
         }
         Work::Compute(_)
         | Work::Attest(_)

@@ -21,7 +21,8 @@ use protocol::key_properties::ReadKeyProperties;
 use protocol::key_summary::SummarizeKeys;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use protocol::masked::{
-    Existing, ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertUser, MaskedObject, Place,
+    ExtractKey, ExtractKeys, ExtractUser, HandleChoice, InsertKey, InsertKeys, InsertUser, MaskedObject,
+    OnConflict,
 };
 use protocol::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, RegisterTrustAnchor, SetMutualTls, TrustAnchor,
@@ -124,7 +125,7 @@ fn user_rows(caller: Caller) -> Vec<Row> {
     let digest = GetDigest { purpose: Purpose::Login, user_type: own_type, name: "caller".to_owned() };
     // No user has this ID.
     let extract = ExtractUser { id: UserId(99) };
-    let insert = InsertUser { object: MaskedObject(vec![1]), existing: Existing::Compare };
+    let insert = InsertUser { object: MaskedObject(vec![1]), existing: OnConflict::Compare };
     vec![
         (Request::DescribeHsm(DescribeHsm), ANYBODY),
         (Request::DescribePartition(DescribePartition), ANYBODY),
@@ -155,8 +156,8 @@ fn key_rows() -> Vec<Row> {
     let sharing = Sharing::Share;
     let mechanism = SignMechanism { scheme: SignScheme::RsaPkcs, hash: Hash::Sha256 };
     let object = MaskedObject(vec![1]);
-    let place = Place::SameHandle;
-    let existing = Existing::Compare;
+    let place = HandleChoice::SameHandle;
+    let existing = OnConflict::Compare;
     let templates = vec![keys::key_template("", "")];
     vec![
         (Request::GenerateKey(keys::template(KeySpec::Aes { bytes: 16 }, Lifetime::Token)), &[CU]),

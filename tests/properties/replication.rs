@@ -1,6 +1,6 @@
 //! Key replication between the HSMs of a cluster, under random histories, partitions and crashes.
 
-use hsm::{Event, State, Verdict};
+use hsm::{Event, KeyState, Verdict};
 use proptest::prelude::*;
 use protocol::message::OperationId;
 use protocol::user::UserType;
@@ -25,7 +25,7 @@ proptest! {
         for (handle, newest) in cluster.keys.iter().zip(&cluster.newest) {
             for version in cluster.versions(*handle) {
                 // The deletion's version may have been dropped by now.
-                let is_gone = newest.state == State::DELETED && version.is_none();
+                let is_gone = newest.state == KeyState::DELETED && version.is_none();
                 prop_assert!(is_gone || version == Some(*newest), "{version:?}, not {newest:?}");
             }
         }
@@ -41,7 +41,7 @@ proptest! {
             cluster.exchange_all()?;
         }
         for handle in cluster.keys.clone() {
-            let states = cluster.versions(handle).into_iter().map(|version| version.map_or(State::DELETED, |of| of.state));
+            let states = cluster.versions(handle).into_iter().map(|version| version.map_or(KeyState::DELETED, |of| of.state));
             prop_assert_eq!(states.collect::<std::collections::BTreeSet<_>>().len(), 1);
         }
     }
@@ -57,7 +57,7 @@ proptest! {
         }
         for handle in &cluster.keys {
             for version in cluster.versions(*handle) {
-                prop_assert!(version.is_none_or(|version| version.state != State::DELETED));
+                prop_assert!(version.is_none_or(|version| version.state != KeyState::DELETED));
             }
         }
     }
@@ -121,11 +121,11 @@ fn a_key_waits_for_its_owner_and_for_those_who_share_it() {
         let gone_id = other.user(gone);
         other.world.apply(vec![Event::UserDeleted(gone_id)]);
         let offered = || cluster.members[0].hsm().offer(&[handle]);
-        let followed = other.hsm().follow(offered(), 0);
+        let followed = other.hsm().replicate_keys(offered(), 0);
         assert_eq!(followed.waiting, [(handle, Refusal::MaskedOwnerMissing)], "{gone}");
         assert!(followed.events.is_empty());
         other.world.apply(vec![model::user(9, UserType::Cu, gone)]);
-        let followed = other.hsm().follow(offered(), 0);
+        let followed = other.hsm().replicate_keys(offered(), 0);
         assert_eq!(followed.taken, [handle]);
         other.world.apply(followed.events);
         assert_eq!(other.hsm().version(handle), cluster.versions(handle)[0]);

@@ -4,7 +4,7 @@ use hsm::{Event, SessionId, Verdict};
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::device::{DescribeHsm, DescribePartition};
 use protocol::key::{DeleteKey, DescribeKey, GenerateKey, KeyClass, KeyHandle, KeyType, Lifetime, Template};
-use protocol::masked::Place;
+use protocol::masked::HandleChoice;
 use protocol::message::OperationId;
 use protocol::second_factor::SignedDigests;
 use protocol::session::{Login, Logout};
@@ -147,7 +147,7 @@ fn records_name_operations_and_keys() {
     assert_eq!(recorded(&sim), Some((0xf0, (pair[1], none))));
     sim.mask(ALICE, pair[0]).unwrap();
     assert_eq!(recorded(&sim), Some((0xf0, (none, pair[0]))));
-    let copy = sim.insert(ALICE, &object, Place::NewHandle).unwrap();
+    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
     assert_eq!(recorded(&sim), Some((0xf1, (copy, none))));
     let key = sim.generate_aes(ALICE);
     let wrapping = sim.generate_aes(ALICE);

@@ -1,6 +1,6 @@
 //! Other requests are decided while work is in progress. Its result is used only if the decision still needs it.
 
-use hsm::{Event, PasswordHash, Verdict, Work, Worked};
+use hsm::{Event, PasswordHash, Verdict, Work, WorkOutput};
 use protocol::attestation::Attest;
 use protocol::compare::PrintUsers;
 use protocol::key::{GenerateKey, Template};
@@ -35,7 +35,7 @@ fn a_result_for_another_key() {
     let Verdict::Needs(Work::Compute(of)) = sim.world.decide_with(&one, ALICE, ROUND, None).verdict else {
         panic!("it wraps")
     };
-    let failed = Worked::Computed { of, result: Err(Refusal::KeyUnfit) };
+    let failed = WorkOutput::Computed { of, result: Err(Refusal::KeyUnfit) };
     let decide = |request| sim.world.decide_with(request, ALICE, ROUND, Some(&failed)).verdict;
     assert!(matches!(decide(&one), Verdict::Refused(Refusal::KeyUnfit)));
     assert!(matches!(decide(&other), Verdict::Needs(_)));
@@ -81,7 +81,7 @@ fn the_fingerprint_of_a_password_that_was_changed_meanwhile() {
 
 /// Returns whether the result of verifying against an older hash is discarded.
 fn is_compared_again(sim: &Simulation, request: &Request, round: Round, right: bool) -> bool {
-    let worked = Worked::Checked { hash: PasswordHash("older".to_owned()), right };
+    let worked = WorkOutput::Checked { hash: PasswordHash("older".to_owned()), right };
     let verdict = sim.world.decide_with(request, ALICE, round, Some(&worked)).verdict;
     matches!(verdict, Verdict::Needs(Work::CheckPassword(hash)) if hash == PasswordHash("password".to_owned()))
 }
@@ -90,7 +90,7 @@ fn assert_takes_only_its_own(sim: &Simulation, one: &Request, other: &Request) {
     let decide = |request, worked| sim.world.decide_with(request, ALICE, ROUND, worked).verdict;
     let Verdict::Needs(work) = decide(one, None) else { panic!("it needs work") };
     let worked = match work {
-        Work::Generate(spec) => Worked::Generated(symbolic_crypto::generated(spec, 1)),
+        Work::Generate(spec) => WorkOutput::Generated(symbolic_crypto::generated(spec, 1)),
         work => symbolic_crypto::done(&work).unwrap(),
     };
     assert!(matches!(decide(one, Some(&worked)), Verdict::Reply(_)));

@@ -1,11 +1,13 @@
 //! Symbolic cryptography: a key's value is a name, and wrapped bytes state in the clear which key wrapped them.
 
-use hsm::{Computation, Computed, Copied, CopiedKey, Material, NewKey, Work, Worked, Wrapped};
+use hsm::{
+    Computation, ComputationOutput, CopiedKey, CopiedObject, Material, NewKey, Work, WorkOutput, Wrapped,
+};
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::cipher::CipherMechanism;
 use protocol::key::{KeyClass, KeySpec, KeyType, PublicKeyInfo};
-use protocol::wrap::{Sealed, WrappedBytes};
+use protocol::wrap::{SealedBytes, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 use serde::{Deserialize, Serialize};
 use wire::frame::{decode, encode};
@@ -116,39 +118,40 @@ pub(crate) fn generated(spec: KeySpec, number: u32) -> Vec<NewKey> {
 }
 
 /// Does the work that involves key values, or returns `None` for other work.
-pub(crate) fn done(work: &Work) -> Option<Worked> {
+pub(crate) fn done(work: &Work) -> Option<WorkOutput> {
     match work {
-        Work::Compute(of) => Some(Worked::Computed { of: of.clone(), result: computed(of) }),
+        Work::Compute(of) => Some(WorkOutput::Computed { of: of.clone(), result: computed(of) }),
         // The attestation key is not part of the HSM's state.
         Work::Attest(statement) => {
-            Some(Worked::Attested { statement: statement.clone(), signature: vec![1] })
+            Some(WorkOutput::Attested { statement: statement.clone(), signature: vec![1] })
         }
-        Work::Mask(copied) => Some(Worked::Masked(encode(copied).unwrap().to_vec())),
+        Work::Mask(copied) => Some(WorkOutput::Masked(encode(copied).unwrap().to_vec())),
         Work::Unmask(object) => {
-            Some(Worked::Unmasked(decode(object).map_err(|_| Refusal::MaskedObjectInvalid)))
+            Some(WorkOutput::Unmasked(decode(object).map_err(|_| Refusal::MaskedObjectInvalid)))
         }
         Work::MaskAll(keys) => {
-            let masked =
-                |key: &CopiedKey| (key.handle, Some(encode(&Copied::Key(key.clone())).unwrap().to_vec()));
-            Some(Worked::MaskedAll(keys.iter().map(masked).collect()))
+            let masked = |key: &CopiedKey| {
+                (key.handle, Some(encode(&CopiedObject::Key(key.clone())).unwrap().to_vec()))
+            };
+            Some(WorkOutput::MaskedAll(keys.iter().map(masked).collect()))
         }
         Work::UnmaskAll(objects) => {
             let read = |object: &Vec<u8>| decode(object).map_err(|_| Refusal::MaskedObjectInvalid);
-            Some(Worked::UnmaskedAll(objects.iter().map(read).collect()))
+            Some(WorkOutput::UnmaskedAll(objects.iter().map(read).collect()))
         }
         Work::Print(of) => {
             let prints = of.iter().map(|_| ([1; 16], [2; 16])).collect();
-            Some(Worked::Printed { of: of.clone(), family: [3; 16], prints })
+            Some(WorkOutput::Printed { of: of.clone(), family: [3; 16], prints })
         }
         Work::HashPassword | Work::CheckPassword(_) | Work::Generate(_) | Work::Random => None,
     }
 }
 
-fn computed(what: &Computation) -> Result<Computed, Refusal> {
+fn computed(what: &Computation) -> Result<ComputationOutput, Refusal> {
     let wrap = |by: &Material, mechanism: &WrapMechanism, value| {
         let under = Value::of(by).name;
         let mechanism = mechanism.clone();
-        Ok(Computed::Wrapped(Blob { under, mechanism, value }.wrapped()))
+        Ok(ComputationOutput::Wrapped(Blob { under, mechanism, value }.wrapped()))
     };
     match what {
         Computation::Wrap { key, wrapping, mechanism } => wrap(wrapping, mechanism, Value::of(key)),
@@ -158,21 +161,25 @@ fn computed(what: &Computation) -> Result<Computed, Refusal> {
         Computation::Unwrap { wrapping, mechanism, wrapped, class, key_type } => {
             let value = Blob::opened(wrapped, wrapping, mechanism)?;
             let is_of_kind = (value.class, value.key_type) == (*class, *key_type);
-            if is_of_kind { Ok(Computed::Key(value.key().into())) } else { Err(Refusal::WrappedKeyInvalid) }
+            if is_of_kind {
+                Ok(ComputationOutput::Key(value.key().into()))
+            } else {
+                Err(Refusal::WrappedKeyInvalid)
+            }
         }
         Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient } => {
             let sealed = Blob::opened(wrapped, wrapping, mechanism)?.to_bytes();
-            Ok(Computed::Sealed(Sealed { sender: recipient.clone(), sealed }))
+            Ok(ComputationOutput::Sealed(SealedBytes { sender: recipient.clone(), sealed }))
         }
         Computation::TakeInPublic(PublicKeyInfo(bytes)) => {
             let value = Value::from_bytes(bytes).filter(|value| value.class == KeyClass::Public);
-            Ok(Computed::Key(value.ok_or(Refusal::InvalidInput)?.key().into()))
+            Ok(ComputationOutput::Key(value.ok_or(Refusal::InvalidInput)?.key().into()))
         }
-        Computation::ReadPublic(key) => Ok(Computed::Bytes(key.wrapped.0.clone())),
-        Computation::Sign { key, hash, .. } => Ok(Computed::Bytes(signature(key, hash))),
+        Computation::ReadPublic(key) => Ok(ComputationOutput::Bytes(key.wrapped.0.clone())),
+        Computation::Sign { key, hash, .. } => Ok(ComputationOutput::Bytes(signature(key, hash))),
         Computation::Verify { key, hash, signature: given, .. } => {
             let is_right = *given == signature(key, hash);
-            if is_right { Ok(Computed::Bytes(Vec::new())) } else { Err(Refusal::BadSignature) }
+            if is_right { Ok(ComputationOutput::Bytes(Vec::new())) } else { Err(Refusal::BadSignature) }
         }
         Computation::Encrypt { key, mechanism, data } => {
             let value = Value::from_bytes(data.expose()).ok_or(Refusal::InvalidInput)?;
@@ -180,19 +187,23 @@ fn computed(what: &Computation) -> Result<Computed, Refusal> {
         }
         Computation::Decrypt { key, mechanism, encrypted, recipient } => {
             let sealed = Blob::opened(encrypted, key, &as_wrapping(mechanism)?)?.to_bytes();
-            Ok(Computed::Sealed(Sealed { sender: recipient.clone(), sealed }))
+            Ok(ComputationOutput::Sealed(SealedBytes { sender: recipient.clone(), sealed }))
         }
-        Computation::Authenticate { key, data, .. } => Ok(Computed::Bytes(signature(key, data.expose()))),
+        Computation::Authenticate { key, data, .. } => {
+            Ok(ComputationOutput::Bytes(signature(key, data.expose())))
+        }
         Computation::Derive { base, derivation, key_type, .. } => {
             // Equal derivations give equal values, and different ones usually differ.
             let variant = u32::try_from(encode(derivation).unwrap().len()).unwrap();
             let name = DERIVED | Value::of(base).name.wrapping_mul(31).wrapping_add(variant);
-            Ok(Computed::Key(Value { class: KeyClass::Secret, key_type: *key_type, name }.key().into()))
+            Ok(ComputationOutput::Key(
+                Value { class: KeyClass::Secret, key_type: *key_type, name }.key().into(),
+            ))
         }
-        Computation::Random(bytes) => Ok(Computed::Bytes(vec![4; *bytes as usize])),
+        Computation::Random(bytes) => Ok(ComputationOutput::Bytes(vec![4; *bytes as usize])),
         Computation::VerifyCode { key, data, code, .. } => {
             let is_right = *code == signature(key, data.expose());
-            if is_right { Ok(Computed::Bytes(Vec::new())) } else { Err(Refusal::BadSignature) }
+            if is_right { Ok(ComputationOutput::Bytes(Vec::new())) } else { Err(Refusal::BadSignature) }
         }
     }
 }

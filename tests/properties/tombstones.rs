@@ -1,12 +1,12 @@
 //! Deleted keys stay deleted, despite late requests and restored copies.
 
-use hsm::{Hsm, SessionId, State};
+use hsm::{Hsm, KeyState, SessionId};
 use proptest::prelude::*;
 use protocol::Refusal;
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::fence::FenceKey;
 use protocol::key::{DescribeKey, FindKeys, GenerateByTemplate, KeyHandle};
-use protocol::masked::{Existing, ExtractKey, InsertKey, MaskedObject, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, MaskedObject, OnConflict};
 use protocol::search::SearchKeys;
 use protocol::user::UserType;
 
@@ -49,8 +49,8 @@ proptest! {
         let object = cluster.members[0].send(ALICE, 1, ExtractKey { handle: cluster.keys[0] }).unwrap();
         steps.iter().try_for_each(|step| cluster.run_step(step, false))?;
         let handle = delete_and_forget(&mut cluster)?;
-        prop_assert_eq!(insert(&mut cluster.members[target], 2, &object, Existing::Commit), Err(Refusal::KeySuperseded));
-        insert(&mut cluster.members[target], 3, &object, Existing::Compare).unwrap();
+        prop_assert_eq!(insert(&mut cluster.members[target], 2, &object, OnConflict::Commit), Err(Refusal::KeySuperseded));
+        insert(&mut cluster.members[target], 3, &object, OnConflict::Compare).unwrap();
         cluster.exchange_all()?;
         prop_assert!(cluster.members.iter().all(|member| has(member.hsm(), handle)));
     }
@@ -65,11 +65,11 @@ fn a_fence_stops_the_creation_of_a_key_but_not_its_replication() {
     let object = maker.send(ALICE, 2, ExtractKey { handle: key.handle }).unwrap();
     maker.world.execute(&model::login(UserType::Cu, "alice", true), OTHER);
     assert_eq!(maker.send(OTHER, 3, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
-    insert(holder, 4, &object, Existing::Commit).unwrap();
+    insert(holder, 4, &object, OnConflict::Commit).unwrap();
     assert!(holder.send(ALICE, 5, FenceKey { key }).unwrap().has_key);
     for member in [maker, lacking] {
         assert!(!member.send(ALICE, 5, FenceKey { key }).unwrap().has_key);
-        assert_eq!(insert(member, 4, &object, Existing::Commit), Err(Refusal::KeySuperseded));
+        assert_eq!(insert(member, 4, &object, OnConflict::Commit), Err(Refusal::KeySuperseded));
         assert_eq!(member.send(ALICE, 6, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
     }
     cluster.exchange_all().unwrap();
@@ -90,10 +90,12 @@ fn delete_and_forget(cluster: &mut Cluster) -> Result<KeyHandle, TestCaseError> 
     Ok(handle)
 }
 
-fn insert(member: &mut Member, id: u128, object: &MaskedObject, existing: Existing) -> Result<(), Refusal> {
-    member.send(ALICE, id, InsertKey { object: object.clone(), place: Place::SameHandle, existing }).map(drop)
+fn insert(member: &mut Member, id: u128, object: &MaskedObject, existing: OnConflict) -> Result<(), Refusal> {
+    member
+        .send(ALICE, id, InsertKey { object: object.clone(), place: HandleChoice::SameHandle, existing })
+        .map(drop)
 }
 
 fn has(hsm: &Hsm, handle: KeyHandle) -> bool {
-    hsm.version(handle).is_some_and(|version| version.state != State::DELETED)
+    hsm.version(handle).is_some_and(|version| version.state != KeyState::DELETED)
 }

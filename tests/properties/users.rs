@@ -1,7 +1,7 @@
 //! Rules for users, by example.
 
-use hsm::{Copied, CopiedUser, Event, Hsm, SessionId, Unlock, Verdict};
-use protocol::masked::{Existing, ExtractUser, InsertUser, Inserted, MaskedObject};
+use hsm::{CopiedObject, CopiedUser, Event, Hsm, SessionId, Unlock, Verdict};
+use protocol::masked::{ExtractUser, InsertOutcome, InsertUser, MaskedObject, OnConflict};
 use protocol::quorum::ApproveToken;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor, Purpose, SignedDigests};
 use protocol::session::Login;
@@ -137,12 +137,12 @@ fn requests_report_their_subject_and_whether_they_are_signed() {
 fn a_copied_user_comes_with_its_key() {
     let mut sim = Simulation::new();
     let object = sim.send(OFFICER, ExtractUser { id: id(ALICE) }).unwrap();
-    let Copied::User(copied) = decode(&object.0).unwrap() else { panic!("it is a user") };
+    let CopiedObject::User(copied) = decode(&object.0).unwrap() else { panic!("it is a user") };
     let Event::QuorumKeySet { key, .. } = officers::registered(0, true) else { panic!("it registers a key") };
     let copied = CopiedUser { name: "dora".to_owned(), quorum_key: key, ..copied };
-    let object = MaskedObject(encode(&Copied::User(copied)).unwrap().to_vec());
-    let insert = InsertUser { object, existing: Existing::Compare };
-    assert_eq!(sim.send(OFFICER, insert), Ok(Inserted::Created(UserId(7))));
+    let object = MaskedObject(encode(&CopiedObject::User(copied)).unwrap().to_vec());
+    let insert = InsertUser { object, existing: OnConflict::Compare };
+    assert_eq!(sim.send(OFFICER, insert), Ok(InsertOutcome::Created(UserId(7))));
     let users = sim.world.users();
     assert!(users.last().is_some_and(|dora| dora.quorum_key && dora.second_factor));
 }

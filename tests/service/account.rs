@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use client::cluster::{Cluster, Dial, Failure as NoAnswer, Question};
+use client::cluster::{Cluster, Dial, PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
 use files::config::ServerConfig;
 use hsmd::engine::clock::Clock;
@@ -16,8 +16,8 @@ use protocol::{Operation as HsmOperation, Secret};
 use serde_json::{Value, json};
 use service::account::operation::{Encode, Operation};
 use service::account::{Account, Options, Ports};
-use service::failure::Failure;
-use service::model::decode::Undecodable;
+use service::failure::ApiError;
+use service::model::decode::DecodeError;
 use service::model::names::{AvailabilityZone, Region, SubnetId};
 use tempfile::TempDir;
 use testutils::slot::unused_port;
@@ -93,7 +93,7 @@ impl Fixture {
         region: &str,
         operation: Operation,
         input: Value,
-    ) -> Result<Value, Failure> {
+    ) -> Result<Value, ApiError> {
         let account = self.account.as_ref().unwrap();
         let region = Region::parse(region).unwrap();
         let output = account.call(operation, &region, &input, &Json).await.map_err(invalid)?;
@@ -177,7 +177,7 @@ impl Fixture {
         let server = ServerConfig::new(address, port, &self.dir.path().join("customerCA.crt"));
         let dials = vec![Dial::new(&server).unwrap()];
         let mut console = Cluster::new(dials, Limits::default(), Interrupt::default());
-        let everywhere = console.everywhere();
+        let everywhere = console.server_numbers();
         console.open(&everywhere, |_| (), |_, _| ()).await;
         console
     }
@@ -190,9 +190,12 @@ pub(crate) fn login(user_type: UserType, name: &str, password: &str) -> Login {
     Login { user_type, name: name.to_owned(), password, second_factor: None }
 }
 
-pub(crate) async fn send<O: HsmOperation>(console: &mut Cluster, operation: O) -> Result<O::Reply, NoAnswer> {
-    let request = Question::new(operation).unwrap();
-    console.perform(&[0], &request).await.pop().unwrap()
+pub(crate) async fn send<O: HsmOperation>(
+    console: &mut Cluster,
+    operation: O,
+) -> Result<O::Reply, ServerError> {
+    let request = PreparedRequest::new(operation).unwrap();
+    console.execute(&[0], &request).await.pop().unwrap()
 }
 
 pub(crate) fn openssl(dir: &Path, words: &str) -> Vec<u8> {
@@ -201,9 +204,9 @@ pub(crate) fn openssl(dir: &Path, words: &str) -> Vec<u8> {
     output.stdout
 }
 
-fn invalid(error: Undecodable) -> Failure {
+fn invalid(error: DecodeError) -> ApiError {
     match error {
-        Undecodable::Value(failure) => failure,
-        Undecodable::Type { .. } => panic!("{error}"),
+        DecodeError::Value(failure) => failure,
+        DecodeError::Type { .. } => panic!("{error}"),
     }
 }

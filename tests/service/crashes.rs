@@ -5,7 +5,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use protocol::user::UserType;
 use serde_json::{Value, json};
 use service::account::operation::Operation;
-use service::failure::Failure;
+use service::failure::ApiError;
 use service::model::names::{ClusterId, HsmId};
 use tokio::time::sleep;
 
@@ -43,7 +43,7 @@ async fn crashed_hsms_restart_with_their_data() {
         // A crash may fail the call with an internal error, which clients retry.
         let mut done = change(&fixture, &cluster, kind, &hsms).await;
         let mut tries = 0;
-        while let (Err(Failure::InternalFailure(_)), 0..5) = (&done, tries) {
+        while let (Err(ApiError::InternalFailure(_)), 0..5) = (&done, tries) {
             done = change(&fixture, &cluster, kind, &hsms).await;
             tries += 1;
         }
@@ -62,7 +62,7 @@ async fn change(
     cluster: &str,
     kind: u64,
     hsms: &[(String, String)],
-) -> Result<(), Failure> {
+) -> Result<(), ApiError> {
     let (operation, input) = match kind {
         0 if hsms.len() < 3 => {
             (Operation::CreateHsm, json!({"ClusterId": cluster, "AvailabilityZone": "us-east-1b"}))

@@ -38,7 +38,7 @@ async fn a_joining_hsm_is_visible_only_once_active_and_has_the_users_from_the_st
         fixture.clock.advance(fixture.pace);
         assert_eq!(fixture.cluster(&id).await["Hsms"][1]["State"], "ACTIVE");
         cluster.change(&[], user("after"), Coverage::All).await.unwrap();
-        let lists = cluster.ask_all(&[], ListUsers).await.unwrap();
+        let lists = cluster.send_to_all(&[], ListUsers).await.unwrap();
         let names: Vec<Vec<_>> = lists
             .iter()
             .map(|(_, users)| users.iter().skip(2).map(|user| user.name.as_str()).collect())

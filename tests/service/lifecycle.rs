@@ -7,7 +7,7 @@ use hsmd::provisioning::backup::Backup;
 use protocol::Secret;
 use protocol::device::ListMembers;
 use protocol::key::{GenerateKey, KeySpec, ListKeys, Template};
-use protocol::masked::{Existing, ExtractKey, InsertKey, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, OnConflict};
 use protocol::user::{CreateUser, ListUsers, UserType};
 use serde_json::json;
 use service::account::operation::Operation;
@@ -99,7 +99,7 @@ async fn hsms_join_with_users_and_keys_and_a_copied_backup_creates_a_clone() {
     send(&mut western, login(UserType::Co, "admin", PASSWORD)).await.unwrap();
     assert_eq!(send(&mut western, hash.clone()).await.unwrap(), keys);
     let object = send(&mut console, ExtractKey { handle: late }).await.unwrap();
-    let insert = InsertKey { object, place: Place::SameHandle, existing: Existing::Compare };
+    let insert = InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Compare };
     send(&mut western, insert).await.unwrap();
     assert_eq!(send(&mut western, hash.clone()).await.unwrap(), send(&mut console, hash).await.unwrap());
     fixture.account.unwrap().close().await;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::context::{Context, SERVERS};
 use crate::random::SeededRandom;
-use hsmd::faults::{Door, Fault};
+use hsmd::faults::{ConnectionFault, Fault};
 use testutils::raw_client::{LONG_TIMEOUTS, connect_as_co};
 
 #[derive(Clone, Copy, Debug)]
@@ -143,16 +143,21 @@ fn disturb_network(context: &Context) {
             context.runtime.block_on(async { context.relays.lock().await[relay].fail_after(calls, fault) });
             continue;
         }
-        let door =
-            random.weighted(&[(2, Door::Refuses), (1, Door::StallsInHandshake), (1, Door::SpeaksNoTls)]);
+        let door = random.weighted(&[
+            (2, ConnectionFault::Refuses),
+            (1, ConnectionFault::StallsInHandshake),
+            (1, ConnectionFault::SpeaksNoTls),
+        ]);
         context.report.count(&format!("cut: {door:?}"));
         set_door(context, relay, door);
         context.pause(time);
-        set_door(context, relay, Door::Open);
+        set_door(context, relay, ConnectionFault::Open);
     }
-    (0..SERVERS).for_each(|relay| set_door(context, relay, Door::Open));
+    (0..SERVERS).for_each(|relay| set_door(context, relay, ConnectionFault::Open));
 }
 
-fn set_door(context: &Context, relay: usize, door: Door) {
-    context.runtime.block_on(async { context.relays.lock().await[relay].set_door(door).await.unwrap() });
+fn set_door(context: &Context, relay: usize, door: ConnectionFault) {
+    context
+        .runtime
+        .block_on(async { context.relays.lock().await[relay].set_connection_fault(door).await.unwrap() });
 }

@@ -25,20 +25,9 @@ impl Report {
         *self.counts.lock().unwrap().entry(what.to_owned()).or_default() += count;
     }
 
-    pub(crate) fn counted(&self, what: &str) -> u64 {
-        self.counts.lock().unwrap().get(what).copied().unwrap_or_default()
-    }
-
     pub(crate) fn time(&self, what: &'static str, time: Duration) {
         let micros = u32::try_from(time.as_micros()).unwrap_or(u32::MAX);
         self.times.lock().unwrap().entry(what).or_default().push(micros);
-    }
-
-    pub(crate) fn median(&self, what: &'static str) -> Duration {
-        let mut times = self.times.lock().unwrap();
-        let times = times.entry(what).or_default();
-        times.sort_unstable();
-        Duration::from_micros(times.get(times.len() / 2).copied().unwrap_or_default().into())
     }
 
     /// Adds a row to the table.

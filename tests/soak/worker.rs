@@ -5,7 +5,7 @@ use std::sync::Arc;
 use client::cluster::ServerError;
 use protocol::attribute::{Attribute, ReadAttributes, SetAttribute, Value};
 use protocol::key::{Curve, DeleteKey, FindKeys, GenerateKey, KeyHandle, KeySpec, Template};
-use protocol::masked::{Existing, ExtractKey, InsertKey, Inserted, Place};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertOutcome, OnConflict};
 use protocol::session::Logout;
 use protocol::user::UserType;
 use tokio::time::sleep;
@@ -130,11 +130,11 @@ impl Worker {
     async fn copy_to_others(&mut self, from: usize, handle: KeyHandle, number: u64) {
         let Ok(object) = self.session.execute(from, ExtractKey { handle }).await else { return };
         for server in self.lacking(handle) {
-            let place = Place::SameHandle;
-            let existing = Existing::Compare;
+            let place = HandleChoice::SameHandle;
+            let existing = OnConflict::Compare;
             let insert = InsertKey { object: object.clone(), place, existing };
             let result = self.session.execute(server, insert).await;
-            if let Ok(inserted @ (Inserted::Differs(..) | Inserted::Replaced(_))) = &result {
+            if let Ok(inserted @ (InsertOutcome::Differs(..) | InsertOutcome::Replaced(_))) = &result {
                 self.session.violation(&format!("server {server} had another key {handle}: {inserted:?}"));
             }
             self.record(server, handle, Some(number), result.map(drop));

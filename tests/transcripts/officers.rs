@@ -9,7 +9,7 @@ use aws_lc_rs::encoding::{AsDer, Pkcs8V1Der};
 use aws_lc_rs::rsa::{KeyPair, KeySize};
 use client::cluster::Cluster;
 use cloudhsm::signing::approval::Approver;
-use cloudhsm::signing::private_key::{Locked, PrivateKey};
+use cloudhsm::signing::private_key::{PrivateKey, PrivateKeyPem};
 use cloudhsm::signing::public_key;
 use cloudhsm::signing::sign::SigningJob;
 use pem::Pem;
@@ -72,5 +72,5 @@ pub(crate) async fn give_second_factor(cluster: &mut Cluster, directory: &Path, 
 
 fn key(directory: &Path, name: &str) -> PrivateKey {
     let path: PathBuf = directory.join(format!("{name}.key"));
-    Locked::load(path.to_str().unwrap()).unwrap().open(None).unwrap()
+    PrivateKeyPem::load(path.to_str().unwrap()).unwrap().open(None).unwrap()
 }

@@ -4,7 +4,7 @@ use client::cluster::Cluster;
 use client::interrupt::Interrupt;
 use cloudhsm::cmu::Session;
 use cloudhsm::console::{Console, Input};
-use cloudhsm::kmu::{self, Single};
+use cloudhsm::kmu::{self, SingleCommand};
 use cloudhsm::outcome::Outcome;
 use cloudhsm::shell::{self, OnError, Shell, Unreachable};
 use cloudhsm::testbed::Testbed;
@@ -76,7 +76,7 @@ fn run_kmu(
     let banner = journal.take_printed();
     journal.print(&(before + if shows_start { &banner } else { "" }));
     if let Tool::Single(words) = tool {
-        let outcome = Single::parse(words).unwrap().run(&mut session);
+        let outcome = SingleCommand::parse(words).unwrap().run(&mut session);
         return journal.print(&format!("\nended: {outcome:?}\n"));
     }
     journal.run(

@@ -262,7 +262,7 @@ impl Stage {
         let mut cluster = self.console();
         let (what, servers) = match what {
             [what @ .., "on", "server", number] => (what, vec![number.parse().unwrap()]),
-            what => (what, cluster.everywhere()),
+            what => (what, cluster.server_numbers()),
         };
         let new = keys::parse(what);
         self.runtime.block_on(keys::make(&mut cluster, name, &new, &servers));
@@ -304,7 +304,7 @@ impl Stage {
             Some(cluster) => cluster,
             None => {
                 let mut cluster = self.console();
-                let scope = cluster.everywhere();
+                let scope = cluster.server_numbers();
                 self.runtime.block_on(cluster.open(&scope, |_| (), |_, _| ()));
                 cluster
             }

@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use wire::Limits;
-use wire::frame::{Frames, MAX_ANSWER, encode, frames};
+use wire::frame::{Frames, MAX_RESPONSE, encode, frames};
 use wire::link::Link;
 use wire::verifier::{Trust, client_config};
 
@@ -133,7 +133,7 @@ async fn raw(cluster: &Cluster) -> RawConnection {
     let tcp = TcpStream::connect(socket_address(cluster, 0)).await.unwrap();
     let tls = TlsConnector::from(Arc::new(client_config(Trust::Nobody, None).unwrap()));
     let name = ServerName::try_from("localhost").unwrap();
-    let mut raw = frames(tls.connect(name, tcp).await.unwrap(), MAX_ANSWER);
+    let mut raw = frames(tls.connect(name, tcp).await.unwrap(), MAX_RESPONSE);
     exchange(&mut raw, &Hello { version: VERSION }).await;
     raw
 }

@@ -163,7 +163,7 @@ impl SharedLogin {
     }
 
     fn responses(&self) -> MutexGuard<'_, LoginResponses> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.responses.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

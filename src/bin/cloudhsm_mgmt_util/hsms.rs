@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use client::cluster::Dial;
-use cloudhsm::configure::no_config;
+use cloudhsm::configure::describe_config_error;
 use cloudhsm::console;
 use cloudhsm::dev::TypeArguments;
 use cloudhsm::testbed::{ClusterPlan, Preparation, Setup, Testbed};
@@ -44,7 +44,7 @@ impl HsmArguments {
     /// Reads the files that the arguments name.
     pub(crate) fn load(&self) -> Result<Hsms, String> {
         if let Some(path) = &self.config {
-            let config = Config::load(path).map_err(|error| no_config(&error))?;
+            let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
             console::warn(PROGRAM, config.warnings());
             let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
             return Ok(Hsms::Configured(path.clone(), dials));

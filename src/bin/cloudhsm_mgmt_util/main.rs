@@ -27,7 +27,7 @@ use clap::CommandFactory;
 use client::cluster::{Cluster, Dial, authenticated_users};
 use client::interrupt::Interrupt;
 use cloudhsm::cmu::{COMMANDS, Session, is_answer};
-use cloudhsm::command::Known;
+use cloudhsm::command::CompletionData;
 use cloudhsm::command_log::CommandLog;
 use cloudhsm::console::{self, Language, Output};
 use cloudhsm::generate::{Artifact, ManualSection, generate};
@@ -64,7 +64,7 @@ fn main() -> ExitCode {
 fn run(arguments: &Arguments) -> Result<u8, String> {
     let interrupt = Interrupt::default();
     let lines = arguments.lines()?;
-    let known = Known::default();
+    let known = CompletionData::default();
     let language = language(&known);
     let history = arguments.history();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
@@ -98,7 +98,7 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     });
     piped.stop(|| interrupt.is_raised());
     if let Some(signal) = console.ended_by() {
-        console::end_by(signal);
+        console::exit_by_signal(signal);
     }
     code
 }
@@ -120,7 +120,7 @@ fn run_session(session: &mut Session<'_>, arguments: &Arguments, config: &Config
 }
 
 /// Returns this tool's redaction, completion and hints for the console.
-fn language(known: &Known) -> Language {
+fn language(known: &CompletionData) -> Language {
     let known = known.clone();
     Language {
         redact: |line| COMMANDS.redact(line),
@@ -135,8 +135,8 @@ fn language(known: &Known) -> Language {
 /// How long Tab completion waits for the servers.
 const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
 
-fn ask_for_users(known: &Known, dials: Vec<Dial>, runtime: Rc<Runtime>) {
-    known.ask_for_users(move || runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)));
+fn ask_for_users(known: &CompletionData, dials: Vec<Dial>, runtime: Rc<Runtime>) {
+    known.fetch_users_with(move || runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)));
 }
 
 fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
@@ -152,7 +152,7 @@ fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
 fn print_artifact(artifact: Artifact) -> Result<(), String> {
     let content = generate(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())
         .map_err(text)?;
-    console::put(&content).map_err(text)
+    console::write_stdout(&content).map_err(text)
 }
 
 /// Prints a subcommand's output.

@@ -7,7 +7,7 @@ use cloudhsm::console;
 use cloudhsm::shell::{OnError, Tool, code};
 use cloudhsm::testbed::SessionOptions;
 use cloudhsm::transcript::{self, Kind, Playback, SavedText};
-use hsmd::faults::Direction;
+use hsmd::faults::FaultSpec;
 
 use crate::arguments::ScriptArguments;
 use crate::hsms::{HsmArguments, Hsms};
@@ -38,7 +38,7 @@ pub(crate) struct RecordArguments {
 
     /// Inject a fault before the session starts, such as 'server 1 refuses'; can be repeated
     #[arg(long = "fault", value_name = "FAULT", conflicts_with = "config")]
-    faults: Vec<Direction>,
+    faults: Vec<FaultSpec>,
 }
 
 const EXIT_CODES: &str = "\

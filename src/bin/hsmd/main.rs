@@ -220,13 +220,15 @@ fn usage_error(kind: ErrorKind, reason: &str) -> ! {
 }
 
 fn print_generated(artifact: Artifact) -> Result<(), String> {
-    console::put(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[]).map_err(text)?)
-        .map_err(text)
+    console::write_stdout(
+        &generate(Arguments::command(), artifact, ManualSection::Daemons, &[]).map_err(text)?,
+    )
+    .map_err(text)
 }
 
 /// Starts the log. If standard error is closed, the HSMs keep running without a log.
 fn start_log(format: LogFormat, level: LevelFilter) {
-    let logged = console::logged(level);
+    let logged = console::log_filter(level);
     let log = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         .with_writer(stderr)
@@ -320,7 +322,7 @@ fn zeroize(dir: &Path) -> Result<(), String> {
 }
 
 fn print(written: &str) -> Result<(), String> {
-    console::put(written.as_bytes()).map_err(text)
+    console::write_stdout(written.as_bytes()).map_err(text)
 }
 
 fn text(error: impl Display) -> String {

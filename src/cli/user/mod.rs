@@ -14,7 +14,7 @@ use super::password;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use crate::outcome::Effect;
-use protocol::masked::{Existing, ExtractUser, InsertUser};
+use protocol::masked::{ExtractUser, InsertUser, OnConflict};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
 use protocol::{Refusal, Secret};
 
@@ -225,7 +225,7 @@ impl Replicate {
         let object = session.run(async |cluster| cluster.send_to(number, ExtractUser { id }).await)?;
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
-        session.insert("User", InsertUser { object, existing: Existing::Replace }, session.coverage)?;
+        session.insert("User", InsertUser { object, existing: OnConflict::Replace }, session.coverage)?;
         let user = list::users(session)?.into_iter().find(|user| user.is(&self.user));
         success(Replicated { user, message: "Successfully replicated user" })
     }

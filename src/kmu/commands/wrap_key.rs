@@ -88,7 +88,7 @@ impl Action for WrapKey {
         let wrapping = self.wrapping;
         let wrap = Operation { handle, wrapping, mechanism: mechanism.clone() };
         let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
-        if described.as_ref().is_none_or(|key| key.class == KeyClass::Private) {
+        if key_attributes.as_ref().is_none_or(|key| key.class == KeyClass::Private) {
             // The DER of a private key is shorter if one of its numbers happens to be.
             session.result.measured("\" length");
         }

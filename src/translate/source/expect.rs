@@ -24,7 +24,7 @@ struct Interpreter {
 }
 
 /// The command prompts, in the forms that a pattern may use.
-const PROMPTS: [&str; 3] = ["aws-cloudhsm>", "server>", "Command:"];
+const COMMAND_PROMPTS: [&str; 3] = ["aws-cloudhsm>", "server>", "Command:"];
 
 const CONDITION: &str =
     "this line waits for a command's result, and the translation would go on after a failure too";
@@ -166,7 +166,7 @@ fn is_prompt(pattern: &str) -> bool {
     let is_part =
         |prompt: String| prompt.ends_with(&wanted) || (wanted.len() > 6 && prompt.contains(&wanted));
     // Retry prompts appear only after a failure.
-    let prompts = PROMPTS.into_iter().chain(PROMPTS).filter(|prompt| !prompt.starts_with("Retry"));
+    let prompts = COMMAND_PROMPTS.into_iter().chain(PROMPTS).filter(|prompt| !prompt.starts_with("Retry"));
     pattern == "eof" || (is_literal && prompts.map(plain).any(is_part))
 }
 

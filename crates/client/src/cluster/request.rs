@@ -11,7 +11,7 @@ use protocol::masked::MAX_BATCH_BYTES;
 use protocol::message::{Call, OperationId, Resource, Round};
 use protocol::search::KeyRef;
 use protocol::{Operation, Refusal, Request};
-use wire::frame::{self, MessageError, MAX_BATCH_CALL, MAX_CALL};
+use wire::frame::{self, MAX_BATCH_CALL, MAX_CALL, MessageError};
 
 // A full batch of masked objects must fit in one frame.
 const _: () = assert!(MAX_BATCH_BYTES + 8192 <= MAX_BATCH_CALL);

@@ -13,7 +13,7 @@ use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{DeleteKey, KeyHandle, KeySpec, Lifetime, SetKeyQuorum, ShareKey, Sharing};
 use protocol::key_templates::SetKeyTemplates;
-use protocol::masked::{OnConflict, ExtractKeys, InsertKeys, KeyCopy, MaskedObject};
+use protocol::masked::{ExtractKeys, InsertKeys, KeyCopy, MaskedObject, OnConflict};
 use protocol::release::TENTH;
 use protocol::user::ListUsers;
 use protocol::{Operation, Refusal, Since};

@@ -168,7 +168,8 @@ impl Connection {
         if let WrapMechanism::AesGcm(gcm) | WrapMechanism::CloudHsmAesGcm(gcm) = &mechanism {
             check_aad(gcm)?;
         }
-        self.send(&[key, wrapping], WrapKey { handle: key.handle, wrapping: wrapping.handle, mechanism }).await
+        self.send(&[key, wrapping], WrapKey { handle: key.handle, wrapping: wrapping.handle, mechanism })
+            .await
     }
 
     /// Creates a key from a wrapped value.

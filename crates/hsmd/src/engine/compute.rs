@@ -7,7 +7,7 @@ use crate::cryptography::data;
 use crate::cryptography::derivation::derive;
 use crate::cryptography::keys::{self, PlaintextKey};
 use crate::cryptography::signing::{self, VerifyError};
-use crate::cryptography::wrapping::{NotWrapped, WrappingKey, unwrap, unwrap_key, wrap};
+use crate::cryptography::wrapping::{KeyWrapError, WrappingKey, unwrap, unwrap_key, wrap};
 use crate::storage::vault::Vault;
 use crypto::sealing::{seal, seal_data};
 use hsm::{Computation, ComputationOutput, Material, NewKey};
@@ -42,7 +42,9 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, R
             keep(vault, keys::public(key).map_err(|_| Refusal::InvalidInput)?)
         }
         Computation::ReadPublic(key) => Ok(ComputationOutput::Bytes(open(vault, key)?.to_vec())),
-        Computation::Sign { key, mechanism, hash } => vault.sign(key, *mechanism, hash).map(ComputationOutput::Bytes),
+        Computation::Sign { key, mechanism, hash } => {
+            vault.sign(key, *mechanism, hash).map(ComputationOutput::Bytes)
+        }
         Computation::Verify { key, mechanism, hash, signature } => {
             signing::verify(&open(vault, key)?, *mechanism, hash, signature)?;
             Ok(ComputationOutput::Bytes(Vec::new()))
@@ -115,8 +117,8 @@ fn wrap_with(
     let is_rsa = mechanism.key_type() == KeyType::Rsa;
     let by = if is_rsa { WrappingKey::RsaPublic(&by) } else { WrappingKey::Aes(&by) };
     wrap(mechanism, by, value).map(ComputationOutput::Wrapped).map_err(|reason| match reason {
-        NotWrapped::KeyUnfit | NotWrapped::LengthUnfit => Refusal::KeyUnfit,
-        NotWrapped::LibraryFailed => Refusal::OutOfResources,
+        KeyWrapError::KeyUnfit | KeyWrapError::LengthUnfit => Refusal::KeyUnfit,
+        KeyWrapError::LibraryFailed => Refusal::OutOfResources,
     })
 }
 
@@ -125,7 +127,10 @@ fn decrypting<'a>(mechanism: &WrapMechanism, value: &'a [u8]) -> WrappingKey<'a>
     if is_rsa { WrappingKey::RsaPrivate(value) } else { WrappingKey::Aes(value) }
 }
 
-fn keep(vault: &Vault, PlaintextKey { attributes, value }: PlaintextKey) -> Result<ComputationOutput, Refusal> {
+fn keep(
+    vault: &Vault,
+    PlaintextKey { attributes, value }: PlaintextKey,
+) -> Result<ComputationOutput, Refusal> {
     let material = vault.encrypt_value(&value).map_err(|_| Refusal::OutOfResources)?;
     Ok(ComputationOutput::Key(Box::new(NewKey { attributes, material })))
 }

@@ -23,7 +23,7 @@ use super::shared_store::SharedStore;
 use super::status::{Counters, Status, WriteState};
 use super::store_recovery::StoreRecovery;
 use crate::storage::store::{Store, StoreError};
-use hsm::{CommandGroup, AuditCounts, Decision, Event, Hsm, SessionId, Verdict};
+use hsm::{AuditCounts, CommandGroup, Decision, Event, Hsm, SessionId, Verdict};
 use protocol::device::Member;
 use protocol::message::Round;
 use protocol::{Effect, Refusal};

@@ -122,9 +122,9 @@ impl Worker {
             }
             Work::Unmask(object) => Some(WorkOutput::Unmasked(self.vault.unmask(&object).map(Box::new))),
             Work::MaskAll(keys) => Some(WorkOutput::MaskedAll(self.vault.mask_all(keys))),
-            Work::UnmaskAll(objects) => {
-                Some(WorkOutput::UnmaskedAll(objects.iter().map(|object| self.vault.unmask(object)).collect()))
-            }
+            Work::UnmaskAll(objects) => Some(WorkOutput::UnmaskedAll(
+                objects.iter().map(|object| self.vault.unmask(object)).collect(),
+            )),
             Work::Print(of) => {
                 let prints = of.iter().map(|hash| self.vault.password_fingerprints(hash)).collect();
                 Some(WorkOutput::Printed { of, family: self.vault.family(), prints })

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::view::Digest;
-use hsm::{CertificateVersion, OfferedKey, OfferedCertificate, Version};
+use hsm::{CertificateVersion, OfferedCertificate, OfferedKey, Version};
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
 use protocol::stored_certificate::CertificateId;

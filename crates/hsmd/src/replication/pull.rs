@@ -14,7 +14,7 @@ use super::membership::EXPORTER;
 use super::message::{PEER, PeerRejectedError, PeerRequest, PeerResponse, ProofResponse};
 use super::view::{BUCKETS, Digest, View};
 use crate::engine::reservations::ChangeWatch;
-use hsm::{CopiedObject, CopiedKey, ReplicationOutcome, Hsm, OfferedKey, VersionOrder};
+use hsm::{CopiedKey, CopiedObject, Hsm, OfferedKey, ReplicationOutcome, VersionOrder};
 use protocol::Refusal;
 use protocol::device::Member;
 use protocol::key::KeyHandle;

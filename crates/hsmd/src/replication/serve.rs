@@ -18,7 +18,7 @@ use hsm::{CopiedObject, Version};
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
 use protocol::release::SECOND;
-use wire::frame::{self, Frames, MessageError, MAX_CALL, MAX_HELLO};
+use wire::frame::{self, Frames, MAX_CALL, MAX_HELLO, MessageError};
 use wire::link::{Address, Link};
 
 type Connection = Frames<TlsStream<TcpStream>>;

@@ -13,7 +13,7 @@ use prometheus_client::registry::Registry;
 
 use hsm::Totals;
 use hsmd::engine::status::{Counters, Status, WriteState};
-use hsmd::serving::probe::Sight;
+use hsmd::serving::probe::ProbeReport;
 
 #[expect(deprecated, reason = "keeps the earlier paths")]
 pub use crate::deprecated::troubles;
@@ -33,7 +33,7 @@ enum Kind {
 
 /// The source of a metric's value. Only the first is available when an HSM's engine does not respond.
 enum Source {
-    Sight(fn(&Sight) -> u64),
+    Sight(fn(&ProbeReport) -> u64),
     Status(fn(&Status) -> u64),
     Totals(fn(&Totals) -> u64),
     Counters(fn(&Counters) -> u64),
@@ -111,7 +111,7 @@ fn takes_changes(status: &Status) -> u64 {
 }
 
 /// Renders the metrics in the OpenMetrics text format.
-pub fn metrics(samples: Vec<Sight>) -> Result<String, fmt::Error> {
+pub fn metrics(samples: Vec<ProbeReport>) -> Result<String, fmt::Error> {
     let mut registry = Registry::with_prefix("hsmd");
     registry.register_collector(Box::new(Page(samples)));
     let mut page = String::new();
@@ -129,7 +129,7 @@ pub enum Waiting {
 }
 
 /// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy.
-pub fn health_problems(samples: &[Sight], waiting: Waiting) -> String {
+pub fn health_problems(samples: &[ProbeReport], waiting: Waiting) -> String {
     let lines = samples.iter().filter_map(|sample| {
         let problem = match (sample.status.map(|status| status.changes), waiting) {
             (Some(WriteState::Taken), _) | (Some(WriteState::NotInitialized), Waiting::IsWell) => {
@@ -147,7 +147,7 @@ pub fn health_problems(samples: &[Sight], waiting: Waiting) -> String {
 }
 
 #[derive(Debug)]
-struct Page(Vec<Sight>);
+struct Page(Vec<ProbeReport>);
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
@@ -196,7 +196,7 @@ impl Page {
 }
 
 impl Source {
-    fn value(&self, sample: &Sight) -> Option<u64> {
+    fn value(&self, sample: &ProbeReport) -> Option<u64> {
         let status = sample.status.as_ref();
         match self {
             Self::Sight(definition) => Some(definition(sample)),
