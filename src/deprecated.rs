@@ -243,7 +243,7 @@ impl crate::command::CompletionData {
     /// The earlier name of [`fetch_users_with`](Self::fetch_users_with).
     #[deprecated = "use `fetch_users_with`"]
     pub fn ask_for_users(&self, fetch: impl Fn() -> Vec<Option<Vec<protocol::user::UserRow>>> + 'static) {
-        self.fetch_users_with(fetch)
+        self.fetch_users_with(fetch);
     }
 }
 

@@ -19,7 +19,7 @@ pub(crate) fn run(bytes: &[u8]) {
     match vault.unmask(bytes) {
         Ok(_) => assert!(SEALED_OBJECTS.contains(&bytes), "nobody made this object"),
         Err(Refusal::MaskedObjectForeign | Refusal::MaskedObjectInvalid) => {
-            assert!(!SEALED_OBJECTS.contains(&bytes))
+            assert!(!SEALED_OBJECTS.contains(&bytes));
         }
         Err(other) => panic!("{other:?}"),
     }

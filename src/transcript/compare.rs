@@ -114,7 +114,7 @@ impl Comparison {
             let expected = old.get(step.old_range()).unwrap_or_default();
             match step {
                 DiffOp::Equal { .. } => {
-                    changes.extend(expected.iter().map(|part| Change::Same(part.text.to_owned())))
+                    changes.extend(expected.iter().map(|part| Change::Same(part.text.to_owned())));
                 }
                 DiffOp::Delete { .. } | DiffOp::Insert { .. } | DiffOp::Replace { .. } => {
                     self.align_wildcards(

@@ -44,7 +44,7 @@ impl KillPoint {
         };
         while !is_reached(changes, last) && !answered.load(Ordering::Relaxed) {
             if matches!(self, Self::Change(_)) && watch.has_changed() {
-                changes = changes + 1;
+                changes += 1;
                 last = Instant::now();
             } else {
                 sleep(Duration::from_micros(20));

@@ -112,7 +112,7 @@ fn one_hsm_under_two_names_is_refused() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     edit_servers(&cluster, |servers| {
-        servers[1]["hostname"] = without_third_number(&cluster.address(0)).into()
+        servers[1]["hostname"] = without_third_number(&cluster.address(0)).into();
     });
     for (program, code) in [(console as fn(&[&str]) -> Command, 3), (kmu, 255)] {
         let output = run(&mut program(&[utf8(&cluster.config())]), "listUsers\n").with_code(code).stdout;

@@ -6,8 +6,8 @@ use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof};
 use proptest::sample::Index;
 use proptest::test_runner::TestRunner;
-use service::front::auth::AccessPolicy;
-use service::front::limits::Limits;
+use service::api::auth::AccessPolicy;
+use service::api::limits::Limits;
 
 use crate::cbor;
 use crate::client::{Connection, get, post, round_trip};

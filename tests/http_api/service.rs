@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use hsmd::storage::settings::HashCost;
 use service::account::{Account, Options};
-use service::front::ApiServer;
-use service::front::auth::credentials::Credentials;
-use service::front::auth::{AccessPolicy, Authenticator};
-use service::front::limits::Limits;
-use service::front::listening::Listener;
+use service::api::ApiServer;
+use service::api::auth::credentials::Credentials;
+use service::api::auth::{AccessPolicy, Authenticator};
+use service::api::limits::Limits;
+use service::api::listener::Listener;
 use service::model::names::Region;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;

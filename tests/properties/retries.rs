@@ -163,7 +163,7 @@ impl Person {
     fn happens(&mut self, action: &Action) {
         match action.what {
             UserChange::Create(index) => {
-                (self.created, self.password) = (Some((action.officer, index)), Some(index))
+                (self.created, self.password) = (Some((action.officer, index)), Some(index));
             }
             UserChange::Change(index) | UserChange::Copy(index) => self.password = Some(index),
             UserChange::Delete => (self.password, self.was_deleted) = (None, true),

@@ -16,7 +16,7 @@ use protocol::{Operation as HsmOperation, Secret};
 use serde_json::{Value, json};
 use service::account::operation::{Encode, Operation};
 use service::account::{Account, Options, Ports};
-use service::failure::ApiError;
+use service::error::ApiError;
 use service::model::decode::DecodeError;
 use service::model::names::{AvailabilityZone, Region, SubnetId};
 use tempfile::TempDir;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use protocol::user::UserType;
 use serde_json::{Value, json};
 use service::account::operation::Operation;
-use service::failure::ApiError;
+use service::error::ApiError;
 use service::model::names::{ClusterId, HsmId};
 use tokio::time::sleep;
 

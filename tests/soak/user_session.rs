@@ -75,7 +75,7 @@ impl UserSession {
                 ReconnectOutcome::Trusted { .. } => drop(self.out.insert(server)),
                 ReconnectOutcome::No => {}
                 ReconnectOutcome::Limited => {
-                    self.violation(&format!("server {server} has not proved its cluster"))
+                    self.violation(&format!("server {server} has not proved its cluster"));
                 }
             }
         }

@@ -321,7 +321,7 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
     {
         match fenced {
             Ok(Fenced { has_key: true }) => {
-                results.push((number, send_to_one(cluster, number, DeleteKey { handle }).await))
+                results.push((number, send_to_one(cluster, number, DeleteKey { handle }).await));
             }
             Ok(Fenced { has_key: false }) | Err(ServerError::Refused(Refusal::OlderRelease)) => {}
             Err(error) => results.push((number, Err(error))),

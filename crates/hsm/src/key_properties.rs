@@ -24,7 +24,7 @@ impl Context<'_> {
 impl Hsm {
     pub(super) fn set_properties(&mut self, handle: KeyHandle, properties: &KeyProperties) {
         self.track_changes(&[handle], |hsm| {
-            hsm.keys.change(handle, |key| key.properties = properties.clone())
+            hsm.keys.change(handle, |key| key.properties = properties.clone());
         });
     }
 

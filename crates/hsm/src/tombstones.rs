@@ -114,7 +114,7 @@ impl Hsm {
 
     pub(super) fn apply_creation(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
         self.with_tombstone(handle, |hsm| {
-            hsm.track_changes(&[handle], |hsm| hsm.insert_key(handle, key, session))
+            hsm.track_changes(&[handle], |hsm| hsm.insert_key(handle, key, session));
         });
     }
 

@@ -111,7 +111,7 @@ impl KeyTable {
                 Err(error) if error.is_gone() => self.remove(reference),
                 // A session key ends with its connection, and must not fail every later listing.
                 Err(error @ client::Error::Unreachable(_)) if lifetime == Lifetime::Session => {
-                    outage = Some(error)
+                    outage = Some(error);
                 }
                 Err(error) => return Err(error.into()),
             }

@@ -61,7 +61,7 @@ impl Action for GenSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         match self.kind {
             RequestedKey::Supported(spec) => {
-                self.template.generate(session, spec, Report { call: CALL, details: details })
+                self.template.generate(session, spec, Report { call: CALL, details })
             }
             RequestedKey::WrongSize => unsupported_key(session, CALL, Refusal::PolicyViolation.into()),
             RequestedKey::Rc4 => {

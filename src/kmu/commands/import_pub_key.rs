@@ -39,7 +39,7 @@ impl Action for ImportPubKey {
             id: template.id,
             lifetime: template.lifetime,
         };
-        let report = Report { call: "CreatePublicKey", details: details };
+        let report = Report { call: "CreatePublicKey", details };
         let candidates = logged_in_first(&session.cluster);
         let printed = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
         printed.map_err(|stop| {

@@ -166,9 +166,9 @@ fn slow_commit(testbed: &Testbed) {
             let prepared = cluster.prepare(&[0], &request, &mut supervisor).await;
             let time = LEASE + Duration::from_secs(1);
             if is_waiting {
-                path.cut(Direction::Request, time)
+                path.cut(Direction::Request, time);
             } else {
-                path.hold_request(0, time)
+                path.hold_request(0, time);
             }
             cluster.commit(prepared, &request, &mut supervisor).await
         });

@@ -28,7 +28,7 @@ pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result
         match spec.parse::<FaultSpec>().map_err(|error| error.to_string())?.what {
             FaultKind::Condition(condition) => gate.set_condition(condition, id).await,
             FaultKind::Door(fault) => {
-                gate.set_connection_fault(fault, id).await.map_err(|error| error.to_string())?
+                gate.set_connection_fault(fault, id).await.map_err(|error| error.to_string())?;
             }
             FaultKind::Fault(requests, fault) => gate.fail_after(requests, fault, id),
             FaultKind::Restarts => gate.hang_up().await,

@@ -70,7 +70,7 @@ impl ErrorQueue {
                     (functions.ERR_set_error)(self.library, reason, ptr::null());
                 }
                 Functions::Legacy(functions) => {
-                    (functions.ERR_put_error)(self.library, 0, reason, c"".as_ptr(), 0)
+                    (functions.ERR_put_error)(self.library, 0, reason, c"".as_ptr(), 0);
                 }
             }
             (libcrypto.ERR_add_error_data)(1, message.as_ptr());
