@@ -23,7 +23,7 @@ pub(crate) struct Contents {
 pub(crate) enum Change {
     CreateUser(UserType, String),
     DeleteUser(UserType, String),
-    ChangePassword(UserType, String, String),
+    SetPassword(UserType, String, String),
     GenerateKey,
     Share(KeyHandle, UserId),
     Label(KeyHandle, String),
@@ -89,7 +89,7 @@ impl Change {
             2 => return Some(Self::CreateUser(UserType::Co, "idle".to_owned())),
             3 => return Some(Self::DeleteUser(UserType::Cu, name)),
             // Only this user's password changes, because the test logs in as the others.
-            4 => return Some(Self::ChangePassword(UserType::Co, "idle".to_owned(), password)),
+            4 => return Some(Self::SetPassword(UserType::Co, "idle".to_owned(), password)),
             _ => {}
         }
         if !console.names(server).await.contains(&name) {
@@ -116,7 +116,7 @@ impl Change {
                 console.send(server, create).await.map(drop)
             }
             Self::DeleteUser(user_type, name) => console.send(server, DeleteUser { user_type, name }).await,
-            Self::ChangePassword(user_type, name, password) => {
+            Self::SetPassword(user_type, name, password) => {
                 let password = secret(&password);
                 console.send(server, ChangePassword { user_type, name, password, second_factor: None }).await
             }
@@ -147,7 +147,7 @@ impl Change {
                 Self::Share(handle, _) | Self::Label(handle, _) | Self::DeleteKey(handle) => {
                     rest.keys.remove(handle);
                 }
-                Self::CreateUser(user_type, name) | Self::ChangePassword(user_type, name, _) => {
+                Self::CreateUser(user_type, name) | Self::SetPassword(user_type, name, _) => {
                     rest.users.remove(&(*user_type, name.clone()));
                 }
                 Self::DeleteUser(user_type, name) => {
@@ -170,7 +170,7 @@ impl Change {
             Self::DeleteKey(handle) => !after.keys.contains_key(handle),
             Self::Share(handle, _) => !after.keys[handle].1.is_empty(),
             // The new value may equal the old one.
-            Self::ChangePassword(..) | Self::Label(..) => true,
+            Self::SetPassword(..) | Self::Label(..) => true,
         }
     }
 }

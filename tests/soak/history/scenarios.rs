@@ -250,5 +250,5 @@ fn alice(testbed: &Testbed) -> Actor {
 
 /// Retries a call, because an HSM on a busy machine may be too slow at times.
 fn retry<T>(actor: &Actor, call: impl AsyncFn(&mut Connection) -> Result<T, Error>) -> T {
-    (0..50).find_map(|_| actor.client.run(&call).ok()).unwrap()
+    (0..50).find_map(move |_| actor.client.run(&call).ok()).unwrap()
 }
