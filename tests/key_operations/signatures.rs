@@ -3,9 +3,9 @@
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 
-use client::Error;
 use client::ops::SignatureAlgorithm::{Hashed, Mac, Prehashed, Raw};
-use client::ops::{EcdsaFormat, InputError, Usage};
+use client::ops::{EcdsaFormat, InputError, LoadedKey, SignatureAlgorithm, Usage};
+use client::{Client, Error};
 use key_file::encoding::public_key_of;
 use protocol::Refusal;
 use protocol::cipher::MacMechanism;
@@ -48,7 +48,6 @@ fn each_algorithm_takes_exactly_its_keys_and_detects_every_change() {
         (secret(KeySpec::Aes { bytes: 16 }), &[Mac(MacMechanism::AesCmac)]),
         (secret(KeySpec::GenericSecret { bytes: 32 }), &[Mac(MacMechanism::Hmac(Sha256))]),
     ];
-    let data = [7; 64];
     for ([public, private], supported) in &keys {
         for algorithm in keys.iter().flat_map(|(_, algorithms)| algorithms.iter().copied()) {
             let case = format!("{algorithm:?} with {:?}", private.attributes.key_type);
@@ -56,33 +55,34 @@ fn each_algorithm_takes_exactly_its_keys_and_detects_every_change() {
                 assert_eq!(private.signer(algorithm).err(), Some(InputError::KeyType), "{case}");
                 continue;
             }
-            let signer = private.signer(algorithm).unwrap();
-            let signature = client.sign(signer.clone(), &data).unwrap();
-            assert_eq!(signature.len(), signer.signature_len(), "{case}");
-            let verify =
-                |data: &[u8], signature: &[u8]| client.verify(public.verifier(algorithm)?, data, signature);
-            verify(&data, &signature).unwrap();
-            let mut altered = signature.clone();
-            altered[9] ^= 1;
-            let wrong = [
-                (&[8; 64], &signature[..]),
-                (&data, &altered),
-                (&data, &signature[2..]),
-                (&data, &[]),
-                (&data, &[1; 70_000]),
-            ];
-            for (data, signature) in wrong {
-                let result = verify(data, signature);
-                assert!(matches!(result, Err(Error::Refused(Refusal::BadSignature))), "{case}: {result:?}");
-            }
-            if !matches!(algorithm, Mac(_)) {
-                assert_eq!(
-                    public.signer(algorithm).err(),
-                    Some(InputError::NotPermitted(Usage::Sign)),
-                    "{case}"
-                );
-            }
+            check_round_trip(&client, algorithm, public, private);
         }
+    }
+}
+
+fn check_round_trip(client: &Client, algorithm: SignatureAlgorithm, public: &LoadedKey, private: &LoadedKey) {
+    let case = format!("{algorithm:?} with {:?}", private.attributes.key_type);
+    let data = [7; 64];
+    let signer = private.signer(algorithm).unwrap();
+    let signature = client.sign(signer.clone(), &data).unwrap();
+    assert_eq!(signature.len(), signer.signature_len(), "{case}");
+    let verify = |data: &[u8], signature: &[u8]| client.verify(public.verifier(algorithm)?, data, signature);
+    verify(&data, &signature).unwrap();
+    let mut altered = signature.clone();
+    altered[9] ^= 1;
+    let wrong = [
+        (&[8; 64], &signature[..]),
+        (&data, &altered),
+        (&data, &signature[2..]),
+        (&data, &[]),
+        (&data, &[1; 70_000]),
+    ];
+    for (data, signature) in wrong {
+        let result = verify(data, signature);
+        assert!(matches!(result, Err(Error::Refused(Refusal::BadSignature))), "{case}: {result:?}");
+    }
+    if !matches!(algorithm, Mac(_)) {
+        assert_eq!(public.signer(algorithm).err(), Some(InputError::NotPermitted(Usage::Sign)), "{case}");
     }
 }
 
