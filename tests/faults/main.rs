@@ -136,11 +136,7 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
             let missing: Vec<usize> = changed.missing.iter().map(|(number, _)| *number).collect();
             match (round, choice) {
                 (Round::DryRun, Choice::Stop | Choice::Veto) => {
-                    assert_eq!(
-                        (changed.done.as_slice(), missing.as_slice()),
-                        (&[][..], &[][..]),
-                        "{context}"
-                    );
+                    assert_eq!((changed.done.len(), missing.len()), (0, 0), "{context}");
                 }
                 (Round::DryRun, Choice::LeaveOut | Choice::Retry) => {
                     assert_eq!((changed.done.as_slice(), missing), (&others[..], vec![faulty]), "{context}");
@@ -151,11 +147,8 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
                 }
                 // The commit was sent, so it may still be in flight whatever the server responds later.
                 (Round::Commit, _) => {
-                    assert_eq!(
-                        (changed.done.as_slice(), changed.unknown),
-                        (&others[..], vec![faulty]),
-                        "{context}"
-                    );
+                    assert_eq!(changed.done, others, "{context}");
+                    assert_eq!(changed.unknown, [faulty], "{context}");
                 }
             }
             changed.done.iter().for_each(|number| users[*number] += 1);

@@ -235,7 +235,7 @@ impl ExpectedApprovals {
             Change::SetM(Service::UserManagement, m) => self.m[0] = *m,
             Change::SetM(_, m) => self.m[1] = *m,
             Change::Delete(name) => self.present.retain(|officer, _| NAMES[*officer] != *name),
-            Change::Create(_) | Change::ChangePassword(_) => {}
+            Change::Create(_) | Change::SetPassword(_) => {}
         }
     }
 }

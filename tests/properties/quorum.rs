@@ -124,7 +124,7 @@ pub(crate) enum Change {
     Create(&'static str),
     Delete(&'static str),
     /// Changes an officer's password, possibly the caller's own.
-    ChangePassword(usize),
+    SetPassword(usize),
     SetM(Service, u8),
 }
 
@@ -162,7 +162,7 @@ fn what() -> impl Strategy<Value = Change> {
     prop_oneof![
         4 => name().prop_map(Change::Create),
         2 => name().prop_map(Change::Delete),
-        2 => (0..NAMES.len()).prop_map(Change::ChangePassword),
+        2 => (0..NAMES.len()).prop_map(Change::SetPassword),
         2 => (service, 1..5_u8).prop_map(|(service, m)| Change::SetM(service, m)),
     ]
 }
@@ -182,7 +182,7 @@ impl Change {
                 Request::CreateUser(CreateUser { user_type, name, password, second_factor })
             }
             Self::Delete(name) => Request::DeleteUser(DeleteUser { user_type, name: (*name).to_owned() }),
-            Self::ChangePassword(officer) => {
+            Self::SetPassword(officer) => {
                 let name = NAMES[*officer].to_owned();
                 Request::ChangePassword(ChangePassword { user_type, name, password, second_factor })
             }
@@ -195,7 +195,7 @@ impl Change {
     }
 
     pub(crate) fn is_own(&self, caller: usize) -> bool {
-        matches!(self, Self::ChangePassword(officer) if *officer == caller)
+        matches!(self, Self::SetPassword(officer) if *officer == caller)
     }
 }
 

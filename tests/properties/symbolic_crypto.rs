@@ -177,10 +177,7 @@ fn computed(what: &Computation) -> Result<ComputationOutput, Refusal> {
         }
         Computation::ReadPublic(key) => Ok(ComputationOutput::Bytes(key.wrapped.0.clone())),
         Computation::Sign { key, hash, .. } => Ok(ComputationOutput::Bytes(signature(key, hash))),
-        Computation::Verify { key, hash, signature: given, .. } => {
-            let is_right = *given == signature(key, hash);
-            if is_right { Ok(ComputationOutput::Bytes(Vec::new())) } else { Err(Refusal::BadSignature) }
-        }
+        Computation::Verify { key, hash, signature: given, .. } => verify(key, hash, given),
         Computation::Encrypt { key, mechanism, data } => {
             let value = Value::from_bytes(data.expose()).ok_or(Refusal::InvalidInput)?;
             wrap(key, &as_wrapping(mechanism)?, value)
@@ -201,11 +198,13 @@ fn computed(what: &Computation) -> Result<ComputationOutput, Refusal> {
             ))
         }
         Computation::Random(bytes) => Ok(ComputationOutput::Bytes(vec![4; *bytes as usize])),
-        Computation::VerifyCode { key, data, code, .. } => {
-            let is_right = *code == signature(key, data.expose());
-            if is_right { Ok(ComputationOutput::Bytes(Vec::new())) } else { Err(Refusal::BadSignature) }
-        }
+        Computation::VerifyCode { key, data, code, .. } => verify(key, data.expose(), code),
     }
+}
+
+fn verify(key: &Material, data: &[u8], given: &[u8]) -> Result<ComputationOutput, Refusal> {
+    let is_valid = given == signature(key, data);
+    if is_valid { Ok(ComputationOutput::Bytes(Vec::new())) } else { Err(Refusal::BadSignature) }
 }
 
 /// Maps a cipher to the equivalent wrapping mechanism. The block modes have none.

@@ -149,7 +149,7 @@ impl TestCluster {
     pub async fn inject(&mut self, direction: &FaultSpec) {
         let number = direction.server.unwrap_or(0);
         match &direction.what {
-            FaultKind::Door(door) => self.relays[number].set_connection_fault(*door).await.unwrap(),
+            FaultKind::Door(fault) => self.relays[number].set_connection_fault(*fault).await.unwrap(),
             FaultKind::Fault(calls, fault) => self.relays[number].fail_after(*calls, *fault),
             FaultKind::Restarts => self.restart(number).await,
             FaultKind::Lacks(lost) => self.hsms[number].as_ref().unwrap().lose(lost.clone()).await.unwrap(),
