@@ -143,21 +143,21 @@ fn disturb_network(context: &Context) {
             context.runtime.block_on(async { context.relays.lock().await[relay].fail_after(calls, fault) });
             continue;
         }
-        let door = random.weighted(&[
+        let fault = random.weighted(&[
             (2, ConnectionFault::Refuses),
             (1, ConnectionFault::StallsInHandshake),
             (1, ConnectionFault::SpeaksNoTls),
         ]);
-        context.report.count(&format!("cut: {door:?}"));
-        set_door(context, relay, door);
+        context.report.count(&format!("cut: {fault:?}"));
+        set_connection_fault(context, relay, fault);
         context.pause(time);
-        set_door(context, relay, ConnectionFault::Open);
+        set_connection_fault(context, relay, ConnectionFault::Open);
     }
-    (0..SERVERS).for_each(|relay| set_door(context, relay, ConnectionFault::Open));
+    (0..SERVERS).for_each(|relay| set_connection_fault(context, relay, ConnectionFault::Open));
 }
 
-fn set_door(context: &Context, relay: usize, door: ConnectionFault) {
+fn set_connection_fault(context: &Context, relay: usize, fault: ConnectionFault) {
     context
         .runtime
-        .block_on(async { context.relays.lock().await[relay].set_connection_fault(door).await.unwrap() });
+        .block_on(async { context.relays.lock().await[relay].set_connection_fault(fault).await.unwrap() });
 }

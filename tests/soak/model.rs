@@ -91,7 +91,7 @@ impl KeyModel {
     }
 }
 
-/// What an error means for the model.
+/// The effect of an error on the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
     /// Nothing was changed.

@@ -110,7 +110,7 @@ mod tests {
     use crate::provisioning::init::{self, Names, NewCluster};
     use crate::provisioning::pki::CaChoice;
     use crate::replication::view::Digest;
-    use crate::storage::folder::{HsmDirectory, read_settings};
+    use crate::storage::directory::{HsmDirectory, read_settings};
     use crate::storage::settings::HashCost;
 
     fn new() -> NewCluster {
@@ -124,9 +124,9 @@ mod tests {
         }
     }
 
-    fn membership(folder: &Path) -> Membership {
-        let members = read_settings(folder).unwrap().members;
-        let HsmDirectory { hsm, key, certificates, .. } = HsmDirectory::open(folder).unwrap();
+    fn membership(directory: &Path) -> Membership {
+        let members = read_settings(directory).unwrap().members;
+        let HsmDirectory { hsm, key, certificates, .. } = HsmDirectory::open(directory).unwrap();
         let name = &certificates.manufacturer_root.0;
         Membership::new(hsm.identity(), name, &members, &certificates, Attester::new(&key).unwrap()).unwrap()
     }

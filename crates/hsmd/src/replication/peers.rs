@@ -1,4 +1,4 @@
-//! What an HSM knows of the other members, for scheduling and monitoring.
+//! The known state of the other members, for scheduling and monitoring.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
