@@ -42,12 +42,12 @@ pub fn read(line: &str) -> Result<Line, (bool, String)> {
     parse(line).map_err(|error| (error.is_help, error.text))
 }
 
-/// Why a line is no command to run.
+/// A line is not a command to run.
 pub(crate) struct LineError {
     /// Whether the line asked for the help that `text` is.
     pub(crate) is_help: bool,
     pub(crate) text: String,
-    /// What to type instead of a command of the old tools.
+    /// The command that replaces a command of the older tools.
     pub(crate) successor: Option<String>,
     kind: outcome::ErrorKind,
 }
@@ -61,7 +61,7 @@ impl LineError {
     }
 }
 
-/// As [`read`], with a typed error.
+/// Works like [`read`], with a typed error.
 pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
     let usage =
         |text: String| LineError { is_help: false, text, successor: None, kind: outcome::ErrorKind::Usage };

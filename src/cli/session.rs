@@ -33,7 +33,7 @@ pub struct Session<'a> {
     pub coverage: Coverage,
     /// Whether `CLOUDHSM_PIN` has the password for a `login` of its user.
     pub(crate) takes_pin: bool,
-    /// What the current command has done so far.
+    /// The effects of the current command so far.
     pub(crate) result: CommandResult,
     current: ClusterEntry,
     others: Vec<ClusterEntry>,

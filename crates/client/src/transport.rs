@@ -49,7 +49,7 @@ pub enum UnwrapValueError {
     #[error(transparent)]
     NotDone(#[from] DispatchError),
     /// The response was not sealed for this caller.
-    #[error("the HSM's answer cannot be decrypted")]
+    #[error("the HSM's response cannot be decrypted")]
     Unreadable,
 }
 

@@ -22,7 +22,7 @@ const NEW_STACK: usize = 2 * 1024 * 1024;
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 thread_local! {
-    /// It has no destructor, and so lasts as long as its thread.
+    /// The address range of the stack. The value has no destructor, so it lasts as long as its thread.
     static STACK: Range<usize> = stack().unwrap_or_default();
 }
 

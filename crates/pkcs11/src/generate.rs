@@ -71,13 +71,13 @@ pub(crate) fn key_pair(
         }
         PairGenerator::MlDsa => (KeyType::MlDsa, ml_dsa(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET]),
     };
-    let private_shape = if key_type == KeyType::MlDsa { consumed } else { &[] };
-    let of_public = (KeyClass::Public, key_type);
-    let of_private = (KeyClass::Private, key_type);
-    let public_properties = public.properties(of_public)?;
-    let private_properties = private.properties(of_private)?;
-    let public = public.for_new(&slot.restrictions(), of_public, Flags::default(), consumed)?;
-    let private = private.for_new(&slot.restrictions(), of_private, Flags::default(), private_shape)?;
+    let private_consumed = if key_type == KeyType::MlDsa { consumed } else { &[] };
+    let public_kind = (KeyClass::Public, key_type);
+    let private_kind = (KeyClass::Private, key_type);
+    let public_properties = public.properties(public_kind)?;
+    let private_properties = private.properties(private_kind)?;
+    let public = public.for_new(&slot.restrictions(), public_kind, Flags::default(), consumed)?;
+    let private = private.for_new(&slot.restrictions(), private_kind, Flags::default(), private_consumed)?;
     // The two keys are copied to the other HSMs together, or stay together on one.
     if public.lifetime != private.lifetime {
         return Err(Error::TemplateInconsistent.about("CKA_TOKEN differs between the two keys"));

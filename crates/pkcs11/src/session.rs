@@ -235,12 +235,12 @@ impl Session {
             (max, ..) => capacity.check_fits(max),
         };
         let cipher = take(entry, fits)?;
-        let done = cipher.clone().finish(&self.slot, last)?;
-        if capacity.check_fits(done.len()).is_err() {
+        let output = cipher.clone().finish(&self.slot, last)?;
+        if capacity.check_fits(output.len()).is_err() {
             *entry = Some(cipher);
-            return Err(Error::TooShort(done.len()));
+            return Err(Error::TooShort(output.len()));
         }
-        Ok(done)
+        Ok(output)
     }
 
     fn active(&self) -> MutexGuard<'_, Active> {

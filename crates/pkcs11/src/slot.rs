@@ -89,7 +89,7 @@ impl Slot {
 
     /// Logs a crypto user in, for all sessions.
     pub(crate) fn log_in(&self, pin: &[u8]) -> Result<(), Error> {
-        let _logging = lock(&self.login_lock);
+        let _guard = lock(&self.login_lock);
         if self.is_logged_in() {
             return Err(Error::AlreadyLoggedIn);
         }
@@ -101,7 +101,7 @@ impl Slot {
     }
 
     pub(crate) fn log_out(&self) -> Result<(), Error> {
-        let _logging = lock(&self.login_lock);
+        let _guard = lock(&self.login_lock);
         if !self.is_logged_in() {
             return Err(Error::NotLoggedIn);
         }
