@@ -23,9 +23,10 @@ pub enum DevError {
     Init(#[from] InitError),
     /// The directory does not hold a cluster.
     #[error(transparent)]
+    #[doc(alias = "Directory")]
     Folder(#[from] DirectoryError),
     /// The HSM in this directory failed to start.
-    #[error("{folder}: {1}", folder = .0.display())]
+    #[error("{directory}: {1}", directory = .0.display())]
     Run(PathBuf, RunError),
     /// The configuration in the directory is invalid.
     #[error(transparent)]

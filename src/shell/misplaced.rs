@@ -94,7 +94,7 @@ mod tests {
     use super::{Prompt, advice, for_command_line};
 
     #[test]
-    fn a_word_is_sent_where_it_belongs() {
+    fn a_misplaced_word_gets_a_hint() {
         let prompt = Some("Type the command without the prompt before it");
         for (word, at_console, at_keys) in [
             ("aws-cloudhsm>", prompt, prompt),

@@ -37,7 +37,7 @@ mod tests {
     use super::expected;
 
     #[test]
-    fn a_start_may_be_saved_whole_in_part_or_not_at_all() {
+    fn the_banner_may_be_saved_whole_in_part_or_not_at_all() {
         let shown = "Connecting\n\nConnected\nE2E enabled\n";
         assert_eq!(expected(&[""; 0], shown), "");
         assert_eq!(expected(&["", "else"], shown), "");

@@ -164,7 +164,7 @@ mod tests {
     use crate::transcript::part::{CAUTION, SHORTHAND};
 
     #[test]
-    fn wildcards_stand_for_anything_within_a_line() {
+    fn a_wildcard_matches_any_text_within_a_line() {
         let expected = "same\n0x[..]\nend\n";
         assert_eq!(with_wildcards(expected, "same\n0xab\nend\n"), expected);
         assert_eq!(with_wildcards(expected, "same\nmore\n0xab\nend\n"), "same\nmore\n0x[..]\nend\n");
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_stands_for_one_value() {
+    fn a_name_matches_only_one_value() {
         let expected = "a\n0x[=k]\nb\n0x[=k]\n";
         assert_eq!(with_wildcards(expected, "a\n0x12\nb\n0x12\n"), expected);
         assert_eq!(with_wildcards(expected, "a\n0x12\nb\n0x13\n"), "a\n0x[=k]\nb\n0x13\n");
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_stands_for_the_banner_to_the_byte() {
+    fn the_shorthand_matches_only_the_exact_banner() {
         let shown = |banner: &str| format!("a\n{banner}Do you?y\nb\n");
         let expected = shown(SHORTHAND);
         assert_eq!(with_wildcards(&expected, &shown(CAUTION)), expected);
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_compared_as_people_save_it() {
+    fn a_saved_file_is_compared_by_its_words() {
         let printed = format!("a\n{CAUTION}Id\t\tName\t  \n\nKey: 0x12\nend\n");
         let copied = printed.replace('\t', "        ");
         let trimmed: String = printed.lines().map(|line| format!("{}\n", line.trim_end())).collect();
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn both_forms_of_the_banner_stay() {
+    fn both_forms_of_the_banner_are_kept() {
         let both = format!("a\n{SHORTHAND}b\n{CAUTION}c\n");
         assert_eq!(
             with_wildcards(&both, &format!("a\n{CAUTION}b\n{CAUTION}d\n")),
@@ -225,7 +225,7 @@ mod tests {
 
     /// Comparing each line with every other would take minutes.
     #[test]
-    fn many_lines_too_many_are_compared_soon() {
+    fn long_differences_are_compared_in_linear_time() {
         let lines = |name: &str| (0..4_000).map(|at| format!("{name} {at}\n")).collect::<String>();
         assert_eq!(with_wildcards(&lines("a [..]"), &lines("b")), lines("b"));
         assert_eq!(as_saved(&lines("a"), "b\n"), "b\n");

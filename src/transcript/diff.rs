@@ -132,7 +132,7 @@ mod tests {
     use super::diff;
 
     #[test]
-    fn blanks_are_shown_where_nothing_else_differs() {
+    fn whitespace_is_shown_where_nothing_else_differs() {
         assert_eq!(diff("a b\n", "a b\n", "x"), "");
         assert_eq!(
             diff("a b\nc\n", "a\tb \nd\n", "x"),

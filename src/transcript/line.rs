@@ -100,7 +100,7 @@ mod tests {
     use super::{answer, command, redacted};
 
     #[test]
-    fn prompts_and_questions_are_told_from_output() {
+    fn prompts_are_distinguished_from_output() {
         assert_eq!(command("aws-cloudhsm>listUsers"), Some(("aws-cloudhsm>", "listUsers")));
         assert_eq!(command("server12> exit"), Some(("server12>", " exit")));
         assert_eq!(command("Command:  listUsers"), Some(("Command:", "  listUsers")));

@@ -65,7 +65,7 @@ mod tests {
     use super::Mask;
 
     #[test]
-    fn passwords_are_hidden_wherever_they_stand() {
+    fn passwords_are_masked_in_every_position() {
         let mask = Mask::of("aws-cloudhsm>loginHSM CO admin officer123\nEnter password: typed1234\n");
         for line in [
             "aws-cloudhsm>createUser CU alice secret123",

@@ -129,7 +129,7 @@ Key Hash: ***
     }
 
     #[test]
-    fn a_script_is_free_of_passwords_if_others_hold_them() {
+    fn a_password_from_the_environment_is_not_typed() {
         let script = "# loginHSM CO admin x\nloginHSM CO admin -env X\ny\nloginHSM CO admin x\nloginHSM CO admin -hpswd\n";
         assert_eq!(typed_passwords(script), [4, 5]);
     }

@@ -108,7 +108,7 @@ mod tests {
     use super::{Bindings, literal};
 
     #[test]
-    fn wildcards_stand_for_text_within_a_line() {
+    fn wildcards_match_text_within_a_line() {
         for (pattern, line, fits) in [
             ("0x[..]\n", "0x1a4b31\n", true),
             ("0x[..]\n", "1a4b31\n", false),

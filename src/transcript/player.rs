@@ -200,7 +200,7 @@ impl<S: Stage> Player<S> {
                 .find_map(|(at, line)| Some((at, line.clone(), after(line, prompt)?.to_owned())))?;
             debug_assert!(
                 is_typed(&line) || prompt == CONTINUATION_PROMPT,
-                "{prompt:?} is in no list of questions"
+                "{prompt:?} is missing from PROMPTS"
             );
             self.consume(at, Timing::InSession);
             self.next = at + 1;

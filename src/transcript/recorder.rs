@@ -117,7 +117,7 @@ fn without_secrets(tool: Tool, line: &str) -> String {
     if tool.command(line).is_some() || tool.accepts(line) {
         tool.redact()(line)
     } else {
-        "an answer to no question".to_owned()
+        "an answer to a prompt that did not appear".to_owned()
     }
 }
 

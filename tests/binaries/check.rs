@@ -204,11 +204,11 @@ fn a_script_becomes_a_transcript_without_its_passwords() {
 fn passwords_are_recorded_only_on_a_development_cluster() {
     let script = Kept::new("loginHSM PRECO admin password\nloginHSM PRECO admin -hpswd\npassword\n");
     let recorded = run(&mut console(&["record", "--dev", "1", script.path()]), "").with_code(0);
-    assert!(recorded.stderr.contains("its passwords stand in the transcript"), "{}", recorded.stderr);
+    assert!(recorded.stderr.contains("the transcript contains its passwords"), "{}", recorded.stderr);
     assert!(recorded.stdout.contains("\nEnter password: password\n"), "{}", recorded.stdout);
     check(&["--dev", "1", Kept::new(&recorded.stdout).path()]).with_code(0);
     let refused = run(&mut console(&["record", "--config", "/none", script.path()]), "").with_code(2);
-    assert!(refused.stderr.ends_with(":2: a password, which would stand in the transcript; use -env NAME\n"));
+    assert!(refused.stderr.ends_with(":2: the transcript would contain this password; use -env NAME\n"));
 }
 
 #[test]
@@ -272,18 +272,18 @@ fn record_runs_directives() {
 
 /// A temporary file that is removed when the test ends.
 struct Kept {
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Kept {
     fn new(content: &str) -> Self {
-        let file = Self { folder: tempfile::tempdir().unwrap() };
+        let file = Self { directory: tempfile::tempdir().unwrap() };
         fs::write(file.place(), content).unwrap();
         file
     }
 
     fn place(&self) -> PathBuf {
-        self.folder.path().join("kept")
+        self.directory.path().join("kept")
     }
 
     fn path(&self) -> &str {

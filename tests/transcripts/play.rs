@@ -97,8 +97,8 @@ impl Console for Operator<'_> {
         self.console.line(prompt)
     }
 
-    fn answer(&mut self, question: &str) -> Input<String> {
-        self.console.answer(question)
+    fn answer(&mut self, prompt: &str) -> Input<String> {
+        self.console.answer(prompt)
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {

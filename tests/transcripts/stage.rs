@@ -11,7 +11,7 @@ use cloudhsm::cmu::Session;
 use cloudhsm::console::{EchoedBy, Script};
 use cloudhsm::kmu::Build;
 use cloudhsm::shell::{self, Unreachable};
-use hsmd::storage::folder::CA;
+use hsmd::storage::directory::CA;
 use protocol::key::Lifetime;
 use protocol::user::UserType;
 use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
@@ -84,9 +84,9 @@ impl Stage {
     /// * `a person types`: who gets advice, which programs do not see
     /// * `shows the start`: the banner is part of the transcript; `--allow-unreachable`: as the option
     /// * `server 1 dies after 2`: answers two more calls, hangs up on the next, and nobody listens from then on; and what
-    ///   else is a [`Direction`](hsmd::faults::Direction), but `server 1 restarts` is a real restart
+    ///   else is a [`FaultSpec`](hsmd::faults::FaultSpec), but `server 1 restarts` is a real restart
     /// * `customerCA.crt is missing`, `is garbage`, `is back`
-    /// * `PO.crt is customerCA.crt`: two files of the cluster's folder are equal, byte for byte
+    /// * `PO.crt is customerCA.crt`: two files of the cluster's directory are equal, byte for byte
     /// * `CUs alice bob`: users 3 and 4, with the passwords alicepassword and bobpassword
     /// * `alice makes an AES key labelled x`, and what else [`keys`](crate::keys) knows; at the end `on server 0`,
     ///   or it is made on all; `shows the file [DIR]/x`
@@ -213,9 +213,9 @@ impl Stage {
     fn give_second_factor(&mut self, name: &str) {
         officers::equip(&self.cluster().path(), name);
         let mut cluster = self.console();
-        let folder = self.cluster().path();
+        let directory = self.cluster().path();
         let password = password(name);
-        self.runtime.block_on(officers::give_second_factor(&mut cluster, &folder, name, &password));
+        self.runtime.block_on(officers::give_second_factor(&mut cluster, &directory, name, &password));
         self.disconnect(cluster);
     }
 

@@ -80,11 +80,11 @@ pub(crate) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
     }
     let instead = if Tool::of(&script.saved.text) == Tool::Cli { "CLOUDHSM_PIN" } else { "-env NAME" };
     if hsms.is_configured() {
-        let reason = format!("a password, which would stand in the transcript; use {instead}");
+        let reason = format!("the transcript would contain this password; use {instead}");
         return Err(script.errors(&passwords, &reason));
     }
     console::report(
-        &script.error(&format!("its passwords stand in the transcript; {instead} keeps them out")),
+        &script.error(&format!("the transcript contains its passwords; {instead} keeps them out")),
     );
     Ok(())
 }

@@ -26,7 +26,7 @@ const STEPS: [&str; 20] = [
     "R",
     "A",
     "",
-    "# a remark",
+    "# a comment",
     "listUsers",
 ];
 
