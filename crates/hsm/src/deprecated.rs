@@ -31,11 +31,11 @@ pub type Performed = crate::CommittedOperation;
 #[deprecated = "use `RequestHash`"]
 pub type Mark = crate::RequestHash;
 
-/// The earlier name of [`ReplicationOutcome`](crate::ReplicationOutcome).
+/// The earlier name of [`ReplicationOutcome`].
 #[deprecated = "use `ReplicationOutcome`"]
 pub type Followed = ReplicationOutcome;
 
-/// The earlier name of [`OfferedKey`](crate::OfferedKey).
+/// The earlier name of [`OfferedKey`].
 #[deprecated = "use `OfferedKey`"]
 pub type Offered<K> = OfferedKey<K>;
 
@@ -55,11 +55,11 @@ pub type Broken = crate::audit::ChainError;
 #[deprecated = "use `FingerprintCache`"]
 pub type Prints = crate::FingerprintCache;
 
-/// The earlier name of [`CountedRecord`](crate::audit::CountedRecord).
+/// The earlier name of [`CountedRecord`].
 #[deprecated = "use `CountedRecord`"]
 pub type Tallied = CountedRecord;
 
-/// The earlier name of [`CommandGroup`](crate::CommandGroup).
+/// The earlier name of [`CommandGroup`].
 #[deprecated = "use `CommandGroup`"]
 pub type AlikeCommands = CommandGroup;
 

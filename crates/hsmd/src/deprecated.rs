@@ -62,11 +62,11 @@ pub type BadCost = crate::storage::password::HashCostError;
 #[expect(non_upper_case_globals, reason = "stands in for a unit struct")]
 pub const BadCost: crate::storage::password::HashCostError = crate::storage::password::HashCostError;
 
-/// The earlier name of [`CryptoError`](crate::storage::vault::CryptoError).
+/// The earlier name of [`CryptoError`].
 #[deprecated = "use `CryptoError`"]
 pub type CryptoFailed = CryptoError;
 
-/// The earlier name of [`CryptoError`](crate::storage::vault::CryptoError).
+/// The earlier name of [`CryptoError`].
 #[deprecated = "use `CryptoError`"]
 #[expect(non_upper_case_globals, reason = "stands in for a unit struct")]
 pub const CryptoFailed: CryptoError = CryptoError;
@@ -95,11 +95,11 @@ pub type Vouching = crate::provisioning::pki::CaChoice;
 #[deprecated = "use `MembershipChange`"]
 pub type Changed = crate::provisioning::roster::MembershipChange;
 
-/// The earlier name of [`FaultSpec`](crate::faults::FaultSpec).
+/// The earlier name of [`FaultSpec`].
 #[deprecated = "use `FaultSpec`"]
 pub type Direction = FaultSpec;
 
-/// The earlier name of [`FaultKind`](crate::faults::FaultKind).
+/// The earlier name of [`FaultKind`].
 #[deprecated = "use `FaultKind`"]
 pub type What = FaultKind;
 
@@ -107,11 +107,11 @@ pub type What = FaultKind;
 #[deprecated = "use `ParseFaultError`"]
 pub type NoDirection = crate::faults::ParseFaultError;
 
-/// The earlier name of [`ConnectionFault`](crate::faults::ConnectionFault).
+/// The earlier name of [`ConnectionFault`].
 #[deprecated = "use `ConnectionFault`"]
 pub type Door = ConnectionFault;
 
-/// The earlier name of [`InjectError`](crate::faults::InjectError).
+/// The earlier name of [`InjectError`].
 #[deprecated = "use `InjectError`"]
 pub type DirectError = InjectError;
 
@@ -119,7 +119,7 @@ pub type DirectError = InjectError;
 #[deprecated = "use `FileLimitError`"]
 pub type TooFewFiles = crate::process::FileLimitError;
 
-/// The earlier name of [`UnauthenticatedConnections`](crate::serving::unauthenticated::UnauthenticatedConnections).
+/// The earlier name of [`UnauthenticatedConnections`].
 #[deprecated = "use `UnauthenticatedConnections`"]
 pub type Strangers = UnauthenticatedConnections;
 
@@ -127,11 +127,11 @@ pub type Strangers = UnauthenticatedConnections;
 #[deprecated = "use `ControlRequest`"]
 pub type Ask = crate::serving::control::ControlRequest;
 
-/// The earlier name of [`ProbeReport`](crate::serving::probe::ProbeReport).
+/// The earlier name of [`ProbeReport`].
 #[deprecated = "use `ProbeReport`"]
 pub type Sight = ProbeReport;
 
-/// The earlier name of [`RunningHsm`](crate::serving::run::RunningHsm).
+/// The earlier name of [`RunningHsm`].
 #[deprecated = "use `RunningHsm`"]
 pub type Running = RunningHsm;
 
@@ -165,11 +165,11 @@ pub(crate) mod signing {
 pub mod folder {
     pub use crate::storage::directory::*;
 
-    /// The earlier name of [`HsmDirectory`](crate::storage::directory::HsmDirectory).
+    /// The earlier name of [`HsmDirectory`].
     #[deprecated = "use `HsmDirectory`"]
     pub type Folder = HsmDirectory;
 
-    /// The earlier name of [`DirectoryError`](crate::storage::directory::DirectoryError).
+    /// The earlier name of [`DirectoryError`].
     #[deprecated = "use `DirectoryError`"]
     pub type FolderError = DirectoryError;
 
@@ -184,20 +184,20 @@ pub mod folder {
 pub mod piece {
     pub use crate::auditing::segment::*;
 
-    /// The earlier name of [`Segment`](crate::auditing::segment::Segment).
+    /// The earlier name of [`Segment`].
     #[deprecated = "use `Segment`"]
     pub type Piece = Segment;
 
-    /// The earlier name of [`SegmentError`](crate::auditing::segment::SegmentError).
+    /// The earlier name of [`SegmentError`].
     #[deprecated = "use `SegmentError`"]
     pub type PieceError = SegmentError;
 }
 
-/// The earlier name of [`fault_request`](crate::serving::fault_request).
+/// The earlier name of [`fault_request`].
 pub mod order {
     pub use crate::serving::fault_request::*;
 
-    /// The earlier name of [`FaultRequest`](crate::serving::fault_request::FaultRequest).
+    /// The earlier name of [`FaultRequest`].
     #[deprecated = "use `FaultRequest`"]
     pub type Order = FaultRequest;
 }

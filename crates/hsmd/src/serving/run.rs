@@ -187,7 +187,7 @@ impl RunningHsm {
         self.shared.upgrade().map(|shared| shared.engine.clone())
     }
 
-    /// Like [`start_replication`](Self::follow_keys), for HSMs that were created separately. All that use the same
+    /// Like [`start_replication`](Self::start_replication), for HSMs that were created separately. All that use the same
     /// name form one cluster.
     pub fn start_replication_in(&self, cluster: &str) {
         if let Some(shared) = self.shared.upgrade() {
