@@ -1,4 +1,4 @@
-//! `hsmd exec`: a program with a cluster of its own, as a test suite needs one.
+//! `hsmd exec`: runs a program, such as a test suite, against a temporary cluster.
 
 use std::env::consts::DLL_SUFFIX;
 use std::os::unix::fs::symlink;
@@ -15,13 +15,13 @@ use super::child::Supervisor;
 use super::rejections::{ClientReport, Scope};
 use super::text;
 
-/// The set-up without `--setup`.
+/// The setup script that is used without `--setup`.
 const DEFAULT_SETUP: &str = "createUser CU app password1";
 
 /// Where `cargo build`, the packages and `cargo test` put the libraries, relative to this program.
 const LIBRARY_DIRECTORIES: [&str; 3] = ["", "../lib", "deps"];
 
-/// The help's list of what the program finds in its environment.
+/// The help text that lists the program's environment variables.
 pub(crate) const VARIABLES: &str = "\
 Without --setup, the set-up is: createUser CU app password1
 
@@ -37,12 +37,12 @@ The program's environment:
 
 #[derive(clap::Args)]
 pub(crate) struct Exec {
-    /// The number of HSMs
+    /// Number of HSMs
     #[arg(long, default_value_t = 2)]
     nodes: u32,
     #[command(flatten)]
     kind: TypeArguments,
-    /// The rules by which a cluster without a type reports what AWS would have rejected
+    /// Rules by which a cluster without a type reports what AWS would have rejected
     #[arg(long, value_name = "RULES", default_value = "current")]
     report: Scope,
     #[command(flatten)]
@@ -52,7 +52,7 @@ pub(crate) struct Exec {
     command: Vec<String>,
 }
 
-/// Runs a program, and exits as it does.
+/// Runs a program, and exits with its exit code.
 pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Exec) -> Result<(), String> {
     let (program, arguments) = command.split_first().ok_or("a program is missing")?;
     let setup = preparation.read_setup().map_err(text)?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
@@ -79,13 +79,13 @@ pub(crate) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
         Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
         None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
     };
-    let ended =
+    let exit_code =
         supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::os_error_text(&error)));
     drop(testbed);
     if matches!(kind.chosen(), Ok(None)) {
         client_report.print(&violations, scope);
     }
-    match ended? {
+    match exit_code? {
         0 => Ok(()),
         code => process::exit(code),
     }
