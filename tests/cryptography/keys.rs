@@ -160,7 +160,7 @@ fn unsupported_key_types_are_refused() {
         openssl.run(&format!("genpkey -algorithm {algorithm} -out other.pem"));
         let private_key = openssl.run("pkcs8 -topk8 -nocrypt -in other.pem -outform DER");
         let public_key = openssl.run("pkey -in other.pem -pubout -outform DER");
-        assert_eq!(public(&public_key).err(), Some(InvalidKeyError));
+        assert_eq!(public(&public_key).is_ok(), algorithm == "ED25519");
         for key_type in [KeyType::Rsa, KeyType::Ec, KeyType::Dsa] {
             let is_supported = (algorithm, key_type) == ("ED25519", KeyType::Ec);
             assert_eq!(private(key_type, &private_key).is_ok(), is_supported, "{algorithm} {key_type:?}");
