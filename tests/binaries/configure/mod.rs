@@ -217,7 +217,7 @@ fn a_clusters_configuration_is_installed_at_the_default_paths() {
 
     copy();
     let names = || fs::read_dir(&etc).unwrap().count();
-    assert_eq!(names(), 5, "nothing was replaced by itself");
+    assert_eq!(names(), 8, "nothing was replaced by itself");
     fs::write(&cmu, "not a configuration").unwrap();
     copy();
     assert_eq!(fs::read_to_string(etc.join("cloudhsm_mgmt_util.cfg.bak")).unwrap(), "not a configuration");
