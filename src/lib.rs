@@ -1,64 +1,58 @@
 //! The CloudHSM management console, and the software HSM that it manages.
 //!
-//! # For programs of your own
+//! # Stability
 //!
-//! [`cluster`], [`config`] and [`protocol`] are offered to them, with what their signatures need: [`interrupt::Interrupt`],
-//! [`wire::Limits`], and what a [`cluster::Dial`] and a [`cluster::Opened`] are made of. `examples/list_users.rs` is a whole
-//! program. This part only grows: a name that is no longer the best one is deprecated, and stays. An enum of it may get
-//! variants, and a struct that only this library makes may get fields.
+//! [`client`], [`cluster`], [`config`] and [`protocol`] are stable, together with the types in their signatures, such as
+//! [`interrupt::Interrupt`] and [`wire::Limits`]. [`client`] treats a cluster as one HSM, and generates, finds and uses
+//! keys. [`cluster`] addresses each server separately. The `examples` directory has complete programs.
 //!
-//! [`client`] is offered on the same terms. It treats a cluster as one HSM: it creates a key everywhere, copies, imports,
-//! exports and deletes. `examples/make_key.rs` uses it.
-//!
-//! [`crypto`], [`files`], [`hsm`], [`hsmd`] and `service` keep their paths, and a module of theirs that is renamed leaves a
-//! deprecated alias. Their items may change, and so may all other modules, which are those of the project's own programs.
+//! Stable modules only grow: a renamed item keeps a deprecated alias. Enums may gain variants, and structs that only this
+//! library creates may gain fields. All other modules keep their paths, but their items may change.
 //!
 //! # Layout
 //!
-//! This crate has the consoles and the programs. Member crates, in the folder `crates`, have what they stand on. Cargo holds
-//! the borders between them, and `tests/tidy` those within.
+//! This crate contains the consoles and the programs. It builds on the member crates in `crates/`. Cargo enforces the
+//! layering between crates, and `tests/tidy` the layering within them.
 //!
 //! ```text
 //!  cloudhsm_mgmt_util ─ shell ─ cmu ─┬─ client ─┬─ wire ──┐
 //!  key_mgmt_util ────────┤├──── kmu ─┤          ├─ crypto ┤
 //!  cloudhsm-cli ─────────┘└──── cli ─┤          │         │
-//!                            pkcs11 ─┘          │         ├─ protocol
+//!              pkcs11, openssl, jce ─┘          │         ├─ protocol
 //!                               hsmd ─┬─────────┘         │
 //!                            service ─┘└──────── hsm ─────┘
 //! ```
 //!
-//! | member crate | has |
+//! | Member crate | Contents |
 //! | --- | --- |
-//! | [`protocol`] | *operations*: what a client may ask an HSM, each tied by type to its one kind of reply |
-//! | [`hsm`] | the HSM as a value: `decide` says, `apply` changes |
-//! | [`wire`] | a *link*: one server's TLS connection with no call under way; and whom to trust on it |
-//! | [`client`] | the configured servers, connected and asked all at once; and all of them as one HSM |
-//! | `pkcs11` | the library by which applications use the HSMs |
-//! | `openssl` | the OpenSSL engine and provider |
-//! | `embedding` | what these libraries need in another program's process: a log, threads, and safety across `fork` |
-//! | [`hsmd`] | an HSM that runs: it has a store, a clock and a network |
-//! | `monitoring` | metrics of running HSMs, and notices for the service manager |
-//! | `service` | the AWS account around HSMs: CloudHSM's control plane, which makes, runs and backs up real HSMs |
-//! | [`files`] | files that people save, and the configuration files |
-//! | [`key_file`] | keys in PEM and DER, and files that refer to keys in an HSM |
-//! | [`crypto`] | cryptography that HSMs and clients have in common |
+//! | [`protocol`] | The operations that an HSM offers, each tied by type to its response |
+//! | [`hsm`] | The HSM as a pure state machine: `decide` turns a request into events, and `apply` applies them |
+//! | [`wire`] | TLS connections, framing, and the verification of certificates |
+//! | [`client`] | Fan-out to all servers; discovery, failover and key operations on a cluster |
+//! | `pkcs11`, `openssl`, `jce` | The PKCS #11 library, the OpenSSL engine and provider, and the JCE provider's native part |
+//! | `embedding` | Logging, threads and `fork` safety for those libraries, which run in other programs' processes |
+//! | [`hsmd`] | The daemon, which gives an HSM its store, clock and network |
+//! | `monitoring` | Metrics, health checks and systemd notifications |
+//! | `service` | The emulated CloudHSM API, which creates, runs and backs up HSMs |
+//! | [`files`] | Reading and writing users' files, and the configuration formats |
+//! | [`key_file`] | Keys in PEM and DER, and files that refer to keys in an HSM |
+//! | [`crypto`] | Cryptography that HSMs and clients share |
 //!
-//! Here, from the top down:
+//! The modules of this crate, from the top down:
 //!
-//! * [`shell`] runs a console line by line. A *command* is one thing a person may type: one file each in the folder `commands`
-//!   of [`cmu`], the management console, and of [`kmu`], the tool that makes keys.
-//! * [`cli`] has the commands of `cloudhsm-cli`, which `clap` reads. [`translate`] writes old scripts in them, and
-//!   [`successor`] names the successor of each old command.
-//! * [`command`] is how the old tools read a line: what a command takes is declared once, and syntax, help, completion and redaction
-//!   read that. `common` has parts that the commands of both share, and [`session`] what they work with.
-//! * [`console`]: where lines come from and text goes. [`sanitize`] keeps text of others from controlling a terminal.
-//! * [`signing`] is for officers, who sign outside the console. [`transcript`] plays and records sessions.
-//! * [`dev`] runs HSMs inside the console, and [`testbed`] prepares them for a test. [`command_log`] is the input for
-//!   translating programs. [`configure`] writes configuration files, and [`generate`] makes completions and
-//!   manual pages.
-//! * [`arguments`] reads the command line, and keeps its passwords out of the list of processes.
-//! * Small words that several share: [`outcome`], how a command ended; [`waiting`], how long it takes; [`plural`], for one or
-//!   more.
+//! * [`shell`] is the command loop. [`cmu`] has the commands of the management console and [`kmu`] those of
+//!   `key_mgmt_util`, one file each in their `commands` directories.
+//! * [`cli`] has the commands of `cloudhsm-cli`. [`translate`] converts old scripts to them, and [`successor`] maps each
+//!   old command to its equivalent.
+//! * [`command`] is the grammar of the two old tools. A command declares its arguments once, and parsing, help,
+//!   completion and password masking use that declaration. [`session`] is the state that commands work with.
+//! * [`console`] does input and output, on terminals and pipes. [`sanitize`] keeps untrusted text from controlling a
+//!   terminal.
+//! * [`transcript`] records and checks sessions. [`dev`] runs HSMs in-process, and [`testbed`] prepares them for a test.
+//! * [`signing`] signs quorum tokens outside the console, and [`command_log`] logs commands for translation.
+//! * [`configure`] edits configuration files, and [`generate`] renders completions and manual pages.
+//! * [`arguments`] reads the command line, and hides its passwords from the process list.
+//! * [`outcome`], [`waiting`] and [`plural`] are small helpers that several modules share.
 
 pub use ::{client, crypto, files, hsm, key_file, protocol, wire};
 pub use client::{cluster, interrupt};

@@ -4,7 +4,7 @@
 //! # Adding an operation
 //!
 //! 1. In `<noun>.rs`, define its struct and implement [`RequestMetadata`], which is empty unless it names a user or a
-//!   key.
+//!    key.
 //! 2. Append a row to the table. In `since.rs`, list the fields of its struct and its reply that hold enums.
 //! 3. In `<noun>.rs` of the `hsm` crate, implement `Decide`.
 //! 4. In `src/cmu/data.rs`, implement `Data` for its reply, unless another operation has the same reply type.
