@@ -54,7 +54,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  every transcript passed, or was updated
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
-  2  wrong usage or configuration, or a transcript or its set-up is invalid; the others are still played";
+  2  usage or configuration error, or an invalid transcript or set-up; other files still run";
 
 /// The verdict on a transcript.
 #[derive(Clone, Copy, PartialEq, Eq)]
