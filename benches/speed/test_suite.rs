@@ -42,7 +42,9 @@ pub(crate) fn work<'a>(library: &'a Library, operation: &'a str) -> Work<'a> {
         let rest = [Attribute::Value(vec![7; 32]), Attribute::Encrypt(true), Attribute::Decrypt(true)];
         session.create_object(&[&kind[..], &rest].concat()).unwrap()
     };
-    let (key, mut iv, bulk) = (import(), [0; 12], vec![0; 100_000_000]);
+    let key = import();
+    let mut iv = [0; 12];
+    let bulk = vec![0; 100_000_000];
     let ciphertext = session.encrypt(&gcm(&mut iv), key, &[7; 1024]).unwrap();
     let mut once = move || match operation {
         "login" | "first" => {

@@ -78,7 +78,7 @@ const IN_BOTH_MODES: &[Case] = &[
     Case {
         before: "loginHSM CO admin -hpswd; createUser PRECO erin password; loginHSM PRECO erin -hpswd",
         line: "createUser CU dave -hpswd",
-        hint: "A new password makes a CO",
+        hint: "Change the password to make this user a CO",
         ..CASE
     },
     Case {
@@ -325,7 +325,11 @@ fn approvals_are_collected_for_the_server_that_needs_them() {
 fn nobody_is_offered_the_appliance_user() {
     let cluster = Cluster::run(1);
     let mut operator = Operator::start(&cluster.console());
-    assert!(operator.attempt("loginHSM AU app_user password").contains("hint: Nobody can log in as the AU"));
+    assert!(
+        operator
+            .attempt("loginHSM AU app_user password")
+            .contains("hint: The AU has no password and cannot log in")
+    );
     for command in cloudhsm::cmu::COMMANDS.iter() {
         let page = operator.attempt(&format!("help {}", command.name));
         assert!(!page.split(|at: char| !at.is_alphabetic()).any(|word| word == "AU"), "{page}");
