@@ -115,7 +115,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
                 success: &success,
                 is_pinned,
                 prompt_state,
-                refusals: DryRunResults::default(),
+                dry_run: DryRunResults::default(),
             };
             work(cluster, &mut supervision).await
         })

@@ -26,11 +26,11 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Clone)]
 pub(super) struct KeySource {
     runtime: Rc<Runtime>,
-    state: Rc<RefCell<State>>,
+    state: Rc<RefCell<KeySourceState>>,
 }
 
 #[derive(Default)]
-struct State {
+struct KeySourceState {
     /// The session's cluster and the servers in scope, while a line is typed.
     loan: Option<(Cluster, Vec<usize>)>,
     overdue: BTreeMap<usize, PendingRequest>,
@@ -58,7 +58,7 @@ impl KeySource {
     /// Returns the key labels from the first server in scope that has a login, or as many as arrive in time.
     pub(super) fn labels(&self) -> BTreeMap<KeyHandle, String> {
         let mut labels = BTreeMap::new();
-        let State { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
+        let KeySourceState { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
             return labels;
         };
         let lost = self.runtime.block_on(cluster.lost(scope));

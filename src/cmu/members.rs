@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::Session;
 use super::compare::servers;
-use super::sync::Route;
+use super::sync::CopyRoute;
 use super::user_ref::UserRef;
 use client::cluster::{Dial, Peers, Server, all_unlisted, authenticated_users, peers};
 use files::config::{Config, ServerConfig};
@@ -50,7 +50,7 @@ pub(super) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
 /// source.
 pub(super) fn warn_of_missing_user(
     session: &mut Session<'_>,
-    route: Route,
+    route: CopyRoute,
     id: UserId,
     inserted: &InsertOutcome<UserId>,
 ) {

@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use super::password::PasswordError;
 use crate::command::LookupError;
-use crate::common::Unwritable;
+use crate::common::OutputFileError;
 use crate::outcome::Outcome;
 use client::cluster::PrepareError;
 use protocol::Refusal;
@@ -35,13 +35,13 @@ pub enum Stop {
 #[derive(Debug, thiserror::Error)]
 #[error("{}{}", one_line(.reason), .hint.as_ref().map(|hint| format!(". {hint}")).unwrap_or_default())]
 pub struct CommandError {
-    reason: Reason,
+    reason: CommandErrorKind,
     hint: Option<Cow<'static, str>>,
 }
 
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]
-enum Reason {
+enum CommandErrorKind {
     /// Printed after the command's name, as in `createUser failed: {0}`.
     #[error("{0}")]
     Command(String),
@@ -59,7 +59,7 @@ enum Reason {
 impl Stop {
     /// Creates a failure of the whole command, such as an unreadable file.
     pub(super) fn failed(reason: impl Display) -> Self {
-        Reason::Command(reason.to_string()).into()
+        CommandErrorKind::Command(reason.to_string()).into()
     }
 
     /// Creates a failure for input that no HSM accepts, with the HSM's error text and the rule as a hint.
@@ -69,12 +69,12 @@ impl Stop {
 
     /// Creates the failure for a new password that was not repeated correctly.
     pub(super) fn unequal_passwords() -> Self {
-        Reason::PasswordMismatch.into()
+        CommandErrorKind::PasswordMismatch.into()
     }
 
     /// Creates the failure for an unanswered confirmation prompt.
     pub(super) fn not_confirmed(reason: &'static str) -> Self {
-        Reason::NotConfirmed(reason).into()
+        CommandErrorKind::NotConfirmed(reason).into()
     }
 
     /// Adds a line below the reason.
@@ -109,8 +109,11 @@ impl Stop {
     pub(super) fn text(&self, command: &str) -> String {
         let Self::Failed(CommandError { reason, hint }) = self else { return String::new() };
         let mut text = match reason {
-            Reason::Command(reason) => format!("{command} failed: {reason}\n"),
-            Reason::Password(_) | Reason::PasswordMismatch | Reason::NotConfirmed(_) | Reason::Unknown(_) => {
+            CommandErrorKind::Command(reason) => format!("{command} failed: {reason}\n"),
+            CommandErrorKind::Password(_)
+            | CommandErrorKind::PasswordMismatch
+            | CommandErrorKind::NotConfirmed(_)
+            | CommandErrorKind::Unknown(_) => {
                 format!("{reason}\n")
             }
         };
@@ -123,25 +126,25 @@ impl Stop {
 }
 
 /// Returns the first line of the reason, which states the problem.
-fn one_line(reason: &Reason) -> String {
+fn one_line(reason: &CommandErrorKind) -> String {
     reason.to_string().lines().next().unwrap_or_default().to_owned()
 }
 
-impl From<Reason> for Stop {
-    fn from(reason: Reason) -> Self {
+impl From<CommandErrorKind> for Stop {
+    fn from(reason: CommandErrorKind) -> Self {
         Self::Failed(CommandError { reason, hint: None })
     }
 }
 
 impl From<PasswordError> for Stop {
     fn from(reason: PasswordError) -> Self {
-        Reason::from(reason).into()
+        CommandErrorKind::from(reason).into()
     }
 }
 
 impl From<LookupError> for Stop {
     fn from(reason: LookupError) -> Self {
-        Reason::from(reason).into()
+        CommandErrorKind::from(reason).into()
     }
 }
 
@@ -151,8 +154,8 @@ impl From<PrepareError> for Stop {
     }
 }
 
-impl From<Unwritable> for Stop {
-    fn from(reason: Unwritable) -> Self {
+impl From<OutputFileError> for Stop {
+    fn from(reason: OutputFileError) -> Self {
         Self::failed(reason)
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct ChangeSupervisor<'a, 'b> {
     pub(super) success: &'a dyn Fn(&Server) -> String,
     pub(super) is_pinned: bool,
     pub(super) prompt_state: &'a mut PromptState,
-    pub(super) refusals: DryRunResults,
+    pub(super) dry_run: DryRunResults,
 }
 
 /// The state of the failure prompt, which lasts for all rounds of one change.
@@ -49,7 +49,7 @@ pub(super) struct DryRunResults {
 
 impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
     fn dry_run_completed(&mut self, server: &Server, response: Result<(), &ServerError>) {
-        let results = match response {
+        let result = match response {
             Ok(()) => {
                 self.tally.accepted(server.number());
                 None
@@ -59,7 +59,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
                 Some((self.as_shown(failure), self.lines(server, failure)))
             }
         };
-        self.refusals.results.insert(server.number(), results);
+        self.dry_run.results.insert(server.number(), result);
     }
 
     fn done(&mut self, server: &Server, reply: O::Reply) {
@@ -81,7 +81,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
             self.print(&format!("This server has done this already.\n{}", (self.success)(server)));
             return Choice::LeaveOut;
         }
-        let choice = match self.refusals.decided.remove(&server.number()) {
+        let choice = match self.dry_run.decided.remove(&server.number()) {
             Some(choice) => choice,
             None => self.decide(server, failure),
         };
@@ -111,7 +111,7 @@ impl ChangeSupervisor<'_, '_> {
             self.console.borrow_mut().hint(&advice);
         }
         let choice = self.prompt_operator();
-        self.refusals.decided.extend(same_failures.into_iter().map(|(number, _)| (number, choice)));
+        self.dry_run.decided.extend(same_failures.into_iter().map(|(number, _)| (number, choice)));
         choice
     }
 
@@ -139,8 +139,8 @@ impl ChangeSupervisor<'_, '_> {
         }
         let reason = self.as_shown(failure);
         let mut same_failures = Vec::new();
-        for (number, results) in &self.refusals.results {
-            match results {
+        for (number, result) in &self.dry_run.results {
+            match result {
                 Some((other, _)) if self.tally.can_skip(other) => {}
                 Some((other, lines)) if *other == reason => same_failures.push((*number, lines.clone())),
                 Some(_) | None => return Vec::new(),

@@ -33,13 +33,13 @@ pub(super) trait SyncCommand {
     fn verify_command(&self) -> &'static str;
 
     /// Returns the object's name as shown to the operator.
-    fn name(&self, session: &mut Session<'_>, route: Route) -> String;
+    fn name(&self, session: &mut Session<'_>, route: CopyRoute) -> String;
 
     /// Prints the result of one phase. AWS's CMU does that only for `syncUser`.
     fn print_phase(&self, _session: &mut Session<'_>, _half: CopyPhase, _failure: Option<&ServerError>) {}
 
     /// Prints what to do about a failure.
-    fn print_advice(&self, _session: &mut Session<'_>, _route: Route, _failure: &ServerError) {}
+    fn print_advice(&self, _session: &mut Session<'_>, _route: CopyRoute, _failure: &ServerError) {}
 }
 
 /// The two phases of a copy.
@@ -51,7 +51,7 @@ pub(super) enum CopyPhase {
 
 /// The source and destination of a copy.
 #[derive(Clone, Copy)]
-pub(super) struct Route {
+pub(super) struct CopyRoute {
     pub(super) source: usize,
     pub(super) destination: usize,
 }
@@ -59,7 +59,7 @@ pub(super) struct Route {
 /// Copies an object, prints the result, and returns what the destination did with it.
 pub(super) fn copy<T: SyncCommand>(
     session: &mut Session<'_>,
-    route: Route,
+    route: CopyRoute,
     command: &T,
 ) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
     let object = query(session, route.source, T::Kind::extract(&[command.id()]));
@@ -82,7 +82,7 @@ pub(super) fn copy<T: SyncCommand>(
     Ok(inserted)
 }
 
-impl Route {
+impl CopyRoute {
     /// Creates the route from the selected server to `destination`, and reconnects to both.
     pub(super) fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
         let Some(source) = session.pinned else {

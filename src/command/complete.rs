@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::walk::{Next, Role, Walk};
+use super::walk::{Next, Walk, WordRole};
 use super::{Argument, CompletionData, Kind, Layout, Table};
 use crate::console::{Candidate, Completion};
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute, SetBy};
@@ -31,7 +31,7 @@ impl<A: ?Sized> Table<A> {
 struct Cursor<'a, A: ?Sized + 'static> {
     table: &'a Table<A>,
     /// The earlier words and their roles, without the command's name.
-    earlier: Vec<(Role, &'a str)>,
+    earlier: Vec<(WordRole, &'a str)>,
     /// The part of the word that has been typed.
     word: &'a str,
     known: &'a CompletionData,
@@ -112,12 +112,12 @@ impl<A: ?Sized> Cursor<'_, A> {
     /// means any type.
     fn user_type(&self) -> Option<UserType> {
         let mut types = self.earlier.iter().filter_map(|(role, word)| match role {
-            Role::Value(Argument { kind: Kind::UserType, .. }) => Some(UserType::parse(word)),
-            Role::Value(Argument { kind: Kind::Service, .. }) => {
+            WordRole::Value(Argument { kind: Kind::UserType, .. }) => Some(UserType::parse(word)),
+            WordRole::Value(Argument { kind: Kind::Service, .. }) => {
                 let service = word.parse().ok().and_then(Service::numbered)?;
                 Some(if service.is_of_key() { UserType::Cu } else { UserType::Co })
             }
-            Role::Value(_) | Role::Flag(_) | Role::Stray => None,
+            WordRole::Value(_) | WordRole::Flag(_) | WordRole::Stray => None,
         });
         types.next_back()
     }

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use super::walk::{Role, Walk};
+use super::walk::{Walk, WordRole};
 use super::{Argument, Layout, Need};
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
@@ -95,16 +95,18 @@ impl<'a> ParsedArgs<'a> {
         }
     }
 
-    fn add(&mut self, role: Role, word: &'a str) -> Result<(), UsageError> {
+    fn add(&mut self, role: WordRole, word: &'a str) -> Result<(), UsageError> {
         match (role, self.layout) {
-            (Role::Stray, Layout::ByFlag) => return Err(self.unknown(word)),
-            (Role::Stray, Layout::InOrder) => self.surplus = self.surplus.or(Some(word)),
-            (Role::Flag(argument), _) if self.has(argument) => {
+            (WordRole::Stray, Layout::ByFlag) => return Err(self.unknown(word)),
+            (WordRole::Stray, Layout::InOrder) => self.surplus = self.surplus.or(Some(word)),
+            (WordRole::Flag(argument), _) if self.has(argument) => {
                 return Err(UsageError::Repeated(word.to_owned()));
             }
-            (Role::Flag(argument), _) => self.words.push((argument, None)),
-            (Role::Value(argument), _) if argument.flag.is_none() => self.words.push((argument, Some(word))),
-            (Role::Value(_), _) => {
+            (WordRole::Flag(argument), _) => self.words.push((argument, None)),
+            (WordRole::Value(argument), _) if argument.flag.is_none() => {
+                self.words.push((argument, Some(word)))
+            }
+            (WordRole::Value(_), _) => {
                 if let Some((_, value)) = self.words.last_mut() {
                     *value = Some(word);
                 }

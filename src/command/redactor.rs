@@ -1,16 +1,16 @@
 //! Decides, word by word, how much of a line may be shown.
 
 use super::unknown::{is_like_secret, unknown};
-use super::walk::{Role, Walk};
+use super::walk::{Walk, WordRole};
 use super::{Argument, Command, Kind, Layout, Table};
 
 /// A state machine that consumes the words of one line.
 pub(super) struct Redactor<'t, A: ?Sized + 'static> {
     table: &'t Table<A>,
-    state: State,
+    state: RedactorState,
 }
 
-enum State {
+enum RedactorState {
     /// The next word should name a command.
     Name,
     /// A command without a secret.
@@ -28,7 +28,7 @@ enum State {
 
 impl<'t, A: ?Sized> Redactor<'t, A> {
     pub(super) fn new(table: &'t Table<A>) -> Self {
-        Self { table, state: State::Name }
+        Self { table, state: RedactorState::Name }
     }
 
     /// Consumes the next word, and returns how many of its characters may be shown.
@@ -36,30 +36,30 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
         let all = word.chars().count();
         match &mut self.state {
             _ if word.is_empty() => 0,
-            State::Name if word.starts_with('#') => {
+            RedactorState::Name if word.starts_with('#') => {
                 self.state = self.in_comment(word);
                 all
             }
-            State::Comment(Some(arguments)) if is_first_argument(self.table.layout, word) => {
-                self.state = State::Secret(Walk::new(self.table.layout, arguments));
+            RedactorState::Comment(Some(arguments)) if is_first_argument(self.table.layout, word) => {
+                self.state = RedactorState::Secret(Walk::new(self.table.layout, arguments));
                 self.shown(word)
             }
-            State::Comment(_) => {
+            RedactorState::Comment(_) => {
                 self.state = self.in_comment(word);
                 all
             }
-            State::Name => {
+            RedactorState::Name => {
                 self.state = self.after_name(word);
                 all
             }
-            State::Public => {
+            RedactorState::Public => {
                 if let Some(command) = self.secret_within(word) {
-                    self.state = State::Secret(Walk::new(self.table.layout, command.arguments));
+                    self.state = RedactorState::Secret(Walk::new(self.table.layout, command.arguments));
                 }
                 all
             }
-            State::Unknown { is_secret } => unknown(is_secret, word).unwrap_or(all),
-            State::Secret(walk) => match self.table.layout {
+            RedactorState::Unknown { is_secret } => unknown(is_secret, word).unwrap_or(all),
+            RedactorState::Secret(walk) => match self.table.layout {
                 Layout::InOrder => in_order(walk, word).unwrap_or(all),
                 Layout::ByFlag => by_flag(walk, word).unwrap_or(all),
             },
@@ -70,31 +70,31 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
     ///
     /// To be safe, a misspelled command is assumed to take a password. If passwords have a flag, that is only necessary
     /// when the name resembles a command with a password.
-    fn after_name(&self, word: &str) -> State {
+    fn after_name(&self, word: &str) -> RedactorState {
         // The name may be followed by a separator such as `;`.
         let name = word.trim_end_matches(ends_name);
         let command = match self.table.find(word).or_else(|_| self.table.find(name)) {
-            Ok(command) if std::ptr::eq(command, self.table.help) => return State::Name,
+            Ok(command) if std::ptr::eq(command, self.table.help) => return RedactorState::Name,
             Ok(command) => Some(command),
             Err(_) if self.table.layout == Layout::ByFlag && !is_like_secret(word) => {
-                return State::Unknown { is_secret: false };
+                return RedactorState::Unknown { is_secret: false };
             }
             Err(_) => self.table.iter().find(|command| command.secret().is_some()),
         };
         match command.filter(|command| command.secret().is_some()) {
-            Some(command) => State::Secret(Walk::new(self.table.layout, command.arguments)),
-            None => State::Public,
+            Some(command) => RedactorState::Secret(Walk::new(self.table.layout, command.arguments)),
+            None => RedactorState::Public,
         }
     }
 
     /// Returns the state after a word in a comment, which may be a commented-out command. An abbreviation such as
     /// `login` is also an ordinary word, so the next word decides.
-    fn in_comment(&self, word: &str) -> State {
+    fn in_comment(&self, word: &str) -> RedactorState {
         match self.secret_within(word) {
             Some(command) if word.to_lowercase().ends_with(&command.name.to_lowercase()) => {
-                State::Secret(Walk::new(self.table.layout, command.arguments))
+                RedactorState::Secret(Walk::new(self.table.layout, command.arguments))
             }
-            command => State::Comment(command.map(|command| command.arguments)),
+            command => RedactorState::Comment(command.map(|command| command.arguments)),
         }
     }
 
@@ -113,8 +113,11 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
     /// Returns whether the next word is a password.
     pub(super) fn expects_secret(&self) -> bool {
         match &self.state {
-            State::Name | State::Public | State::Comment(_) | State::Unknown { .. } => false,
-            State::Secret(walk) => walk.pending.is_some_and(|argument| argument.kind.is_secret()),
+            RedactorState::Name
+            | RedactorState::Public
+            | RedactorState::Comment(_)
+            | RedactorState::Unknown { .. } => false,
+            RedactorState::Secret(walk) => walk.pending.is_some_and(|argument| argument.kind.is_secret()),
         }
     }
 }
@@ -141,10 +144,12 @@ fn in_order(walk: &mut Walk, word: &str) -> Option<usize> {
     let role = walk.take(word);
     match role {
         _ if walk.has_secret_ahead() => None,
-        Role::Flag(_) => None,
-        Role::Value(argument) if argument.flag.is_some() => None,
-        Role::Value(argument) if argument.kind.is_secret() => Some(flag_prefix_len(argument.instead, word)),
-        Role::Value(_) | Role::Stray => Some(flag_prefix_len(walk.arguments, word)),
+        WordRole::Flag(_) => None,
+        WordRole::Value(argument) if argument.flag.is_some() => None,
+        WordRole::Value(argument) if argument.kind.is_secret() => {
+            Some(flag_prefix_len(argument.instead, word))
+        }
+        WordRole::Value(_) | WordRole::Stray => Some(flag_prefix_len(walk.arguments, word)),
     }
 }
 
@@ -156,13 +161,13 @@ fn by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
         walk.pending = None;
     }
     match walk.take(word) {
-        Role::Value(argument) => argument.kind.is_secret().then_some(0),
-        Role::Flag(_) => None,
-        Role::Stray if is_flag => {
+        WordRole::Value(argument) => argument.kind.is_secret().then_some(0),
+        WordRole::Flag(_) => None,
+        WordRole::Stray if is_flag => {
             let mut secrets = walk.arguments.iter().filter(|argument| argument.kind.is_secret());
             secrets.find_map(|secret| secret.flag.filter(|flag| word.starts_with(flag))).map(str::len)
         }
-        Role::Stray => Some(0),
+        WordRole::Stray => Some(0),
     }
 }
 

@@ -15,7 +15,7 @@ pub(super) struct Walk {
 
 /// The role of a word.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Role {
+pub(super) enum WordRole {
     Flag(&'static Argument),
     Value(&'static Argument),
     /// A word that belongs to no argument.
@@ -36,15 +36,15 @@ impl Walk {
     }
 
     /// Consumes the next word, and returns its role.
-    pub(super) fn take(&mut self, word: &str) -> Role {
+    pub(super) fn take(&mut self, word: &str) -> WordRole {
         if let Some(argument) = self.pending.take() {
             // A flag in place of a value, as in `-out -wk`, means that the value was omitted. A password, however, may
             // look like a flag.
             let is_omitted = self.layout == Layout::ByFlag
                 && !argument.kind.is_secret()
-                && matches!(find_flag(self.arguments, word), Role::Flag(_));
+                && matches!(find_flag(self.arguments, word), WordRole::Flag(_));
             if !is_omitted {
-                return Role::Value(argument);
+                return WordRole::Value(argument);
             }
         }
         let role = match self.layout {
@@ -52,27 +52,27 @@ impl Walk {
             Layout::ByFlag => find_flag(self.arguments, word),
         };
         match role {
-            Role::Flag(argument) => {
+            WordRole::Flag(argument) => {
                 self.pending = Some(argument).filter(|argument| argument.kind != Kind::Switch);
                 self.given.push(argument);
             }
-            Role::Value(argument) => self.given.push(argument),
-            Role::Stray => {}
+            WordRole::Value(argument) => self.given.push(argument),
+            WordRole::Stray => {}
         }
         role
     }
 
     /// Assigns a word to the next positional argument, skipping omitted flags.
-    fn take_in_order(&mut self, word: &str) -> Role {
+    fn take_in_order(&mut self, word: &str) -> WordRole {
         while let Some((argument, rest)) = self.rest.split_first() {
             self.rest = rest;
             match (find_flag(std::slice::from_ref(argument), word), argument.flag) {
-                (Role::Flag(argument), _) => return Role::Flag(argument),
-                (_, None) => return Role::Value(argument),
+                (WordRole::Flag(argument), _) => return WordRole::Flag(argument),
+                (_, None) => return WordRole::Value(argument),
                 (_, Some(_)) => {}
             }
         }
-        Role::Stray
+        WordRole::Stray
     }
 
     pub(super) fn next(&self) -> Next {
@@ -110,14 +110,14 @@ impl Walk {
 }
 
 /// Looks up a flag among the arguments and their alternatives.
-fn find_flag(arguments: &'static [Argument], word: &str) -> Role {
+fn find_flag(arguments: &'static [Argument], word: &str) -> WordRole {
     let mut choices = arguments.iter().flat_map(Argument::choices);
-    choices.find(|choice| choice.flag == Some(word)).map_or(Role::Stray, Role::Flag)
+    choices.find(|choice| choice.flag == Some(word)).map_or(WordRole::Stray, WordRole::Flag)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Argument, Kind, Layout, Next, Role, Walk};
+    use super::{Argument, Kind, Layout, Next, Walk, WordRole};
     use crate::command::PROMPT;
 
     const LIST: &[Argument] = &[
@@ -133,9 +133,9 @@ mod tests {
     fn walked(layout: Layout, line: &str) -> (String, Walk) {
         let mut walk = Walk::new(layout, LIST);
         let roles = line.split_ascii_whitespace().map(|word| match walk.take(word) {
-            Role::Flag(argument) => argument.flag.unwrap().to_owned(),
-            Role::Value(argument) => format!("={}", argument.name),
-            Role::Stray => "?".to_owned(),
+            WordRole::Flag(argument) => argument.flag.unwrap().to_owned(),
+            WordRole::Value(argument) => format!("={}", argument.name),
+            WordRole::Stray => "?".to_owned(),
         });
         (roles.collect::<Vec<_>>().join(" "), walk)
     }

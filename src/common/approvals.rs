@@ -7,14 +7,14 @@ use protocol::quorum::{Service, TokenInfo, TokenRow};
 pub(crate) type IssuedToken = (TokenInfo, String);
 
 /// The approval status of an operation that was rejected for lack of approvals.
-pub(crate) struct Approvals<'a> {
+pub(crate) struct ApprovalStatus<'a> {
     count: usize,
     required: u8,
     /// The file that the approvers have to sign, or `None` if there is no token yet.
     file: Option<&'a str>,
 }
 
-impl<'a> Approvals<'a> {
+impl<'a> ApprovalStatus<'a> {
     /// Returns the status of this session's token for a service and key. `tokens` are all tokens on the HSM; those of
     /// other sessions do not count, even if they belong to the same user.
     pub(crate) fn of_token(
@@ -56,7 +56,7 @@ impl<'a> Approvals<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Approvals, KeyHandle, Service, TokenInfo, TokenRow};
+    use super::{ApprovalStatus, KeyHandle, Service, TokenInfo, TokenRow};
 
     fn token(id: u32, service: Service, validity: u32) -> TokenRow {
         let about = TokenInfo { id, service, node: 0, key: KeyHandle(0), user: "ann".to_owned() };
@@ -75,7 +75,7 @@ mod tests {
         let advice = |ids: &[u32]| {
             let issued = issued(ids);
             Some(
-                Approvals::of_token(&hsm, &issued, (wanted, KeyHandle(0)))?
+                ApprovalStatus::of_token(&hsm, &issued, (wanted, KeyHandle(0)))?
                     .advice("getToken", "approveToken"),
             )
         };
@@ -83,7 +83,7 @@ mod tests {
         let signed =
             "1 of 3 approvals; next: others sign 4.token (cloudhsm_mgmt_util sign --help), then approveToken";
         assert_eq!(advice(&[1, 2, 4]).as_deref(), Some(signed));
-        let none = Approvals::none_of(2).advice("getToken", "approveToken");
+        let none = ApprovalStatus::none_of(2).advice("getToken", "approveToken");
         assert_eq!(none, "0 of 2 approvals; next: getToken");
     }
 }

@@ -9,11 +9,11 @@ mod lockout;
 mod output_file;
 mod reason;
 
-pub(crate) use approvals::{Approvals, IssuedToken};
+pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;
 pub(crate) use hsm_info::hsm_info;
 pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{after_login, nearest_to_lockout, tries_left};
-pub(crate) use output_file::{OutputFile, Unwritable};
+pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;

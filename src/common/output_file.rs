@@ -11,7 +11,7 @@ pub(crate) struct OutputFile {
 /// An error in writing an output file.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot write {path}: {reason}")]
-pub(crate) struct Unwritable {
+pub(crate) struct OutputFileError {
     path: String,
     reason: AccessError,
 }
@@ -23,11 +23,11 @@ impl OutputFile {
     }
 
     /// Writes the file and returns the line that reports it.
-    pub(crate) fn write(&self, text: &str) -> Result<String, Unwritable> {
+    pub(crate) fn write(&self, text: &str) -> Result<String, OutputFileError> {
         let path = &self.path;
         match write(path, text.as_bytes(), Readers::Everybody) {
             Ok(()) => Ok(format!("Written to: {path} file\n")),
-            Err(reason) => Err(Unwritable { path: path.clone(), reason }),
+            Err(reason) => Err(OutputFileError { path: path.clone(), reason }),
         }
     }
 }

@@ -80,7 +80,7 @@ impl Pkcs11Settings {
                 .target(clusters, which)
                 .ok_or_else(|| ConfigureError::SeveralClusters(path.to_owned()))?;
             if index == clusters.len() {
-                clusters.push(Entry { text: NEW_CLUSTER.to_owned(), id: None, is_placeholder: false });
+                clusters.push(ClusterEntry { text: NEW_CLUSTER.to_owned(), id: None, is_placeholder: false });
             }
             let Some(entry) = clusters.get_mut(index) else { return Ok(()) };
             let mut cluster = Document::new(&entry.text);
@@ -105,7 +105,7 @@ impl Pkcs11Settings {
     }
 
     /// Returns the index of the entry to edit, or `None` if that is ambiguous. An index past the end means a new entry.
-    fn target(&self, clusters: &[Entry], which: ClusterSelector) -> Option<usize> {
+    fn target(&self, clusters: &[ClusterEntry], which: ClusterSelector) -> Option<usize> {
         let named = clusters.iter().position(|entry| entry.id.is_some() && entry.id == self.cluster_id);
         named.or_else(|| match which {
             ClusterSelector::First => (clusters.len() == 1).then_some(0),
@@ -174,14 +174,14 @@ pub fn remove_cluster(
 }
 
 /// An element of the `clusters` array.
-struct Entry {
+struct ClusterEntry {
     /// The entry as written in the file.
     text: String,
     id: Option<String>,
     is_placeholder: bool,
 }
 
-impl Entry {
+impl ClusterEntry {
     fn new((text, cluster): (String, &Pkcs11Cluster)) -> Self {
         let is_placeholder = cluster.servers().iter().all(|server| server.hostname == PLACEHOLDER);
         Self { text, id: cluster.id().map(str::to_owned), is_placeholder }
@@ -192,12 +192,12 @@ impl Entry {
 fn edit(
     file: ConfigFile,
     logging: &[(&'static str, String)],
-    change: impl FnOnce(&Path, &mut Vec<Entry>) -> Result<(), ConfigureError>,
+    change: impl FnOnce(&Path, &mut Vec<ClusterEntry>) -> Result<(), ConfigureError>,
 ) -> Result<Plan, ConfigureError> {
     let config = Pkcs11Config::from_text(file.path(), file.text())?;
     let mut document = Document::checked(file.path(), file.text())?;
     let mut clusters =
-        document.elements("clusters").into_iter().zip(config.clusters()).map(Entry::new).collect();
+        document.elements("clusters").into_iter().zip(config.clusters()).map(ClusterEntry::new).collect();
     change(file.path(), &mut clusters)?;
     document.replace_elements("clusters", &clusters.into_iter().map(|entry| entry.text).collect::<Vec<_>>());
     for (key, value) in logging {

@@ -18,10 +18,10 @@ use client::interrupt::Interrupt;
 
 /// A handle to the state that a script shares with the signal thread.
 #[derive(Clone, Default)]
-pub(super) struct SignalWatch(Arc<Shared>);
+pub(super) struct SignalWatch(Arc<SignalState>);
 
 #[derive(Default)]
-struct Shared {
+struct SignalState {
     /// Set while a command runs, and so may have changed something.
     running: AtomicBool,
     /// The signal that ends the session, or 0.
@@ -43,7 +43,7 @@ impl SignalWatch {
     pub(super) fn start(interrupt: Interrupt) -> io::Result<Self> {
         let mut signals = Signals::new(not_ignored(&[SIGHUP, SIGINT, SIGQUIT, SIGTERM]))?;
         let (stopped, stop) = io::pipe()?;
-        let watch = Self(Arc::new(Shared { stopped: Some(stopped), ..Shared::default() }));
+        let watch = Self(Arc::new(SignalState { stopped: Some(stopped), ..SignalState::default() }));
         let this = watch.clone();
         thread::Builder::new().name("signals".to_owned()).spawn(move || {
             let mut stop = Some(stop);

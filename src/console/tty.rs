@@ -32,7 +32,7 @@ pub(super) struct Tty {
     output: OwnedFd,
     saved: Termios,
     utf8: Mutex<Utf8Decoder>,
-    phase: Mutex<Phase>,
+    phase: Mutex<TtyPhase>,
     continued: Arc<AtomicBool>,
     /// Set from the arrival of a SIGINT until the signal thread has handled it.
     sigint_pending: Arc<AtomicBool>,
@@ -42,7 +42,7 @@ pub(super) struct Tty {
 
 /// The program's current phase, which decides what Ctrl-C does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Phase {
+pub(super) enum TtyPhase {
     /// No prompt has been shown yet. Ctrl-C ends the program.
     Starting,
     /// A prompt is waiting for input. Ctrl-C is read as a byte, and discards the line.
@@ -69,20 +69,20 @@ impl Tty {
             output,
             saved,
             utf8: Mutex::default(),
-            phase: Mutex::new(Phase::Starting),
+            phase: Mutex::new(TtyPhase::Starting),
             continued,
             sigint_pending: Arc::default(),
             interrupted: AtomicBool::new(false),
             lost: AtomicBool::new(false),
         };
-        tty.set(&tty.mode(Phase::Starting))?;
+        tty.set(&tty.mode(TtyPhase::Starting))?;
         Ok(tty)
     }
 
     /// Switches to the terminal modes of `phase`. This has no effect once the terminal is closed.
-    pub(super) fn enter(&self, phase: Phase) {
+    pub(super) fn enter(&self, phase: TtyPhase) {
         let mut current = self.lock();
-        if *current == Phase::Closed {
+        if *current == TtyPhase::Closed {
             return;
         }
         *current = phase;
@@ -91,14 +91,14 @@ impl Tty {
         }
     }
 
-    pub(super) fn phase(&self) -> Phase {
+    pub(super) fn phase(&self) -> TtyPhase {
         *self.lock()
     }
 
     /// Restores the shell's modes permanently.
     pub(super) fn close(&self) {
         let mut current = self.lock();
-        *current = Phase::Closed;
+        *current = TtyPhase::Closed;
         self.restore();
     }
 
@@ -118,12 +118,12 @@ impl Tty {
 
     /// Runs a child process on the terminal with the shell's modes, in the middle of a command.
     pub(super) fn delegate<T>(&self, run: impl FnOnce() -> T) -> T {
-        self.enter(Phase::Delegated);
+        self.enter(TtyPhase::Delegated);
         let result = run();
         // Let the signal thread catch up. Under load, a Ctrl-C meant for the child could otherwise interrupt the next
         // command.
         wait_until(|| !self.sigint_pending.load(Ordering::SeqCst));
-        self.enter(Phase::Running);
+        self.enter(TtyPhase::Running);
         result
     }
 
@@ -144,7 +144,7 @@ impl Tty {
             wait_until(|| self.continued.load(Ordering::SeqCst));
             self.await_foreground();
         }
-        self.enter(Phase::Prompting);
+        self.enter(TtyPhase::Prompting);
     }
 
     /// Waits until this job is in the foreground. `kill %1` also continues a job, but in the background, where setting
@@ -243,12 +243,12 @@ impl Tty {
         }
     }
 
-    fn mode(&self, phase: Phase) -> Termios {
+    fn mode(&self, phase: TtyPhase) -> Termios {
         match phase {
-            Phase::Starting | Phase::Running => interruptible(self.raw()),
-            Phase::Prompting => uninterruptible(self.raw()),
-            Phase::Delegated => without_suspend(self.saved.clone()),
-            Phase::Closed => self.saved.clone(),
+            TtyPhase::Starting | TtyPhase::Running => interruptible(self.raw()),
+            TtyPhase::Prompting => uninterruptible(self.raw()),
+            TtyPhase::Delegated => without_suspend(self.saved.clone()),
+            TtyPhase::Closed => self.saved.clone(),
         }
     }
 
@@ -264,7 +264,7 @@ impl Tty {
         mode
     }
 
-    fn lock(&self) -> MutexGuard<'_, Phase> {
+    fn lock(&self) -> MutexGuard<'_, TtyPhase> {
         self.phase.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{COMMANDS, Command, Session};
 use crate::command::{Kind, ParsedArgs};
-use crate::common::{Approvals, after_login};
+use crate::common::{ApprovalStatus, after_login};
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{ListTokens, Service};
@@ -42,8 +42,8 @@ fn approvals(
     let service = command.permission.and_then(|permission| permission.service).unwrap_or(Service::UseKey);
     let m = replies(session.execute(node, DescribeKey { handle: key })).pop()?.m_value;
     let tokens = replies(session.execute(node, ListTokens)).pop()?;
-    let approvals = Approvals::of_token(&tokens, &session.tokens, (service, key));
-    let approvals = approvals.unwrap_or(Approvals::none_of(m));
+    let approvals = ApprovalStatus::of_token(&tokens, &session.tokens, (service, key));
+    let approvals = approvals.unwrap_or(ApprovalStatus::none_of(m));
     let get_token = format!("getToken -s {} -k {key} -f <token-file>", service.number());
     (m > 1 && approvals.are_missing())
         .then(|| approvals.advice(&get_token, "approveToken -f <approval-file>"))

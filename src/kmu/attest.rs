@@ -14,12 +14,12 @@ pub(super) const ATTEST: Argument =
 
 /// The result of an attestation check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum AttestationVerdict {
     Pass,
     Fail,
 }
 
-impl Verdict {
+impl AttestationVerdict {
     /// Finishes a command with this text, as a failure if the check failed.
     pub(super) fn finish(self, text: String) -> CommandOutput {
         match self {
@@ -44,11 +44,11 @@ pub(super) fn attest(
     nodes: &[usize],
     handles: &[KeyHandle],
     as_expected: AsExpected<'_>,
-) -> Verdict {
+) -> AttestationVerdict {
     let proof =
         session.watched(async |cluster| attestation::attest(cluster, nodes, handles, as_expected).await);
     if let Err(AttestationError::Silent(node, failure)) = &proof {
         session.record_errors([(*node, failure)].into_iter());
     }
-    if proof.is_ok() { Verdict::Pass } else { Verdict::Fail }
+    if proof.is_ok() { AttestationVerdict::Pass } else { AttestationVerdict::Fail }
 }

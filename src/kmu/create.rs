@@ -1,6 +1,6 @@
 //! Creates keys through the client library, and reports the progress as AWS's KMU does.
 
-use super::attest::{AsExpected, Verdict, attest};
+use super::attest::{AsExpected, AttestationVerdict, attest};
 use super::frame::line;
 use super::{Build, Code, CommandOutput, NodeState, Session, Stop};
 use crate::outcome::Effect;
@@ -11,7 +11,7 @@ use protocol::key::KeyHandle;
 
 /// The format in which a new key is reported.
 #[derive(Clone, Copy)]
-pub(super) struct Report {
+pub(super) struct KeyReport {
     /// The name of the call in the result line.
     pub(super) call: &'static str,
     /// Formats the text after that line, if the key is kept.
@@ -32,7 +32,7 @@ pub(super) fn create<O: Operation>(
     operation: O,
     handles: fn(&O::Reply) -> Vec<KeyHandle>,
     conditions: &Conditions<'_>,
-    Report { call, details }: Report,
+    KeyReport { call, details }: KeyReport,
 ) -> CommandOutput {
     let build = session.build;
     let reach = conditions.reach;
@@ -48,14 +48,14 @@ pub(super) fn create<O: Operation>(
     let states = states(&copies);
     let holders = copies.holders();
     let verdict = conditions.attested.map(|expected| attest(session, &holders, &handles, expected));
-    let attested = verdict.map(Verdict::line).unwrap_or_default();
+    let attested = verdict.map(AttestationVerdict::line).unwrap_or_default();
     let text = build.returned(call, Code::SUCCESS) + &details(&handles) + &attested + &build.status(&states);
     // The result line shows success, as AWS's does, because the key exists. The command still fails if a node lacks the
     // key or attestation failed, so that scripts notice.
     match verdict {
-        Some(Verdict::Fail) => Verdict::Fail.finish(text),
-        Some(Verdict::Pass) | None if Code::of_all(&states) == Code::SUCCESS => Ok(text),
-        Some(Verdict::Pass) | None => Err(Stop::of_nodes(&states, text)),
+        Some(AttestationVerdict::Fail) => AttestationVerdict::Fail.finish(text),
+        Some(AttestationVerdict::Pass) | None if Code::of_all(&states) == Code::SUCCESS => Ok(text),
+        Some(AttestationVerdict::Pass) | None => Err(Stop::of_nodes(&states, text)),
     }
 }
 

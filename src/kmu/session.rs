@@ -82,11 +82,10 @@ impl<'a> Session<'a> {
     ) -> Self {
         let logins = Logins::CryptoUsers;
         let build = Build::default();
-        let refused = None;
-        let tokens = Vec::new();
+
         let name = |number, dial: &Dial| format!("node id {number}({})", dial.name);
         let core = SessionCore::new(console, cluster, interrupt, runtime, name);
-        Self { core, minimum_nodes, logins, build, refused, tokens }
+        Self { core, minimum_nodes, logins, build, refused: None, tokens: Vec::new() }
     }
 
     /// Writes text to the session's output.

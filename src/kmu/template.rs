@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::attest::{ATTEST, AsExpected};
-use super::create::{Conditions, Report, create};
+use super::create::{Conditions, KeyReport, create};
 use super::{Code, CommandOutput, Session, Stop, frame};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use crate::common::length_advice;
@@ -75,7 +75,12 @@ impl Template {
     }
 
     /// Generates a key or a key pair.
-    pub(super) fn generate(self, session: &mut Session<'_>, spec: KeySpec, report: Report) -> CommandOutput {
+    pub(super) fn generate(
+        self,
+        session: &mut Session<'_>,
+        spec: KeySpec,
+        report: KeyReport,
+    ) -> CommandOutput {
         let candidates = logged_in_first(&session.cluster);
         self.run(session, &candidates, |template| GenerateKey { spec, template }, Vec::clone, report)
     }
@@ -87,7 +92,7 @@ impl Template {
         candidates: &[usize],
         operation: impl FnOnce(key::Template) -> O,
         handles: fn(&O::Reply) -> Vec<KeyHandle>,
-        report: Report,
+        report: KeyReport,
     ) -> CommandOutput {
         let reach = match self.lifetime {
             Lifetime::Session => Placement::OneHsm,

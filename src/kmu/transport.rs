@@ -4,7 +4,7 @@
 
 use zeroize::Zeroizing;
 
-use super::create::{Report, operation_error};
+use super::create::{KeyReport, operation_error};
 use super::frame::line;
 use super::template::Template;
 use super::{Code, CommandOutput, Session, Stop};
@@ -142,7 +142,7 @@ impl Import {
         let key_type = self.key_type;
         let unwrap =
             |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags: None, template };
-        let report = Report { call: "ImportUnWrapKey", details };
+        let report = KeyReport { call: "ImportUnWrapKey", details };
         self.template.run(session, &holders, unwrap, |handle| vec![*handle], report)
     }
 }

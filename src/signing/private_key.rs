@@ -21,12 +21,12 @@ pub struct PrivateKey(RsaKeyPair);
 
 /// A private key file that has been read but not yet decrypted.
 pub struct PrivateKeyPem {
-    encoding: Encoding,
+    encoding: KeyEncoding,
     content: Zeroizing<Vec<u8>>,
 }
 
 /// The encoding of the key in its PEM block.
-enum Encoding {
+enum KeyEncoding {
     Pkcs8,
     EncryptedPkcs8,
     Pkcs1,
@@ -78,10 +78,10 @@ impl PrivateKeyPem {
         let key = blocks.into_iter().find(|block| block.tag().ends_with("PRIVATE KEY"));
         let key = key.ok_or(PrivateKeyError::NotPem)?;
         let encoding = match key.tag() {
-            "PRIVATE KEY" => Encoding::Pkcs8,
-            "ENCRYPTED PRIVATE KEY" => Encoding::EncryptedPkcs8,
-            "RSA PRIVATE KEY" => legacy::cipher_of(&key).map_or(Encoding::Pkcs1, Encoding::LegacyPkcs1),
-            _ => Encoding::Other,
+            "PRIVATE KEY" => KeyEncoding::Pkcs8,
+            "ENCRYPTED PRIVATE KEY" => KeyEncoding::EncryptedPkcs8,
+            "RSA PRIVATE KEY" => legacy::cipher_of(&key).map_or(KeyEncoding::Pkcs1, KeyEncoding::LegacyPkcs1),
+            _ => KeyEncoding::Other,
         };
         Ok(Self { encoding, content: Zeroizing::new(key.into_contents()) })
     }
@@ -90,8 +90,8 @@ impl PrivateKeyPem {
     #[must_use]
     pub fn is_encrypted(&self) -> bool {
         match self.encoding {
-            Encoding::EncryptedPkcs8 | Encoding::LegacyPkcs1(_) => true,
-            Encoding::Pkcs8 | Encoding::Pkcs1 | Encoding::Other => false,
+            KeyEncoding::EncryptedPkcs8 | KeyEncoding::LegacyPkcs1(_) => true,
+            KeyEncoding::Pkcs8 | KeyEncoding::Pkcs1 | KeyEncoding::Other => false,
         }
     }
 
@@ -103,13 +103,13 @@ impl PrivateKeyPem {
     pub fn open(&self, passphrase: Option<&Secret>) -> Result<PrivateKey, PrivateKeyError> {
         let phrase = || passphrase.map(Secret::expose).ok_or(PrivateKeyError::PassPhrase);
         let pair = match &self.encoding {
-            Encoding::EncryptedPkcs8 => {
+            KeyEncoding::EncryptedPkcs8 => {
                 let info = EncryptedPrivateKeyInfoRef::try_from(self.content.as_slice());
                 let info = info.map_err(|_| PrivateKeyError::Encryption)?;
                 let pkcs8 = info.decrypt(phrase()?).map_err(|_| PrivateKeyError::PassPhrase)?;
                 RsaKeyPair::from_pkcs8(pkcs8.as_bytes())
             }
-            Encoding::LegacyPkcs1(cipher) => {
+            KeyEncoding::LegacyPkcs1(cipher) => {
                 let pkcs1 =
                     legacy::decrypt(cipher, &self.content, phrase()?).ok_or(PrivateKeyError::PassPhrase)?;
                 // With a wrong passphrase, the padding is still valid about once in 256 tries.
@@ -117,9 +117,9 @@ impl PrivateKeyPem {
                     RsaKeyPair::from_der(&pkcs1).map_err(|_| PrivateKeyError::PassPhrase)?,
                 );
             }
-            Encoding::Pkcs1 => RsaKeyPair::from_der(&self.content),
-            Encoding::Pkcs8 => RsaKeyPair::from_pkcs8(&self.content),
-            Encoding::Other => return Err(PrivateKeyError::NotRsa),
+            KeyEncoding::Pkcs1 => RsaKeyPair::from_der(&self.content),
+            KeyEncoding::Pkcs8 => RsaKeyPair::from_pkcs8(&self.content),
+            KeyEncoding::Other => return Err(PrivateKeyError::NotRsa),
         };
         require_2048_bits(pair.map_err(|_| PrivateKeyError::NotRsa)?)
     }

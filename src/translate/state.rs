@@ -37,7 +37,7 @@ pub(super) enum Origin {
 pub(super) type User = (UserType, String);
 
 /// A key that the script creates.
-pub(super) struct Key {
+pub(super) struct CreatedKey {
     pub(super) handle: Option<u32>,
     pub(super) label: String,
     pub(super) class: &'static str,
@@ -62,7 +62,7 @@ pub(super) struct State {
     pub(super) latest_passwords: BTreeMap<String, String>,
     /// Each password that a user is given or logs in with, in order.
     pub(super) passwords: Vec<(User, String)>,
-    pub(super) keys: Vec<Key>,
+    pub(super) keys: Vec<CreatedKey>,
     /// The users that must exist beforehand, with the password if the script logs in with it.
     pub(super) assumed_users: Vec<(User, Option<String>)>,
     /// The key handles that must exist beforehand, each with the user who uses it.
@@ -208,7 +208,7 @@ impl State {
     /// Records the keys that a command creates.
     pub(super) fn create(&mut self, classes: &[&'static str], label: &str, command: &Command) {
         let handles = command.observed.handles.iter().copied().map(Some).chain(std::iter::repeat(None));
-        self.keys.extend(classes.iter().zip(handles).map(|(class, handle)| Key {
+        self.keys.extend(classes.iter().zip(handles).map(|(class, handle)| CreatedKey {
             handle,
             label: label.to_owned(),
             class,
@@ -226,7 +226,7 @@ impl State {
     /// Appends the filter that selects a key. `cloudhsm-cli` assigns different references to new keys, so the script's
     /// own keys are selected by label.
     pub(super) fn with_key(&mut self, line: Line, option: &str, handle: &str) -> Line {
-        if let Some(Key { label, class, is_deleted, .. }) =
+        if let Some(CreatedKey { label, class, is_deleted, .. }) =
             self.own_key(handle).and_then(|at| self.keys.get(at))
         {
             let line =

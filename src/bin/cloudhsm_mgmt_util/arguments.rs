@@ -27,7 +27,7 @@ use crate::translate::TranslateArguments;
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
-    pub(crate) other: Option<Other>,
+    pub(crate) subcommand: Option<Subcommands>,
 
     /// The configuration file, such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg
     #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone", "faults"])]
@@ -128,7 +128,7 @@ enum RefusalAnswer {
 
 /// The subcommands, which run instead of a session.
 #[derive(Subcommand)]
-pub(crate) enum Other {
+pub(crate) enum Subcommands {
     Sign(SignArguments),
     Check(CheckArguments),
     Record(RecordArguments),

@@ -22,7 +22,7 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::Duration;
 
-use arguments::{Arguments, Other};
+use arguments::{Arguments, Subcommands};
 use clap::CommandFactory;
 use client::cluster::{Cluster, Dial, authenticated_users};
 use client::interrupt::Interrupt;
@@ -47,14 +47,14 @@ const PROGRAM: &str = "cloudhsm_mgmt_util";
 fn main() -> ExitCode {
     let mut arguments = stray::parse();
     console::start_log();
-    let ran = match (arguments.other.take(), arguments.generate) {
-        (Some(Other::Sign(sign)), _) => sign.run().map(|()| 0).map_err(|error| (code::FAILED, error)),
-        (Some(Other::Check(check)), _) => check.run().map_err(|error| (code::WRONG, error)),
-        (Some(Other::Record(record)), _) => record.run().map_err(|error| (code::WRONG, error)),
-        (Some(Other::Commands(commands)), _) => {
+    let ran = match (arguments.subcommand.take(), arguments.generate) {
+        (Some(Subcommands::Sign(sign)), _) => sign.run().map(|()| 0).map_err(|error| (code::FAILED, error)),
+        (Some(Subcommands::Check(check)), _) => check.run().map_err(|error| (code::WRONG, error)),
+        (Some(Subcommands::Record(record)), _) => record.run().map_err(|error| (code::WRONG, error)),
+        (Some(Subcommands::Commands(commands)), _) => {
             commands.run().map(|()| 0).map_err(|error| (code::WRONG, error))
         }
-        (Some(Other::Translate(translate)), _) => translate.run().map_err(|error| (code::WRONG, error)),
+        (Some(Subcommands::Translate(translate)), _) => translate.run().map_err(|error| (code::WRONG, error)),
         (None, Some(artifact)) => print_artifact(artifact).map(|()| 0).map_err(|error| (code::FAILED, error)),
         (None, None) => run(&arguments).map_err(|error| (code::WRONG, error)),
     };

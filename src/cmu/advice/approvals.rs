@@ -3,7 +3,7 @@
 use super::failed_command::FailedCommand;
 use crate::cmu::Session;
 use crate::cmu::steps::Steps;
-use crate::common::Approvals;
+use crate::common::ApprovalStatus;
 use crate::sanitize::shown;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{GetMValue, ListTokens, Service};
@@ -19,11 +19,12 @@ pub(super) fn needed(session: &mut Session<'_>, failed: &FailedCommand<'_>, serv
         Some(handle) => session.reply(server, DescribeKey { handle })?.m_value,
         None => session.reply(server, GetMValue { service })?,
     };
-    let approvals = Approvals::of_token(&tokens, &session.tokens, (service, key.unwrap_or(KeyHandle(0))));
+    let approvals =
+        ApprovalStatus::of_token(&tokens, &session.tokens, (service, key.unwrap_or(KeyHandle(0))));
     let name = shown(&session.server(server)?.login()?.name).into_owned();
     let key = key.map(|key| format!(" {key}")).unwrap_or_default();
     let get_token = format!("getToken {} {name} <token-file>{key}", service.number());
-    let approvals = approvals.unwrap_or(Approvals::none_of(m));
+    let approvals = approvals.unwrap_or(ApprovalStatus::none_of(m));
     // The destination of a copy needs its own token.
     let on_server = |line: &str| Steps::new(session).reaching(&[server], line).text();
     Some(approvals.advice(&on_server(&get_token), &on_server("approveToken <approval-file>")))

@@ -3,7 +3,7 @@
 use super::failed_command::FailedCommand;
 use crate::cmu::compare::servers;
 use crate::cmu::steps::{Steps, as_officer};
-use crate::cmu::sync::Route;
+use crate::cmu::sync::CopyRoute;
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Row, Session};
 
@@ -42,7 +42,7 @@ pub(super) fn owner_first(
     failed: &FailedCommand<'_>,
     destination: usize,
 ) -> Option<String> {
-    let route = Route { source: session.pinned?, destination };
+    let route = CopyRoute { source: session.pinned?, destination };
     let missing = route.missing_users(session, failed.key?);
     let missing: Vec<_> = missing.iter().map(|user| UserRef::exactly(user.user_type, &user.name)).collect();
     copy_users(session, &missing, &[destination])

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use crate::cmu::arguments::{OUTPUT_FILE, SERVER};
 use crate::cmu::compare::others::{self, OtherDifference};
 use crate::cmu::compare::{
-    self, Inventories, Items, Name, Plan, Selection, SkipReason, Skipped, brief, differences, gather, plan,
-    servers, text,
+    self, CopyPlan, Inventories, Items, Name, Selection, SkipReason, Skipped, brief, differences, gather,
+    plan, servers, text,
 };
 use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
@@ -83,7 +83,7 @@ impl Action for CompareHsm {
         let mut next_source = source;
         if let Some(source) = source {
             let plans = plans(session, &inventories, source)?;
-            session.tally.report("plan", || plans.iter().map(Plan::row).collect());
+            session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
             let text = match (self.file, screen) {
                 // The file is meant to be run, so its remarks become comments.
                 (Some(file), _) => file.write(&plan_text(source, &plans, "# "))?,
@@ -190,7 +190,7 @@ fn count(number: usize, singular: &str, plural: &str) -> String {
 }
 
 /// Plans the copies that make the other servers match the source.
-fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Result<Vec<Plan>, Stop> {
+fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Result<Vec<CopyPlan>, Stop> {
     let Some(from) = inventories.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
     };
@@ -205,17 +205,17 @@ fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Res
 
 /// Returns the best source for the next `syncHSM`. That is `source` if it has anything to copy, and otherwise a server
 /// with users or keys that `source` lacks.
-fn useful_source(source: usize, plans: &[Plan]) -> Option<usize> {
-    if !plans.iter().all(Plan::is_empty) {
+fn useful_source(source: usize, plans: &[CopyPlan]) -> Option<usize> {
+    if !plans.iter().all(CopyPlan::is_empty) {
         return Some(source);
     }
     let has_more =
-        |plan: &&Plan| plan.skipped.iter().any(|skipped| skipped.reason == SkipReason::OnlyOnDestination);
+        |plan: &&CopyPlan| plan.skipped.iter().any(|skipped| skipped.reason == SkipReason::OnlyOnDestination);
     plans.iter().find(has_more).map(|plan| plan.destination)
 }
 
 /// Like [`plan_text`], but suggests `syncHSM all` if the full plan does not fit the screen.
-fn brief_plan(source: usize, plans: &[Plan], screen: Screen) -> String {
+fn brief_plan(source: usize, plans: &[CopyPlan], screen: Screen) -> String {
     let text = plan_text(source, plans, "");
     if rows(&text, screen.columns) <= screen.rows {
         return text;
@@ -225,10 +225,10 @@ fn brief_plan(source: usize, plans: &[Plan], screen: Screen) -> String {
 }
 
 /// Formats the commands to run, with each remark prefixed by `mark`.
-fn plan_text(source: usize, plans: &[Plan], mark: &str) -> String {
+fn plan_text(source: usize, plans: &[CopyPlan], mark: &str) -> String {
     let mut text =
         format!("{mark}To make the other servers match server {source}, after loginHSM, with --yes:\n");
-    let lines: Vec<String> = plans.iter().flat_map(Plan::lines).collect();
+    let lines: Vec<String> = plans.iter().flat_map(CopyPlan::lines).collect();
     if lines.is_empty() {
         text.push_str(&format!("{mark}There is nothing to copy.\n"));
     } else {
@@ -238,7 +238,7 @@ fn plan_text(source: usize, plans: &[Plan], mark: &str) -> String {
 }
 
 /// Formats the lines about objects that need manual repair.
-fn skipped_lines(plans: &[Plan], mark: &str, name: fn(&Items) -> String) -> String {
+fn skipped_lines(plans: &[CopyPlan], mark: &str, name: fn(&Items) -> String) -> String {
     let line = |to: usize, Skipped { items, reason }: &Skipped| {
         format!("{mark}Left on server {to}: {}: {reason}\n", name(items))
     };

@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm;
-use crate::cmu::compare::{Inventories, Items, Name, Plan, Selection, SkipReason, Skipped, gather, plan};
+use crate::cmu::compare::{CopyPlan, Inventories, Items, Name, Selection, SkipReason, Skipped, gather, plan};
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
-use crate::cmu::transfer::{Counts, Progress, TransferResult, transfer};
+use crate::cmu::transfer::{ObjectCounts, TransferProgress, TransferResult, transfer};
 use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Permission};
@@ -86,7 +86,7 @@ impl Action for SyncHsm {
         if plans.is_empty() {
             return Err(Stop::Servers);
         }
-        if plans.iter().all(Plan::is_empty) {
+        if plans.iter().all(CopyPlan::is_empty) {
             let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
             return sync.finish(&results, &plans, is_complete);
         }
@@ -159,7 +159,7 @@ impl SyncRun<'_, '_> {
         }
     }
 
-    fn plans(&self, inventories: &Inventories) -> Vec<Plan> {
+    fn plans(&self, inventories: &Inventories) -> Vec<CopyPlan> {
         let Some(from) = inventories.of(self.source) else { return Vec::new() };
         let others = inventories.compared.iter().filter(|inventory| inventory.number != self.source);
         others
@@ -173,11 +173,11 @@ impl SyncRun<'_, '_> {
 
     /// Does a dry run of a copy on each destination, which may need approvals. Drops the plans whose destination
     /// rejects it.
-    fn dry_run(&mut self, plans: Vec<Plan>) -> Vec<Plan> {
+    fn dry_run(&mut self, plans: Vec<CopyPlan>) -> Vec<CopyPlan> {
         plans.into_iter().filter(|plan| self.accepts(plan).unwrap_or(false)).collect()
     }
 
-    fn accepts(&mut self, plan: &Plan) -> Result<bool, Stop> {
+    fn accepts(&mut self, plan: &CopyPlan) -> Result<bool, Stop> {
         let to = [plan.destination];
         let mut responses = match plan.keys.is_empty() {
             true => Vec::new(),
@@ -202,9 +202,9 @@ impl SyncRun<'_, '_> {
         Ok(false)
     }
 
-    fn copy(&mut self, plans: &[Plan]) -> Result<Vec<TransferResult>, Stop> {
+    fn copy(&mut self, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
         let total = plans.iter().map(|plan| plan.users.len().saturating_add(plan.keys.len())).sum();
-        let progress = Progress::new(total);
+        let progress = TransferProgress::new(total);
         let interrupt = self.session.interrupt.clone();
         let source = self.source;
         let copied = self.session.counted(
@@ -227,7 +227,7 @@ impl SyncRun<'_, '_> {
     }
 
     /// Reports what was copied, and compares the servers again.
-    fn verify(&mut self, results: &[TransferResult]) -> Vec<Plan> {
+    fn verify(&mut self, results: &[TransferResult]) -> Vec<CopyPlan> {
         for result in results {
             let text = describe_result(self.session, result);
             self.session.console.print(&text);
@@ -252,7 +252,7 @@ impl SyncRun<'_, '_> {
     fn finish(
         &mut self,
         results: &[TransferResult],
-        verified: &[Plan],
+        verified: &[CopyPlan],
         is_complete: bool,
     ) -> Result<(), Stop> {
         let mut all_match = is_complete;
@@ -262,7 +262,7 @@ impl SyncRun<'_, '_> {
             let server_name =
                 self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
             let remaining = verified.iter().find(|plan| plan.destination == result.destination);
-            all_match &= remaining.is_some_and(Plan::is_fulfilled);
+            all_match &= remaining.is_some_and(CopyPlan::is_fulfilled);
             text.push_str(&verdict(&server_name, self.source, &self.selection, remaining));
             self.session.tally.known(result.destination, data(result, remaining));
         }
@@ -276,11 +276,11 @@ impl SyncRun<'_, '_> {
 }
 
 /// Prints what will and will not be copied to each server.
-fn print_plans(session: &mut Session<'_>, plans: &[Plan]) {
+fn print_plans(session: &mut Session<'_>, plans: &[CopyPlan]) {
     let mut text = String::new();
     for plan in plans {
         let server_name = session.server(plan.destination).map(ToString::to_string).unwrap_or_default();
-        let counts = Counts { users: plan.users.len(), keys: plan.keys.len() };
+        let counts = ObjectCounts { users: plan.users.len(), keys: plan.keys.len() };
         let bytes: u64 = plan.keys.iter().map(|(.., size)| u64::from(*size)).sum();
         let items = match (plan.is_empty(), plan.keys.is_empty()) {
             (true, _) => "nothing to copy".to_owned(),
@@ -297,7 +297,7 @@ fn print_plans(session: &mut Session<'_>, plans: &[Plan]) {
     session.console.print(&text);
 }
 
-fn counts(Counts { users, keys }: Counts) -> String {
+fn counts(ObjectCounts { users, keys }: ObjectCounts) -> String {
     format!("{} and {}", counted(users, "user"), counted(keys, "key"))
 }
 
@@ -325,7 +325,7 @@ fn describe_result(session: &Session<'_>, result: &TransferResult) -> String {
     text
 }
 
-fn verdict(server_name: &str, source: usize, selection: &Selection, remaining: Option<&Plan>) -> String {
+fn verdict(server_name: &str, source: usize, selection: &Selection, remaining: Option<&CopyPlan>) -> String {
     let items = match selection {
         Selection::Everything => "users and keys".to_owned(),
         Selection::Users => "users".to_owned(),
@@ -347,7 +347,7 @@ fn verdict(server_name: &str, source: usize, selection: &Selection, remaining: O
     }
 }
 
-fn data(result: &TransferResult, remaining: Option<&Plan>) -> Value {
+fn data(result: &TransferResult, remaining: Option<&CopyPlan>) -> Value {
     let users = result.failed_users.iter().map(|(name, reason)| name.row(reason));
     let keys =
         result.failed_keys.iter().map(|(handle, reason)| json!({ "key_handle": handle.0, "text": reason }));
@@ -359,6 +359,6 @@ fn data(result: &TransferResult, remaining: Option<&Plan>) -> Value {
         "bytes": result.bytes,
         "failed": users.chain(keys).collect::<Vec<_>>(),
         "left": skipped.iter().flat_map(Skipped::rows).collect::<Vec<_>>(),
-        "alike": remaining.is_some_and(Plan::is_fulfilled),
+        "alike": remaining.is_some_and(CopyPlan::is_fulfilled),
     })
 }

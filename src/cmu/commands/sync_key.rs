@@ -1,7 +1,7 @@
 //! The `syncKey` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
-use crate::cmu::sync::{Route, SyncCommand, copy};
+use crate::cmu::sync::{CopyRoute, SyncCommand, copy};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use client::cluster::ServerError;
@@ -36,7 +36,7 @@ struct SyncKey {
 
 impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let route = Route::new(session, self.destination)?;
+        let route = CopyRoute::new(session, self.destination)?;
         copy(session, route, &*self).map(drop)
     }
 }
@@ -60,12 +60,12 @@ impl SyncCommand for SyncKey {
         "findAllKeys"
     }
 
-    fn name(&self, _session: &mut Session<'_>, _route: Route) -> String {
+    fn name(&self, _session: &mut Session<'_>, _route: CopyRoute) -> String {
         format!("Key {}", self.handle)
     }
 
     /// Prints the `syncUser` command to run first, for each of the key's users that the destination lacks.
-    fn print_advice(&self, session: &mut Session<'_>, route: Route, failure: &ServerError) {
+    fn print_advice(&self, session: &mut Session<'_>, route: CopyRoute, failure: &ServerError) {
         if *failure != ServerError::Refused(Refusal::MaskedOwnerMissing) {
             return;
         }

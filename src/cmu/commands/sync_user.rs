@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::members::warn_of_missing_user;
-use crate::cmu::sync::{CopyPhase, Route, SyncCommand, copy};
+use crate::cmu::sync::{CopyPhase, CopyRoute, SyncCommand, copy};
 use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
@@ -37,7 +37,7 @@ struct SyncUser {
 
 impl Action for SyncUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let route = Route::new(session, self.destination)?;
+        let route = CopyRoute::new(session, self.destination)?;
         let id = self.user.id_on(session, route.source)?;
         let inserted = copy(session, route, &UserCopy { id })?;
         warn_of_missing_user(session, route, id, &inserted);
@@ -70,7 +70,7 @@ impl SyncCommand for UserCopy {
     }
 
     /// Returns the user's type and name, because on the destination the ID may belong to someone else.
-    fn name(&self, session: &mut Session<'_>, route: Route) -> String {
+    fn name(&self, session: &mut Session<'_>, route: CopyRoute) -> String {
         let users = session.reply(route.source, ListUsers).unwrap_or_default();
         match users.iter().find(|user| user.id == self.id) {
             Some(user) => format!("User {}({})", shown(&user.name), user.user_type),

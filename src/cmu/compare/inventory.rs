@@ -52,9 +52,9 @@ impl fmt::Display for Name {
 
 /// Keys in handle order. They stay in the pages that the server sent, which avoids copying them into one list.
 #[derive(Default)]
-pub(in crate::cmu) struct Keys(pub(super) Vec<Vec<KeyFingerprint>>);
+pub(in crate::cmu) struct KeyPages(pub(super) Vec<Vec<KeyFingerprint>>);
 
-impl Keys {
+impl KeyPages {
     pub(super) fn iter(&self) -> impl Iterator<Item = &KeyFingerprint> {
         self.0.iter().flatten()
     }
@@ -70,7 +70,7 @@ pub(in crate::cmu) struct Inventory {
     pub(in crate::cmu) family: [u8; 16],
     /// All users except the AU, which is specific to each HSM.
     pub(in crate::cmu) users: BTreeMap<Name, UserFingerprint>,
-    pub(in crate::cmu) keys: Keys,
+    pub(in crate::cmu) keys: KeyPages,
     /// The keys that replication cannot reconcile with another HSM of this cluster.
     pub(super) unordered: BTreeSet<KeyHandle>,
     /// An index by ID, because each key needs several lookups.
@@ -83,7 +83,7 @@ impl Inventory {
         let names = users.iter().map(|user| (user.id, name(user))).collect();
         let users = users.into_iter().filter(|user| user.user_type != UserType::Au);
         let users = users.map(|user| (name(&user), user)).collect();
-        Self { number, family, users, keys: Keys::default(), unordered: BTreeSet::new(), names }
+        Self { number, family, users, keys: KeyPages::default(), unordered: BTreeSet::new(), names }
     }
 
     /// Returns whether users can be compared. The HSM reveals more than their names only to a CO.

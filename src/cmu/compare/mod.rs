@@ -13,5 +13,5 @@ pub(super) use brief::brief;
 pub(super) use difference::{differences, rows, servers, text};
 pub(super) use gather::{Inventories, gather};
 pub(super) use inventory::Name;
-pub(super) use plan::{Items, Plan, Selection, SkipReason, Skipped, plan};
+pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan};
 pub(super) use ranges::ranges;

@@ -4,20 +4,20 @@ mod progress;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::compare::{Name, Plan};
+use super::compare::{CopyPlan, Name};
 use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, CopyError, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
 
-pub(super) use progress::Progress;
+pub(super) use progress::TransferProgress;
 
 /// The result of the copies to one server.
 pub(super) struct TransferResult {
     pub(super) destination: usize,
     planned: usize,
-    pub(super) copied: Counts,
+    pub(super) copied: ObjectCounts,
     /// The number of objects that were already there and identical.
     pub(super) equal: usize,
     pub(super) bytes: u64,
@@ -29,25 +29,25 @@ pub(super) struct TransferResult {
 
 /// The numbers of users and of keys.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Counts {
+pub(super) struct ObjectCounts {
     pub(super) users: usize,
     pub(super) keys: usize,
 }
 
 impl TransferResult {
     /// Creates the result of a plan from which nothing has been copied yet.
-    pub(super) fn new(plan: &Plan) -> Self {
+    pub(super) fn new(plan: &CopyPlan) -> Self {
         Self::from_results(plan, user_copies(plan), key_copies(plan))
     }
 
-    fn from_results(plan: &Plan, users: Destination<UserId>, keys: Destination<KeyHandle>) -> Self {
+    fn from_results(plan: &CopyPlan, users: Destination<UserId>, keys: Destination<KeyHandle>) -> Self {
         let name =
             |id: UserId| plan.users.iter().find(|(other, ..)| *other == id).map(|(_, name, _)| name.clone());
         let failed_users = users.failed.into_iter();
         Self {
             destination: plan.destination,
             planned: users.wanted.len().saturating_add(keys.wanted.len()),
-            copied: Counts { users: users.copied.len(), keys: keys.copied.len() },
+            copied: ObjectCounts { users: users.copied.len(), keys: keys.copied.len() },
             equal: users.equal.len().saturating_add(keys.equal.len()),
             bytes: users.bytes.saturating_add(keys.bytes),
             failed_users: failed_users.filter_map(|(id, reason)| Some((name(id)?, text(&reason)))).collect(),
@@ -73,8 +73,8 @@ impl TransferResult {
 pub(super) async fn transfer(
     cluster: &mut Cluster,
     source: usize,
-    plans: &[Plan],
-    progress: &Progress,
+    plans: &[CopyPlan],
+    progress: &TransferProgress,
     interrupt: &Interrupt,
 ) -> Result<(Vec<TransferResult>, Option<ServerError>), PrepareError> {
     let control =
@@ -100,12 +100,12 @@ pub(super) async fn transfer(
     Ok((results.collect(), lost))
 }
 
-fn user_copies(plan: &Plan) -> Destination<UserId> {
+fn user_copies(plan: &CopyPlan) -> Destination<UserId> {
     let wanted = plan.users.iter().map(|(id, _, existing)| (*id, *existing));
     Destination::new(plan.destination, wanted.collect())
 }
 
-fn key_copies(plan: &Plan) -> Destination<KeyHandle> {
+fn key_copies(plan: &CopyPlan) -> Destination<KeyHandle> {
     let wanted = plan.keys.iter().map(|(handle, existing, _)| (*handle, *existing));
     Destination::new(plan.destination, wanted.collect())
 }

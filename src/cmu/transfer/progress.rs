@@ -4,12 +4,12 @@ use std::cell::Cell;
 use std::time::Duration;
 
 /// The number of completed copies out of a known total.
-pub(in crate::cmu) struct Progress {
+pub(in crate::cmu) struct TransferProgress {
     done: Cell<usize>,
     total: usize,
 }
 
-impl Progress {
+impl TransferProgress {
     pub(in crate::cmu) fn new(total: usize) -> Self {
         Self { done: Cell::new(0), total }
     }
@@ -34,11 +34,11 @@ impl Progress {
 mod tests {
     use std::time::Duration;
 
-    use super::Progress;
+    use super::TransferProgress;
 
     #[test]
     fn the_time_left_follows_from_the_rate() {
-        let progress = Progress::new(1000);
+        let progress = TransferProgress::new(1000);
         assert_eq!(progress.text(Duration::ZERO), "0 of 1000 copies");
         progress.add(200);
         assert_eq!(progress.text(Duration::from_secs(2)), "200 of 1000 copies, 100 a second, 8 s left");

@@ -107,7 +107,7 @@ mod tests {
     #[test]
     fn uneven_typing_after_a_delay_indicates_a_person() {
         assert_eq!(guess_millis(&[900, 110, 95, 180, 260, 120, 90, 140, 105]), Guess::Person);
-        // A fast typist, who hits two keys at once.
+        // Fast typing, with two keys hit at once.
         assert_eq!(guess_millis(&[400, 60, 0, 70, 95, 50, 45]), Guess::Person);
     }
 

@@ -19,7 +19,7 @@ use super::secrets::Secrets;
 use super::signals::exit_by_signal;
 use super::typed_line::TypedLine;
 use crate::console::pump::Pump;
-use crate::console::tty::{Phase, Tty};
+use crate::console::tty::{Tty, TtyPhase};
 use crate::console::{Input, Language};
 
 /// A rustyline editor with this session's history. The history file is added once a person has been detected.
@@ -108,7 +108,7 @@ impl LineEditor {
         // Put the terminal back on descriptor 0 and set its modes: rustyline has tried to restore them on the pump's
         // socket.
         dup2_stdin(tty.input())?;
-        tty.enter(Phase::Prompting);
+        tty.enter(TtyPhase::Prompting);
         // Stop the pump last, so that it returns every key typed up to now.
         let (interrupted, unread) = pump.stop();
         let input = to_input(line, interrupted, tty);

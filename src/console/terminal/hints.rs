@@ -3,16 +3,16 @@
 
 use std::env;
 
-use super::Reader;
+use super::Audience;
 
 /// Words that expect scripts commonly wait for. A hint can contain them only through a user name or a path.
 const TRIGGER_WORDS: [&str; 6] = ["success", "failed", "error", "y/n", "password:", "command:"];
 
 /// Returns whether hints are enabled: for a person or a capable terminal, unless `CLOUDHSM_HINTS` is `off`.
-pub(super) fn are_enabled(reader: Reader) -> bool {
+pub(super) fn are_enabled(reader: Audience) -> bool {
     let has_terminal =
         env::var("TERM").is_ok_and(|term| !term.is_empty() && !term.eq_ignore_ascii_case("dumb"));
-    (has_terminal || reader == Reader::Person)
+    (has_terminal || reader == Audience::Person)
         && !env::var("CLOUDHSM_HINTS").is_ok_and(|hints| hints.eq_ignore_ascii_case("off"))
 }
 

@@ -41,7 +41,7 @@ use self::keyboard::Keyboard;
 use self::typed_line::{Echo, TypedLine};
 use self::typing::{ESCAPE, TAB, TypingEnd};
 use super::fold::{fit, rows, truncate};
-use super::tty::{Phase, Tty};
+use super::tty::{Tty, TtyPhase};
 use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
 use crate::sanitize::printed;
 use client::interrupt::Interrupt;
@@ -54,7 +54,7 @@ pub struct Terminal {
     redact: Redact,
     editor: Option<LineEditor>,
     mode: TerminalMode,
-    reader: Reader,
+    reader: Audience,
     detector: HumanDetector,
     /// The status line of a waiting command, as currently shown in the cursor's row.
     status: String,
@@ -66,7 +66,7 @@ pub struct Terminal {
 
 /// The reader of the output.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Reader {
+enum Audience {
     /// Possibly a program, which any unexpected byte could break.
     Unknown,
     /// A person, who has used the line editor or has typed by hand.
@@ -92,7 +92,7 @@ impl Terminal {
             redact: language.redact,
             editor: LineEditor::new(language, history),
             mode,
-            reader: Reader::Unknown,
+            reader: Audience::Unknown,
             detector: HumanDetector::new(),
             status: String::new(),
             has_reported_wait: false,
@@ -112,13 +112,13 @@ impl Terminal {
         }
         self.show_status(String::new());
         self.has_reported_wait = false;
-        self.tty.enter(Phase::Prompting);
+        self.tty.enter(TtyPhase::Prompting);
         if self.tty.take_interrupt() {
             self.keyboard.clear();
         }
         let input = read(self);
         self.ended = matches!(input, Input::Ended);
-        self.tty.enter(Phase::Running);
+        self.tty.enter(TtyPhase::Running);
         self.reject_invalid_text(input)
     }
 
@@ -153,7 +153,7 @@ impl Terminal {
                 TypingEnd::Control(ESCAPE)
                     if self.can_edit() && self.keyboard.await_reply(b"[0n", Duration::ZERO) =>
                 {
-                    self.reader = Reader::Person;
+                    self.reader = Audience::Person;
                 }
                 TypingEnd::Control(key) => {
                     if !self.can_edit() {
@@ -174,10 +174,10 @@ impl Terminal {
     /// Sends the terminal one status query (DSR) after a line has been typed by hand. A real terminal replies, which
     /// confirms a person. A program does not, so a wrong guess costs it only this one escape sequence.
     fn query_terminal(&mut self) {
-        if self.reader == Reader::Unknown && self.can_edit() && self.detector.detects_person() {
+        if self.reader == Audience::Unknown && self.can_edit() && self.detector.detects_person() {
             self.tty.write("\x1b[5n");
             if self.keyboard.await_reply(b"\x1b[0n", QUERY_TIMEOUT) {
-                self.reader = Reader::Person;
+                self.reader = Audience::Person;
             }
         }
     }
@@ -194,7 +194,7 @@ impl Terminal {
     /// Hands the line over to the editor, if there is one.
     fn edit(&mut self, prompt: &str, line: &TypedLine, key: Option<u8>) -> Option<Input<String>> {
         let editor = self.editor.as_mut()?;
-        self.reader = Reader::Person;
+        self.reader = Audience::Person;
         let mut keys = self.keyboard.take();
         if let Some(key) = key {
             keys.push_front(key);
@@ -257,8 +257,8 @@ impl Console for Terminal {
         self.show_status(String::new());
         let text = printed(text);
         match self.reader {
-            Reader::Unknown => self.tty.write(&text),
-            Reader::Person => self.tty.write(&fit(&text, self.tty.screen().columns)),
+            Audience::Unknown => self.tty.write(&text),
+            Audience::Person => self.tty.write(&fit(&text, self.tty.screen().columns)),
         }
     }
 
@@ -279,21 +279,21 @@ impl Console for Terminal {
 
     fn set_mode(&mut self, mode: TerminalMode) {
         self.mode = mode;
-        self.reader = if mode == TerminalMode::Full { Reader::Person } else { Reader::Unknown };
+        self.reader = if mode == TerminalMode::Full { Audience::Person } else { Audience::Unknown };
     }
 
     fn advise(&mut self, message: &str) {
         match self.reader {
-            Reader::Unknown => {}
-            Reader::Person => self.print(&format!("{message}\n")),
+            Audience::Unknown => {}
+            Audience::Person => self.print(&format!("{message}\n")),
         }
     }
 
     fn hint(&mut self, message: &str) {
         match self.reader {
             _ if !hints::are_enabled(self.reader) => {}
-            Reader::Unknown => hints::lines(message).for_each(|line| super::report(&line)),
-            Reader::Person => self.advise(message),
+            Audience::Unknown => hints::lines(message).for_each(|line| super::report(&line)),
+            Audience::Person => self.advise(message),
         }
     }
 
@@ -307,7 +307,7 @@ impl Console for Terminal {
     }
 
     fn has_person(&self) -> bool {
-        self.reader == Reader::Person
+        self.reader == Audience::Person
     }
 
     /// Shows a status line, but only to a person: it consumes Enter, which a program may have typed ahead.

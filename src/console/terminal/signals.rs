@@ -10,7 +10,7 @@ use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 use signal_hook::low_level::emulate_default_handler;
 
-use crate::console::tty::{Phase, Tty};
+use crate::console::tty::{Tty, TtyPhase};
 use client::interrupt::Interrupt;
 
 /// Starts the signal thread. Once the terminal is closed, signals terminate the program as usual.
@@ -48,9 +48,9 @@ enum Sender {
 
 fn handle(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
     match (signal, tty.phase(), sender) {
-        (SIGINT | SIGQUIT, Phase::Delegated, Sender::Keyboard) => {}
+        (SIGINT | SIGQUIT, TtyPhase::Delegated, Sender::Keyboard) => {}
         // A Ctrl-C pressed just as a command ends arrives at the next prompt, and must not end the program.
-        (SIGINT, Phase::Running, _) | (SIGINT, Phase::Prompting, Sender::Keyboard) => {
+        (SIGINT, TtyPhase::Running, _) | (SIGINT, TtyPhase::Prompting, Sender::Keyboard) => {
             tty.interrupt();
             interrupt.raise();
         }
@@ -63,7 +63,7 @@ fn handle(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
 fn restore_on_panic(tty: Arc<Tty>) {
     let report = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
-        if tty.phase() != Phase::Closed {
+        if tty.phase() != TtyPhase::Closed {
             tty.restore();
         }
         report(info);

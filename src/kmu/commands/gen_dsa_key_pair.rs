@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
-use crate::kmu::create::Report;
+use crate::kmu::create::KeyReport;
 use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
@@ -34,7 +34,7 @@ struct GenDsaKeyPair {
 impl Action for GenDsaKeyPair {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // Every sample of AWS's output has this colon.
-        let report = Report { call: "GenerateKeyPair:", details: pair_details };
+        let report = KeyReport { call: "GenerateKeyPair:", details: pair_details };
         self.template.generate(session, KeySpec::Dsa { bits: self.bits }, report)
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
-use crate::kmu::create::Report;
+use crate::kmu::create::KeyReport;
 use crate::kmu::curves::CURVES;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{
@@ -43,7 +43,7 @@ impl Action for GenEccKeyPair {
             Some((_, _, Some(curve))) => self.template.generate(
                 session,
                 KeySpec::Ec(*curve),
-                Report { call: CALL, details: pair_details },
+                KeyReport { call: CALL, details: pair_details },
             ),
             Some((_, _, None)) => Err(unsupported_key(session)),
             None => Err(Stop::Failed(format!("\n\tError: Invalid EC Curve ID.\n{}", curves()))),

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
-use crate::kmu::create::Report;
+use crate::kmu::create::KeyReport;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{
@@ -56,7 +56,7 @@ impl Action for GenRsaKeyPair {
             (2048 | 3072 | 4096, STANDARD_EXPONENT) => KeySpec::Rsa { bits },
             _ => KeySpec::RsaWithExponent { bits, exponent },
         };
-        self.template.generate(session, spec, Report { call: "GenerateKeyPair", details: pair_details })
+        self.template.generate(session, spec, KeyReport { call: "GenerateKeyPair", details: pair_details })
     }
 }
 

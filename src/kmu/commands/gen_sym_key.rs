@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
-use crate::kmu::create::Report;
+use crate::kmu::create::KeyReport;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{
@@ -61,7 +61,7 @@ impl Action for GenSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         match self.kind {
             RequestedKey::Supported(spec) => {
-                self.template.generate(session, spec, Report { call: CALL, details })
+                self.template.generate(session, spec, KeyReport { call: CALL, details })
             }
             RequestedKey::WrongSize => unsupported_key(session, CALL, Refusal::PolicyViolation.into()),
             RequestedKey::Rc4 => {

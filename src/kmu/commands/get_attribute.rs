@@ -87,7 +87,8 @@ fn dump(build: Build, attributes: &Attributes, number: u32) -> Option<Dump> {
 
 fn dump_all(build: Build, attributes: &Attributes) -> Dump {
     let mut text = String::new();
-    let ((kinds, mut size), mut count) = (build.dump(), 0_usize);
+    let (kinds, mut size) = build.dump();
+    let mut count = 0_usize;
     for attribute in Attribute::DUMPED.into_iter().take(kinds) {
         let Some(value) = printed(attributes, attribute) else { continue };
         text.push_str(&format!("{}\n{}\n", attribute.name(), format_listed(build, &value, attribute)));

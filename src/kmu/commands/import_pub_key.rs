@@ -1,7 +1,7 @@
 //! The `importPubKey` command.
 
 use crate::command::{Argument, Kind, Permission};
-use crate::kmu::create::Report;
+use crate::kmu::create::KeyReport;
 use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::kmu::transport::read_error;
@@ -39,7 +39,7 @@ impl Action for ImportPubKey {
             id: template.id,
             lifetime: template.lifetime,
         };
-        let report = Report { call: "CreatePublicKey", details };
+        let report = KeyReport { call: "CreatePublicKey", details };
         let candidates = logged_in_first(&session.cluster);
         let printed = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
         printed.map_err(|stop| {

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::command::{Argument, Kind, Permission};
-use crate::kmu::create::{Conditions, Report, create};
+use crate::kmu::create::{Conditions, KeyReport, create};
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::kmu::{Action, Command, Session};
@@ -46,7 +46,7 @@ impl Action for InsertMaskedObject {
         let insert = InsertKey { object, place: HandleChoice::NewHandle, existing: OnConflict::Compare };
         let candidates = logged_in_first(&session.cluster);
         let conditions = Conditions { reach, attested: None };
-        let report = Report { call: "InsertMaskedObject", details };
+        let report = KeyReport { call: "InsertMaskedObject", details };
         create(session, &candidates, insert, new_handle, &conditions, report)
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
-use crate::kmu::create::Report;
+use crate::kmu::create::KeyReport;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
@@ -121,14 +121,14 @@ impl Action for UnWrapKey {
                 let flags = Some(header.flags);
                 let wrapped = WrappedBytes { bytes: wrapped, iv: header.iv };
                 let key = WrappedKey { mechanism, wrapped, class, key_type, flags };
-                key.unwrap(session, &nodes, wrapping, template, Report { call: "UnWrapKey", details })
+                key.unwrap(session, &nodes, wrapping, template, KeyReport { call: "UnWrapKey", details })
             }
             FileFormat::Bare { class, key_type, iv_file } => {
                 let mechanism = mechanism.selected()?;
                 let wrapped = WrappedBytes { bytes, iv: iv(&mechanism, iv_file.as_deref())? };
                 let key = WrappedKey { mechanism, wrapped, class, key_type, flags: None };
                 session.print(&session.build.returned("CreateUnwrapTemplate2", Code::SUCCESS));
-                let report = Report { call: "Cfm2UnWrapWithTemplate3", details: bare_details };
+                let report = KeyReport { call: "Cfm2UnWrapWithTemplate3", details: bare_details };
                 let printed = key.unwrap(session, &nodes, wrapping, template, report);
                 // AWS's KMU prints no empty line between these two results.
                 printed.map(|text| text.trim_start_matches('\n').to_owned())
@@ -144,7 +144,7 @@ impl WrappedKey {
         nodes: &[usize],
         wrapping: KeyHandle,
         template: Template,
-        report: Report,
+        report: KeyReport,
     ) -> CommandOutput {
         let Self { mechanism, wrapped, class, key_type, flags } = self;
         let unwrap = |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template };

@@ -54,11 +54,11 @@ pub(super) struct Session {
     /// The commands, including comments and blank lines.
     pub(super) commands: Vec<Command>,
     /// The session's location in a shell script.
-    pub(super) call: Option<Call>,
+    pub(super) call: Option<ToolCall>,
 }
 
 /// The parts of a shell script that a translation replaces.
-pub(super) struct Call {
+pub(super) struct ToolCall {
     /// The byte range of the program and its arguments, starting at the `echo` if one feeds it.
     pub(super) words: Range<usize>,
     pub(super) has_sudo: bool,

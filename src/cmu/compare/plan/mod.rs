@@ -23,7 +23,7 @@ pub(in crate::cmu) enum Selection {
 
 /// The copies that make one server match the source.
 #[derive(Default)]
-pub(in crate::cmu) struct Plan {
+pub(in crate::cmu) struct CopyPlan {
     pub(in crate::cmu) destination: usize,
     pub(in crate::cmu) users: Vec<(UserId, Name, OnConflict)>,
     /// The keys to copy in handle order, each with an upper bound on its size in bytes.
@@ -73,12 +73,12 @@ pub(in crate::cmu) fn plan(
     destination: &Inventory,
     selection: &Selection,
     login: Option<&Name>,
-) -> Plan {
+) -> CopyPlan {
     let mut planner = Planner {
         source,
         destination,
         login,
-        plan: Plan { destination: destination.number, ..Plan::default() },
+        plan: CopyPlan { destination: destination.number, ..CopyPlan::default() },
         skipped_users: BTreeMap::new(),
         skipped_keys: BTreeMap::new(),
     };
@@ -98,7 +98,7 @@ struct Planner<'a> {
     source: &'a Inventory,
     destination: &'a Inventory,
     login: Option<&'a Name>,
-    plan: Plan,
+    plan: CopyPlan,
     skipped_users: BTreeMap<SkipReason, Vec<Name>>,
     skipped_keys: BTreeMap<SkipReason, Vec<KeyHandle>>,
 }
@@ -241,7 +241,7 @@ impl Planner<'_> {
         self.skipped_keys.entry(reason).or_default().push(handle);
     }
 
-    fn finish(self) -> Plan {
+    fn finish(self) -> CopyPlan {
         let users = self
             .skipped_users
             .into_iter()
@@ -250,7 +250,7 @@ impl Planner<'_> {
             .skipped_keys
             .into_iter()
             .map(|(reason, handles)| Skipped { items: Items::Keys(handles), reason });
-        Plan { skipped: users.chain(keys).collect(), ..self.plan }
+        CopyPlan { skipped: users.chain(keys).collect(), ..self.plan }
     }
 }
 
@@ -259,7 +259,7 @@ fn is_equal(ours: &UserDetails, theirs: &UserDetails) -> bool {
         == (theirs.password, theirs.quorum_key, theirs.second_factor)
 }
 
-impl Plan {
+impl CopyPlan {
     pub(in crate::cmu) fn is_empty(&self) -> bool {
         self.users.is_empty() && self.keys.is_empty()
     }

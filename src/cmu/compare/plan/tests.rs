@@ -1,4 +1,4 @@
-use super::{Inventory, Items, Name, Plan, Selection, SkipReason, Skipped, plan};
+use super::{CopyPlan, Inventory, Items, Name, Selection, SkipReason, Skipped, plan};
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
@@ -39,7 +39,7 @@ fn conflict(handle: u32, reason: &str) -> Skipped {
     Skipped { items: Items::Keys(vec![KeyHandle(handle)]), reason: SkipReason::Conflict(reason.to_owned()) }
 }
 
-fn everything(from: &Inventory, to: &Inventory) -> Plan {
+fn everything(from: &Inventory, to: &Inventory) -> CopyPlan {
     plan(from, to, &Selection::Everything, None)
 }
 

@@ -2,12 +2,12 @@
 
 use tree_sitter::Node;
 
-use super::Script;
+use super::ShellScript;
 use super::tree::{ancestors, children, lines, own_redirections, pipe_before, words};
 use super::word::{in_here_document, word};
 use crate::kmu::SingleCommand;
 use crate::shell::Tool;
-use crate::translate::source::{Call, HereDocument, Session};
+use crate::translate::source::{HereDocument, Session, ToolCall};
 use crate::translate::variable::{has_variable, is_name_character, through_printf};
 
 const UNSUPPORTED_EXPANSION: &str = "an expansion other than $NAME, ${NAME} or $1";
@@ -15,7 +15,7 @@ const UNSUPPORTED_INPUT: &str =
     "the commands do not come from a here-document, singlecmd, echo or printf: translate them separately";
 const UNSUPPORTED_ARGUMENTS: &str = "an option, assignment or redirection that has no translation";
 
-impl<'t> Script<'t> {
+impl<'t> ShellScript<'t> {
     /// Parses a command that runs `tool`.
     pub(super) fn call(&self, command: Node<'t>, tool: Tool) -> Result<Session, &'static str> {
         let nodes = words(command);
@@ -39,7 +39,7 @@ impl<'t> Script<'t> {
         let single = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Keys);
         let (options, single) = arguments.split_at(single.unwrap_or(arguments.len()));
         let mut session = self.session(tool, options)?;
-        let mut call = Call { words: command.byte_range(), has_sudo, document: None };
+        let mut call = ToolCall { words: command.byte_range(), has_sudo, document: None };
         let inputs: Vec<_> = redirections
             .into_iter()
             .filter(|node| self.text(*node).trim_start_matches('0').starts_with('<'))
@@ -76,7 +76,7 @@ impl<'t> Script<'t> {
     }
 
     /// Parses the input of `cat <<END | tool`, `echo … | tool` or `printf … | tool`.
-    fn piped(&self, pipe: Node<'t>, session: &mut Session, call: &mut Call) -> Result<(), &'static str> {
+    fn piped(&self, pipe: Node<'t>, session: &mut Session, call: &mut ToolCall) -> Result<(), &'static str> {
         let document = ancestors(pipe)
             .nth(2)
             .filter(|node| node.kind() == "heredoc_redirect" && pipe.prev_sibling().is_none());
@@ -118,7 +118,7 @@ impl<'t> Script<'t> {
         text: &str,
         producer: Node<'_>,
         session: &mut Session,
-        call: &mut Call,
+        call: &mut ToolCall,
     ) -> Result<(), &'static str> {
         text.lines().for_each(|line| session.type_line(*lines(producer).start(), line));
         call.words.start = producer.start_byte();

@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 use tree_sitter::{Node, Parser};
 
 use super::{
-    Call, MAX_COMMANDS, Position, RECONFIGURED, Session, Shell, Source, TOO_LONG, USE_COMMAND_LOG,
+    MAX_COMMANDS, Position, RECONFIGURED, Session, Shell, Source, TOO_LONG, ToolCall, USE_COMMAND_LOG,
     may_hold_password,
 };
 use crate::shell::Tool;
@@ -27,7 +27,7 @@ const TOOL_WORDS: [&str; 3] = ["cloudhsm_mgmt_util", "key_mgmt_util", "singlecmd
 
 /// A shell script's syntax tree, with indexes into it.
 #[derive(Default)]
-struct Script<'t> {
+struct ShellScript<'t> {
     text: &'t str,
     /// The byte offset of each line.
     starts: Vec<usize>,
@@ -61,7 +61,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     if nodes.iter().filter(|node| node.kind() == "command").count() > MAX_COMMANDS {
         return source.mark(1, TOO_LONG);
     }
-    let script = Script::new(text, nodes);
+    let script = ShellScript::new(text, nodes);
     let is_misread = |node: &&Node<'_>| {
         node.is_error()
             || node.is_missing()
@@ -104,7 +104,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
 
 /// Returns the calls that can be replaced, and flags every line that prevents a translation.
 fn understood_calls<'t>(
-    script: &Script<'t>,
+    script: &ShellScript<'t>,
     position: Position,
     source: &mut Source,
 ) -> Vec<(Node<'t>, Session)> {
@@ -145,7 +145,7 @@ fn statement(node: Node<'_>) -> RangeInclusive<usize> {
     lines(ancestors(node).take_while(|node| !is_block(*node)).last().unwrap_or(node))
 }
 
-impl<'t> Script<'t> {
+impl<'t> ShellScript<'t> {
     fn new(text: &'t str, nodes: Vec<Node<'t>>) -> Self {
         let starts =
             [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at.saturating_add(1))).collect();
@@ -216,8 +216,9 @@ impl<'t> Script<'t> {
 
     /// Returns the nodes that a translation of these calls keeps.
     fn outside(&self, calls: &[(Node<'t>, Session)]) -> impl Iterator<Item = Node<'t>> {
-        let replaced =
-            |call: &Call| [Some(call.words.clone()), call.document.as_ref().map(|item| item.body.clone())];
+        let replaced = |call: &ToolCall| {
+            [Some(call.words.clone()), call.document.as_ref().map(|item| item.body.clone())]
+        };
         let calls = calls.iter().filter_map(|(_, session)| session.call.as_ref());
         let ends: BTreeMap<usize, usize> =
             calls.flat_map(replaced).flatten().map(|item| (item.start, item.end)).collect();

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tree_sitter::Node;
 
-use super::Script;
+use super::ShellScript;
 use super::tree::{ancestors, pipe_after, redirections, words};
 use crate::translate::variable::{Piece, is_name_character, pieces};
 
@@ -21,7 +21,7 @@ pub(super) struct Outputs<'t> {
     functions: BTreeMap<&'t str, bool>,
 }
 
-impl<'t> Script<'t> {
+impl<'t> ShellScript<'t> {
     /// Returns the files to which `exec` redirects the output of all commands.
     pub(super) fn common_outputs(&self) -> Vec<Node<'t>> {
         self.named("exec").flat_map(|exec| self.written(exec.parent().unwrap_or(exec))).collect()

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use tree_sitter::Node;
 
-use super::Script;
+use super::ShellScript;
 use super::tree::{ancestors, children, words};
 
-impl<'t> Script<'t> {
+impl<'t> ShellScript<'t> {
     /// Returns the uses of an exit status that do more than compare it with 0, print it, save it or pass it on.
     pub(super) fn uses_of_status_values(&self) -> Vec<Node<'t>> {
         let expansions =

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use tree_sitter::Node;
 
-use super::Script;
+use super::ShellScript;
 use super::tree::{ancestors, children, words};
 use super::word::word;
 use crate::shell::Tool;
@@ -44,7 +44,7 @@ struct Dependencies<'c> {
     has_relative_path: bool,
 }
 
-impl<'t> Script<'t> {
+impl<'t> ShellScript<'t> {
     /// Returns the nodes outside these calls that may change what one of them reaches.
     pub(super) fn retargetings(&self, calls: &[(Node<'t>, Session)], position: Position) -> Vec<Node<'t>> {
         let Some((last, _)) = calls.last() else { return Vec::new() };

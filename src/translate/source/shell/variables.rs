@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use tree_sitter::Node;
 
-use super::Script;
+use super::ShellScript;
 use super::tree::{ancestors, children, words};
 use super::word::word;
 use crate::translate::source::MAX_VALUE;
 use crate::translate::variable::{expansions, is_identifier, marker, substitute};
 
-impl<'t> Script<'t> {
+impl<'t> ShellScript<'t> {
     /// Records each variable that the script sets, with its value if it is constant.
     pub(super) fn record_assignments(&mut self) {
         let first_uses = self.first_uses();
