@@ -306,7 +306,7 @@ mod tests {
         let offered = |line: &str| kmu::COMMANDS.complete(line, &CompletionData::default()).words();
         assert!(offered("gen").unwrap().contains(&"genSymKey".to_owned()));
         assert_eq!(offered("deleteKey ").unwrap(), ["-k"]);
-        assert_eq!(offered("loginHSM -u CU ").unwrap(), ["-p", "-hpswd", "-s"]);
+        assert_eq!(offered("loginHSM -u CU ").unwrap(), ["-p", "-hpswd", "-env", "-s"]);
         assert_eq!(offered("loginHSM -u CU -hpswd ").unwrap(), ["-s"]);
         assert_eq!(offered("xyzzy "), Some(Vec::new()));
         for line in ["sign -f /tm", "extractMaskedObject -o 6 -out ", "findKey -m "] {

@@ -84,7 +84,7 @@ mod tests {
         for (line, expected) in [
             ("deleteKey ", "-k <key handle>"),
             ("deleteKey -k", " <key handle>"),
-            ("loginHSM -u CU ", "{ -p <password> | -hpswd } -s <username>"),
+            ("loginHSM -u CU ", "{ -p <password> | -hpswd | -env <NAME> } -s <username>"),
             ("loginHSM -u CU -hpswd ", "-s <username>"),
             ("loginHSM -u CU -s alice -p ", "<password>"),
         ] {
