@@ -8,8 +8,8 @@ import java.security.spec.ECParameterSpec;
 final class HsmEcPrivateKey extends HsmPrivateKey implements ECPrivateKey {
   private static final long serialVersionUID = 1L;
 
-  private static final StackWalker STACK =
-      StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE);
+  /** How far up the stack SunEC can be: newer JDKs call through a utility class. */
+  private static final int CALLER_DEPTH = 5;
 
   HsmEcPrivateKey(Cluster cluster, KeyInfo info) {
     super(cluster, info);
@@ -18,14 +18,13 @@ final class HsmEcPrivateKey extends HsmPrivateKey implements ECPrivateKey {
   /**
    * Returns the curve, except to SunEC's signature.
    *
-   * <p>JSSE names no provider, so the first one whose {@code initSign} succeeds gets the key. In
-   * JDK 17, SunEC accepts any {@code ECPrivateKey}, and crashes on the null scalar only when it
-   * signs. Its {@code initSign} does call this method, and the exception makes the JCA move on.
+   * <p>JSSE names no provider, so the first one whose {@code initSign} succeeds gets the key. SunEC
+   * accepts any {@code ECPrivateKey}, and crashes on the null scalar only when it signs. Its {@code
+   * initSign} does call this method, and the exception makes the JCA move on.
    */
   @Override
   public ECParameterSpec getParams() {
-    if (!isExportable()
-        && STACK.getCallerClass().getName().equals("sun.security.ec.ECDSASignature")) {
+    if (!isExportable() && isCalledBySunEc()) {
       throw new UnsupportedOperationException("SunEC cannot sign with a key in an HSM");
     }
     return info().curve().parameters;
@@ -34,5 +33,15 @@ final class HsmEcPrivateKey extends HsmPrivateKey implements ECPrivateKey {
   @Override
   public BigInteger getS() {
     return extract(ECPrivateKey.class).map(ECPrivateKey::getS).orElse(null);
+  }
+
+  private static boolean isCalledBySunEc() {
+    return StackWalker.getInstance()
+        .walk(
+            frames ->
+                frames
+                    .limit(CALLER_DEPTH)
+                    .map(StackWalker.StackFrame::getClassName)
+                    .anyMatch("sun.security.ec.ECDSASignature"::equals));
   }
 }
