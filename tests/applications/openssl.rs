@@ -115,8 +115,8 @@ fn leaves_ordinary_keys_to_openssl(interface: &str) {
 fn serves_tls_from_asynchronous_jobs(interface: &str) {
     let script = r#"new_key rsa
         hsm req -new -x509 -key rsa.pem -subj /CN=web -out crt
-        hsm s_server -async -www -naccept 1 -unix socket -key rsa.pem -cert crt &
-        until [ -S socket ]; do sleep 0.1; kill -0 $!; done
+        hsm s_server -async -www -naccept 1 -unix socket -key rsa.pem -cert crt >log &
+        until grep -s ACCEPT log; do sleep 0.1; kill -0 $!; done
         echo 'GET /' | openssl s_client -quiet -unix socket -CAfile crt -verify_return_error | grep '200 ok'"#;
     run(interface, "--hsm-type hsm2m.medium --mode FIPS", script);
 }
@@ -150,7 +150,9 @@ END
         # A stopped worker accepts nothing, so each request goes to a new one.
         for options in --tlsv1.3 '--tls-max 1.2 --ciphers aRSA+ECDHE' '--tls-max 1.2 --ciphers aECDSA'; do
             get $options | tee -a workers
-            kill -STOP "$(tail -n 1 workers | cut -d ' ' -f 2)"
+            worker=$(tail -n 1 workers | cut -d ' ' -f 2)
+            kill -STOP $worker
+            until grep 'State:.*stopped' /proc/$worker/status; do sleep 0.1; done
         done
         kill -CONT $(cut -d ' ' -f 2 workers)
         kill -HUP $!
