@@ -48,6 +48,7 @@ fi
 %config(noreplace) /opt/cloudhsm/etc/*
 /opt/cloudhsm/bin
 /opt/cloudhsm/include
+/opt/cloudhsm/java
 /opt/cloudhsm/lib
 /usr/lib/systemd/system/*
 /usr/lib64/*/cloudhsm.so
