@@ -144,6 +144,8 @@ fn no_bit_of_the_header_or_of_the_last_commit_brings_a_deleted_officer_back() {
     let store = &intact[Path::new(STORE)];
     // The flags, and a bit of each slot's roots, transaction id and checksum.
     let header = (0..8).map(|bit| (9, bit)).chain((64..320).step_by(8).map(|at| (at, 0)));
+    // Clearing a bit of the current transaction id makes the previous commit look newer.
+    let header = header.chain([168, 296].into_iter().flat_map(|at| (1..8).map(move |bit| (at, bit))));
     let names = store.windows(7).enumerate().filter(|(_, bytes)| *bytes == b"mallory");
     let mut refused = 0;
     for (at, bit) in header.chain(names.map(|(at, _)| (at, 0))) {

@@ -15,21 +15,21 @@ const TWO_PHASE: u8 = 4;
 const TRANSACTION_IDS: [u64; 2] = [168, 296];
 
 /// If the other slot is newer, makes redb choose by checksums, which prefers the newer commit if it is
-/// intact.
+/// intact. Returns whether it changed the header.
 ///
 /// Either the bit is damaged, or a crash came between the two phases. In the second case the commit was never
 /// acknowledged, so keeping it is as correct as dropping it.
-pub(super) fn prefer_newest_commit(storage: &impl StorageBackend) -> io::Result<()> {
+pub(super) fn prefer_newest_commit(storage: &impl StorageBackend) -> io::Result<bool> {
     let [first, second] = TRANSACTION_IDS.map(|offset| read(storage, offset).map(u64::from_le_bytes));
     // If the file is too short, redb reports it.
     let (Some([flags]), Some(first), Some(second)) = (read(storage, FLAGS.into()), first, second) else {
-        return Ok(());
+        return Ok(false);
     };
     let is_other_newer = if flags & SECOND_SLOT_IS_CURRENT == 0 { second > first } else { first > second };
     if is_other_newer && flags & TWO_PHASE != 0 {
-        storage.write(FLAGS.into(), &[flags & !TWO_PHASE])
+        storage.write(FLAGS.into(), &[flags & !TWO_PHASE]).map(|()| true)
     } else {
-        Ok(())
+        Ok(false)
     }
 }
 

@@ -123,8 +123,12 @@ impl Store {
             return Err(StoreError::Unreadable("the file is empty".to_owned()));
         }
         let opened = panic::catch_unwind(panic::AssertUnwindSafe(|| {
-            let overlay = Overlay::over(file)?;
-            prefer_newest_commit(&overlay)?;
+            let overlay = Overlay::over(file.try_clone()?)?;
+            if prefer_newest_commit(&overlay)? {
+                // The other slot also looks newer if the current one's transaction ID is damaged, and redb
+                // would now roll back to it. With the header unchanged, redb reports that damage.
+                builder.create_with_backend(Overlay::over(file)?).map_err(unreadable)?;
+            }
             let mut database = builder.create_with_backend(overlay).map_err(unreadable)?;
             let is_intact = database.check_integrity().map_err(unreadable)?;
             if is_intact { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
