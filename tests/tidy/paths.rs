@@ -126,7 +126,7 @@ fn after_item(item: &[TokenTree]) -> &[TokenTree] {
     &item[end..]
 }
 
-fn is_punct(token: &TokenTree, character: char) -> bool {
+pub(crate) fn is_punct(token: &TokenTree, character: char) -> bool {
     matches!(token, TokenTree::Punct(punct) if punct.as_char() == character)
 }
 
