@@ -193,7 +193,7 @@ pub mod piece {
     pub type PieceError = SegmentError;
 }
 
-/// The earlier name of [`fault_request`].
+/// The earlier name of `fault_request`.
 pub mod order {
     pub use crate::serving::fault_request::*;
 
