@@ -104,7 +104,7 @@ impl<'a> ParsedArgs<'a> {
             }
             (WordRole::Flag(argument), _) => self.words.push((argument, None)),
             (WordRole::Value(argument), _) if argument.flag.is_none() => {
-                self.words.push((argument, Some(word)))
+                self.words.push((argument, Some(word)));
             }
             (WordRole::Value(_), _) => {
                 if let Some((_, value)) = self.words.last_mut() {
