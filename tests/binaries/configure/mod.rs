@@ -223,7 +223,7 @@ fn a_clusters_configuration_is_installed_at_the_default_paths() {
     assert_eq!(fs::read_to_string(etc.join("cloudhsm_mgmt_util.cfg.bak")).unwrap(), "not a configuration");
     assert_eq!(names(), 9);
     let error = run(configure(&["--cluster", utf8(&etc.join("absent"))]).args(files), "").with_code(1);
-    assert!(error.stderr.contains("not the folder of a cluster"), "{}", error.stderr);
+    assert!(error.stderr.contains("not a cluster directory"), "{}", error.stderr);
 }
 
 #[test]
