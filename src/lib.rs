@@ -40,6 +40,7 @@
 //!
 //! The modules of this crate, from the top down:
 //!
+//! * `programs` has the command line and the `main` function of each program.
 //! * [`shell`] is the command loop. [`cmu`] has the commands of the management console and [`kmu`] those of
 //!   `key_mgmt_util`, one file each in their `commands` directories.
 //! * [`cli`] has the commands of `cloudhsm-cli`. [`translate`] converts old scripts to them, and [`successor`] maps each
@@ -75,6 +76,8 @@ pub mod generate;
 pub mod kmu;
 pub mod outcome;
 pub mod plural;
+#[doc(hidden)]
+pub mod programs;
 pub mod sanitize;
 pub mod session;
 pub mod shell;

@@ -1,4 +1,4 @@
-# Builds and tests the packages of a tag, and attaches them to a draft release.
+# Builds and tests the packages and the container image of a tag, and attaches them to a draft release.
 name: release
 on:
   push:
@@ -23,7 +23,10 @@ jobs:
           sudo apt-get install -y --no-install-recommends qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross
           RUN='qemu-aarch64 -L /usr/aarch64-linux-gnu' CC=aarch64-linux-gnu-gcc packaging/try target/dist/*{aarch64,arm64}*
       - name: Build and test the static container image
-        run: packaging/build-image
+        run: |
+          packaging/build-image
+          cp target/packaging/cloudhsm-mgmt-util-image.* target/dist/
+          cd target/dist && sha256sum cloudhsm-mgmt-util-image.* >> SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/dist/*
         env:
           GH_TOKEN: ${{ github.token }}

@@ -1,33 +1,29 @@
-# Runs the runbook of a repository against software HSMs, in each push: copy this to .github/workflows/runbook.yml.
-name: runbook
+# Tests a repository's runbooks and its application against software HSMs: copy this to .github/workflows/cloudhsm.yml.
+name: cloudhsm
 on: push
 jobs:
-  runbook:
+  test:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
         with:
-          repository: OWNER/cloudhsm_mgmt_util # the repository that you build the programs from
-          path: cloudhsm
-      - uses: actions/cache@v4
-        id: programs
+          python-version: "3.13"
+      - name: Install the wheel
+        env:
+          GH_REPO: OWNER/cloudhsm_mgmt_util # the repository whose release has the wheel
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          gh release download v1.0.0 --pattern '*x86_64.whl' --dir "$RUNNER_TEMP"
+          pip install "$RUNNER_TEMP"/*.whl pytest python-pkcs11
+      - name: Check the transcripts in runbooks/
+        run: cloudhsm_mgmt_util check --dev 2 --junit runbooks.xml runbooks
+      - name: Run the tests in tests/, which use the cloudhsm fixture
+        run: pytest --junit-xml tests.xml tests
+      - uses: actions/upload-artifact@v4
+        if: always()
         with:
-          path: ~/cloudhsm
-          key: cloudhsm-${{ runner.os }}-${{ hashFiles('cloudhsm/Cargo.lock', 'cloudhsm/src/**', 'cloudhsm/crates/**') }}
-      - name: Build the programs and the library
-        if: steps.programs.outputs.cache-hit != 'true'
-        working-directory: cloudhsm
-        run: |
-          cargo build --locked --release
-          cargo install --locked --path . --root ~/cloudhsm
-          install -D --mode 644 --target-directory ~/cloudhsm/lib target/release/libcloudhsm_pkcs11.so
-      - name: Find the programs
-        run: echo ~/cloudhsm/bin >> "$GITHUB_PATH"
-      - name: Start two HSMs
-        run: |
-          hsmd cluster init --nodes 2 --dir "$RUNNER_TEMP/hsms"
-          hsmd run "$RUNNER_TEMP/hsms" &
-          hsmd wait "$RUNNER_TEMP/hsms"
-      - name: Run the runbook
-        run: cloudhsm_mgmt_util "$RUNNER_TEMP/hsms/cloudhsm_mgmt_util.cfg" -f runbook.txt
+          name: reports
+          path: |
+            runbooks.xml
+            tests.xml

@@ -34,6 +34,7 @@ mod lifecycle;
 mod log;
 mod metrics;
 mod misspelled_config;
+mod multicall;
 mod notify;
 mod output_files;
 mod password_files;

@@ -1,10 +1,10 @@
-//! Runs the steps of the example CI workflow unchanged, except the one that builds the programs.
+//! Runs the steps of the example CI workflow unchanged, except the one that installs the wheel.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use testutils::cluster::{listed_users, unused_net};
+use testutils::needs;
 
 /// Returns the commands of each step.
 fn steps(workflow: &str) -> Vec<String> {
@@ -23,22 +23,32 @@ fn steps(workflow: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_workflow_runs_a_runbook() {
+fn the_workflow_checks_transcripts_and_runs_pytest() {
+    needs!("pytest");
     let steps = steps(&fs::read_to_string("examples/ci/github.yml").unwrap());
-    let [build, find, start, run] = &steps[..] else { panic!("{steps:#?}") };
-    assert!(build.contains("--root ~/cloudhsm") && find.contains("~/cloudhsm/bin"), "{build}{find}");
+    let [install, check, pytest] = &steps[..] else { panic!("{steps:#?}") };
+    assert!(install.contains(concat!("download v", env!("CARGO_PKG_VERSION"), " ")), "{install}");
 
     let home = tempfile::tempdir().unwrap();
-    fs::copy("examples/first_session.txt", home.path().join("runbook.txt")).unwrap();
-    let start = start.replace("cluster init", &format!("cluster init --net {}.0", unused_net().0));
+    for (example, copy) in [
+        ("examples/runbook.transcript", "runbooks/runbook.transcript"),
+        ("examples/pytest/test_cluster.py", "tests/test_cluster.py"),
+        ("examples/pytest/setup.txt", "tests/setup.txt"),
+    ] {
+        let copy = home.path().join(copy);
+        fs::create_dir_all(copy.parent().unwrap()).unwrap();
+        fs::copy(example, copy).unwrap();
+    }
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap().display();
-    let script = format!("trap 'kill $(jobs -p)' EXIT\n{start}{run}");
-    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
     let mut job = Command::new("bash");
-    job.args(["-ec", &script]).current_dir(&home).env("PATH", path).env("RUNNER_TEMP", home.path());
+    job.args(["-ec", &format!("{check}{pytest}")]).current_dir(&home);
+    job.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
+    job.env("PYTHONPATH", fs::canonicalize("packaging/python").unwrap());
+    job.env("PYTEST_PLUGINS", "pytest_cloudhsm").env("PYTHONDONTWRITEBYTECODE", "1");
     let ran = job.output().unwrap();
-    let stdout = String::from_utf8_lossy(&ran.stdout);
-    let stderr = String::from_utf8_lossy(&ran.stderr);
-    assert!(ran.status.success(), "{stdout}{stderr}");
-    assert_eq!(listed_users(&stdout), [["1 CO admin", "2 AU app_user", "3 CU alice"]], "{stdout}");
+    let output = String::from_utf8_lossy(&[ran.stdout, ran.stderr].concat()).into_owned();
+    assert!(ran.status.success(), "{output}");
+    for (report, case) in [("runbooks.xml", "runbook.transcript"), ("tests.xml", "test_failover")] {
+        assert!(fs::read_to_string(home.path().join(report)).unwrap().contains(case), "{report}: {output}");
+    }
 }

@@ -42,9 +42,10 @@ const LAYERS: &[Layer] = &[
         uses: "cmu command command_log console dev kmu outcome shell successor testbed transcript::line",
     },
     Layer {
-        name: "bin",
+        name: "programs",
         uses: "arguments cli cmu command command_log configure console dev generate kmu outcome plural shell signing testbed transcript translate",
     },
+    Layer { name: "bin", uses: "configure programs" },
 ];
 
 /// The crates with the HSM's rules and requests. They are pure, so their tests need no clock and no network.

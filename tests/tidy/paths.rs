@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 
-/// Returns the absolute paths in a file under `src/`: `crate::layer::module::Item` or `package::Item`. All programs
-/// count as the layer `bin`, which is also what `crate` means in them.
+/// Returns the absolute paths in a file under `src/`: `crate::layer::module::Item` or `package::Item`. In
+/// `src/bin`, the library's name counts as `crate`.
 pub(crate) fn paths(file: &Path, text: &str) -> BTreeSet<String> {
     let mut reader = Reader { module: module_of(file), paths: BTreeSet::new() };
     reader.read(text.parse().unwrap());
@@ -83,7 +83,6 @@ impl Reader {
         let ups = path.iter().take_while(|name| *name == "super").count();
         let (root, rest) = match path.split_first().map(|(first, rest)| (first.as_str(), rest)) {
             None => return,
-            Some(("crate", rest)) if program => (&self.module[..1], rest),
             Some(("crate", rest)) => (&[][..], rest),
             Some(("cloudhsm", rest)) if program => (&[][..], rest),
             Some(("self", rest)) => (&self.module[..], rest),
@@ -173,8 +172,6 @@ fn every_path_is_read_and_no_other_text() {
     let read = |file: &str| paths(Path::new(file), source).into_iter().collect::<Vec<_>>();
     assert_eq!(read("src/a/b.rs"), expected);
     assert_eq!(read("src/a/b/mod.rs"), expected);
-    let program =
-        paths(Path::new("src/bin/tool/part.rs"), "use crate::{a, cloudhsm}; cloudhsm::cmu::Session")
-            .into_iter();
-    assert_eq!(program.collect::<Vec<_>>(), ["crate::bin::a", "crate::bin::cloudhsm", "crate::cmu::Session"]);
+    let program = paths(Path::new("src/bin/tool.rs"), "use cloudhsm::a; cloudhsm::cmu::Session").into_iter();
+    assert_eq!(program.collect::<Vec<_>>(), ["crate::a", "crate::cmu::Session"]);
 }

@@ -32,7 +32,7 @@ fn the_metrics_count_requests_and_sessions() {
     let cluster = Cluster::activated(2);
     let _daemon = with_metrics(&cluster);
     let fresh = page(&cluster);
-    assert_eq!(fresh.value("hsmd_build_info{version=\"0.1.0\"}"), 1);
+    assert_eq!(fresh.value(concat!("hsmd_build_info{version=\"", env!("CARGO_PKG_VERSION"), "\"}")), 1);
     for (name, value) in [("up", 1), ("takes_changes", 1), ("connections", 0), ("users", 2), ("tokens", 0)] {
         assert_eq!(fresh.each(&format!("hsmd_{name}")), [value; 2], "{name}");
     }

@@ -1,0 +1,12 @@
+//! The management console.
+
+use std::process::ExitCode;
+
+use cloudhsm::programs;
+
+#[global_allocator]
+static ALLOCATOR: programs::Allocator = programs::ALLOCATOR;
+
+fn main() -> ExitCode {
+    programs::cloudhsm_mgmt_util::main()
+}

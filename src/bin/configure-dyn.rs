@@ -1,0 +1,9 @@
+//! The tool that edits the configuration of the OpenSSL engine.
+
+use std::process::ExitCode;
+
+use cloudhsm::programs;
+
+fn main() -> ExitCode {
+    programs::configure_component::main(cloudhsm::configure::Component::OpensslEngine)
+}

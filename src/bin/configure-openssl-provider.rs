@@ -1,0 +1,9 @@
+//! The tool that edits the configuration of the OpenSSL provider.
+
+use std::process::ExitCode;
+
+use cloudhsm::programs;
+
+fn main() -> ExitCode {
+    programs::configure_component::main(cloudhsm::configure::Component::OpensslProvider)
+}

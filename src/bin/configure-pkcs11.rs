@@ -1,0 +1,9 @@
+//! The tool that edits the configuration of the PKCS #11 library.
+
+use std::process::ExitCode;
+
+use cloudhsm::programs;
+
+fn main() -> ExitCode {
+    programs::configure_component::main(cloudhsm::configure::Component::Pkcs11)
+}

@@ -1,0 +1,197 @@
+//! A stand-in for AWS's client daemon, which startup scripts wait for.
+//!
+//! AWS's daemon held the connections of key_mgmt_util and the libraries. Here each program has its own connections, so
+//! this one only reports when the HSMs are reachable.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::fmt::Display;
+use std::io::{self, Write, stdout};
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::{CommandFactory, Parser};
+use client::cluster::{Cluster, Dial, DiscoveryError, Server, members};
+use client::interrupt::Interrupt;
+use files::config::KeyConfig;
+use futures_util::future::try_join_all;
+use protocol::device::ListMembers;
+use tokio::runtime::Builder;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::sleep;
+use wire::Limits;
+
+use crate::console;
+use crate::generate::{Artifact, ManualSection, generate};
+
+/// Stands in for the CloudHSM client daemon in startup scripts
+///
+/// Connects to the HSMs in the configuration file, and prints `libevmulti_init: Ready !` once one of them has responded
+/// and authenticated as a member of the cluster. It then reports HSMs that disconnect or reconnect, until SIGTERM or
+/// SIGINT. No other program needs it: each connects to the HSMs directly.
+#[derive(Parser)]
+#[command(name = "cloudhsm_client", version, after_help = super::with_manual(EXIT_CODES, "scripts.md"))]
+struct Arguments {
+    /// Configuration file: cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg
+    #[arg(default_value = "/opt/cloudhsm/etc/cloudhsm_client.cfg")]
+    config: PathBuf,
+
+    /// Print a completion script or the manual page, and exit
+    #[arg(long, value_name = "KIND", exclusive = true)]
+    generate: Option<Artifact>,
+}
+
+const EXIT_CODES: &str = "\
+Exit codes:
+  0  stopped by SIGTERM or SIGINT
+  1  standard output cannot be written
+  2  usage or configuration error";
+
+/// The program's name in error messages.
+const PROGRAM: &str = "cloudhsm_client";
+
+/// The line that AWS's daemon prints, and that startup scripts look for in the log.
+const READY: &str = "libevmulti_init: Ready !";
+
+/// The delay between two polls of an HSM, which is the `reconnect_interval` of AWS's daemon.
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
+
+/// The time after which a silent HSM counts as down. It can be short, because the request takes no work.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// An exit code and the error to report.
+type ExitError = (u8, String);
+
+/// Runs the program.
+pub fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    console::start_log();
+    let result = match arguments.generate {
+        Some(artifact) => print_artifact(artifact).map_err(runtime_error),
+        None => run(&arguments),
+    };
+    console::exit(PROGRAM, result.map(|()| 0))
+}
+
+fn print_artifact(artifact: Artifact) -> io::Result<()> {
+    console::write_stdout(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
+}
+
+fn run(arguments: &Arguments) -> Result<(), ExitError> {
+    let config = KeyConfig::load(&arguments.config).map_err(config_error)?;
+    console::warn(PROGRAM, config.warnings());
+    let runtime = Builder::new_current_thread().enable_all().build().map_err(runtime_error)?;
+    runtime.block_on(async {
+        let mut terminated = signal(SignalKind::terminate()).map_err(runtime_error)?;
+        let mut interrupted = signal(SignalKind::interrupt()).map_err(runtime_error)?;
+        tokio::select! {
+            Err(error) = watch_all(&config) => Err(error),
+            _ = terminated.recv() => Ok(()),
+            _ = interrupted.recv() => Ok(()),
+        }
+    })
+}
+
+/// Watches all HSMs concurrently, so that an unresponsive one does not delay reports about the others.
+async fn watch_all(config: &KeyConfig) -> Result<Vec<Infallible>, ExitError> {
+    let log = RefCell::default();
+    let dials = discover(config, &log).await?;
+    let watchers = dials.into_iter().enumerate().map(|(number, dial)| watch(number, dial, &log));
+    try_join_all(watchers).await
+}
+
+/// Returns the connection details of all HSMs. cloudhsm_client.cfg names only one, which must respond before the others
+/// are known.
+async fn discover(config: &KeyConfig, log: &RefCell<StatusLog>) -> Result<Vec<Dial>, ExitError> {
+    let client = match config {
+        KeyConfig::Client(client) => client,
+        KeyConfig::Console(config) => {
+            return config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(config_error);
+        }
+    };
+    loop {
+        match members(client, limits()).await {
+            Ok(dials) => return Ok(dials),
+            Err(DiscoveryError::Identity(error)) => return Err(config_error(error)),
+            Err(error) => log.borrow_mut().report(0, format!("{error}")).map_err(runtime_error)?,
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Polls an HSM forever, and reports changes in its state.
+async fn watch(number: usize, dial: Dial, log: &RefCell<StatusLog>) -> Result<Infallible, ExitError> {
+    let name = format!("server {number}({})", dial.name);
+    let mut cluster = Cluster::new(vec![dial], limits(), Interrupt::default());
+    loop {
+        if cluster.servers().iter().any(|server| server.limitation().is_some()) {
+            // The CA certificate may have been installed since the last attempt.
+            cluster.open(&[0], |_| (), |_, _| ()).await;
+        } else {
+            cluster.reconnect(&[0]).await;
+        }
+        // The connection to a hung HSM still looks open, so send a request.
+        cluster.read(&[0], ListMembers).await.map_err(runtime_error)?;
+        let server = cluster.servers().first();
+        log.borrow_mut()
+            .report(number, format!("{name} {}", server.map_or_else(String::new, state)))
+            .map_err(runtime_error)?;
+        if server.is_some_and(|server| server.is_connected() && server.is_trusted()) {
+            log.borrow_mut().announce_ready().map_err(runtime_error)?;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn limits() -> Limits {
+    Limits { call: RESPONSE_TIMEOUT, ..Limits::default() }
+}
+
+fn state(server: &Server) -> String {
+    match server.limitation() {
+        _ if !server.is_connected() => format!("is not connected: {}", server.down_reason()),
+        Some(limitation) => format!("has not proved that it belongs to the cluster: {limitation}"),
+        None => "is connected".to_owned(),
+    }
+}
+
+/// The last line printed for each HSM, so that an unchanged state is not printed again.
+#[derive(Default)]
+struct StatusLog {
+    is_ready: bool,
+    reported: BTreeMap<usize, String>,
+}
+
+impl StatusLog {
+    fn report(&mut self, number: usize, line: String) -> io::Result<()> {
+        if self.reported.get(&number) != Some(&line) {
+            print(&format!("{PROGRAM}: {line}"))?;
+            self.reported.insert(number, line);
+        }
+        Ok(())
+    }
+
+    /// Prints the line that scripts wait for, the first time it is called.
+    fn announce_ready(&mut self) -> io::Result<()> {
+        if self.is_ready {
+            return Ok(());
+        }
+        self.is_ready = true;
+        print(READY)
+    }
+}
+
+fn print(line: &str) -> io::Result<()> {
+    // Flush, because scripts watch the file that this is redirected to.
+    writeln!(stdout(), "{line}").and_then(|()| stdout().flush())
+}
+
+fn config_error(error: impl Display) -> ExitError {
+    (2, error.to_string())
+}
+
+fn runtime_error(error: impl Display) -> ExitError {
+    (1, error.to_string())
+}

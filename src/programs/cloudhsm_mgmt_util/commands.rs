@@ -1,0 +1,23 @@
+//! The `commands` subcommand, which prints the console's `help` without a session.
+
+use clap::Args;
+
+use super::text;
+use crate::cmu::help;
+use crate::console;
+
+/// List the console's commands, or describe one, without a connection
+#[derive(Args)]
+pub(super) struct CommandsArguments {
+    /// The command's name, or a unique prefix of it
+    #[arg(value_name = "COMMAND")]
+    command: Option<String>,
+}
+
+impl CommandsArguments {
+    /// Prints the help.
+    pub(super) fn run(&self) -> Result<(), String> {
+        let help = help(self.command.as_deref()).map_err(text)?;
+        console::write_stdout(help.as_bytes()).map_err(text)
+    }
+}

@@ -1,0 +1,54 @@
+//! The console's development cluster, and the banner that says what to type first.
+
+use files::config::Config;
+
+use super::arguments::Arguments;
+use super::text;
+use crate::console::{self, TerminalMode};
+use crate::dev::DevCluster;
+use crate::plural::counted;
+use crate::testbed::{ClusterPlan, Testbed};
+
+const ACTIVATION: &str = "\
+New HSMs are activated by: loginHSM PRECO admin password
+and then:                  changePswd PRECO admin <new password>
+";
+
+/// Starts or joins the cluster, prepares it, and prints the banner.
+pub(super) fn start(arguments: &Arguments) -> Result<(Config, Testbed), String> {
+    let plan =
+        ClusterPlan::development(arguments.dev.flatten(), arguments.kind, arguments.dev_dir.as_deref());
+    let testbed = Testbed::start(plan, &arguments.preparation).map_err(text)?;
+    let dev = testbed.dev().ok_or("the development cluster has stopped")?;
+    console::report(&banner(dev, &testbed, arguments));
+    Ok((dev.config.clone(), testbed))
+}
+
+fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String {
+    let size = dev.dials.len();
+    let hsms = counted(size, "HSM");
+    let program = if dev.is_joined() { "another" } else { "this" };
+    let kept = match &arguments.dev_dir {
+        Some(directory) => format!("kept in {}", directory.display()),
+        None => "gone when this program ends".to_owned(),
+    };
+    let clone = testbed.clone_size().map(|count| {
+        format!(
+            "Its clone has {}, from server {size} on, and is gone when this program ends.\n",
+            counted(count, "HSM")
+        )
+    });
+    let clone = clone.unwrap_or_default();
+    let login = match testbed.default_login() {
+        Some(line) => format!("Log in with: {line}\n"),
+        None if testbed.is_activated() => String::new(),
+        None => ACTIVATION.to_owned(),
+    };
+    let terminal = match arguments.terminal.or_else(|| TerminalMode::from_env().ok()) {
+        Some(TerminalMode::Full | TerminalMode::Plain) => "",
+        Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
+    };
+    format!(
+        "Development cluster: {hsms} in {program} program, {kept}.\n{clone}{login}help lists the commands.{terminal}\n"
+    )
+}

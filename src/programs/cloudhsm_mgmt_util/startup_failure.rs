@@ -1,0 +1,50 @@
+//! Explains on standard error why a session did not start. Standard output has only the lines of AWS's CMU, which give
+//! no reason.
+
+use std::path::Path;
+
+use client::cluster::{Cluster, Server};
+
+use crate::configure::update_command;
+
+/// Returns one line for each reason, and one with advice. `config` is the path of the configuration file, if there is
+/// one.
+pub(super) fn explain(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
+    if let Some((one, other)) = cluster.duplicate_servers() {
+        return vec![format!("{one} and {other} are the same HSM")];
+    }
+    let (reached, missing): (Vec<_>, Vec<_>) =
+        cluster.servers().iter().partition(|server| server.is_connected());
+    let mut lines = reasons(&missing);
+    lines.extend(advice(reached.first().copied(), missing.len(), config));
+    lines
+}
+
+fn reasons(missing: &[&Server]) -> Vec<String> {
+    let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
+    for server in missing {
+        match reasons.iter_mut().find(|(reason, _)| *reason == server.down_reason()) {
+            Some((_, names)) => names.push(server.to_string()),
+            None => reasons.push((server.down_reason(), vec![server.to_string()])),
+        }
+    }
+    let line =
+        |(reason, names): (&str, Vec<String>)| format!("{} cannot be reached: {reason}", names.join(", "));
+    reasons.into_iter().map(line).collect()
+}
+
+fn advice(reached: Option<&Server>, missing: usize, config: Option<&Path>) -> Option<String> {
+    let Some(reached) = reached else {
+        let path = config?;
+        let command = update_command(path, "<address of an HSM>", None);
+        return Some(format!("if {} is out of date, `{command}` rewrites it", path.display()));
+    };
+    let (them, are) = if missing == 1 { ("it", "it is") } else { ("them", "they are") };
+    let skip_advice = format!("--allow-unreachable starts without {them}");
+    let Some(path) = config else { return Some(skip_advice) };
+    let dial = reached.dial();
+    let command = update_command(path, &dial.hostname, Some(dial.port));
+    Some(format!(
+        "{skip_advice}; if {are} gone permanently, `{command}` replaces the file's servers with the HSMs of that one cluster"
+    ))
+}

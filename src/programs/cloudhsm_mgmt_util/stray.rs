@@ -1,0 +1,44 @@
+//! Recognizes a console command that was passed as a program argument by mistake.
+
+use std::path::Path;
+use std::{env, process};
+
+use clap::Parser;
+
+use super::arguments::Arguments;
+use crate::console;
+use crate::shell::{Prompt, code, for_command_line};
+
+/// Parses the program's arguments. If they are invalid and contain a console command, explains how to run it.
+pub(super) fn parse() -> Arguments {
+    match Arguments::try_parse() {
+        Ok(arguments) => {
+            let config = arguments.config.as_deref().filter(|path| !path.exists());
+            let Some(hint) = config.and_then(Path::to_str).and_then(hint) else { return arguments };
+            console::report(&format!("{}: the configuration file is missing\n{hint}", super::PROGRAM));
+            process::exit(code::WRONG.into())
+        }
+        Err(error) if error.use_stderr() => {
+            // If printing the error fails, there is nowhere to report that.
+            let _ = error.print();
+            let words = env::args_os().skip(1);
+            if let Some(hint) = words.filter_map(|word| word.into_string().ok()).find_map(|word| hint(&word))
+            {
+                console::report(&hint);
+            }
+            if env::args_os().len() == 1 {
+                console::report(&format!(
+                    "\nTo try it on two built-in HSMs:\n  {} --dev 2 --terminal full",
+                    super::PROGRAM
+                ));
+            }
+            process::exit(error.exit_code())
+        }
+        Err(error) => error.exit(),
+    }
+}
+
+fn hint(word: &str) -> Option<String> {
+    let option = for_command_line(word, Prompt::Console)?;
+    Some(format!("To run a command: {} <CONFIG> {option}", super::PROGRAM))
+}

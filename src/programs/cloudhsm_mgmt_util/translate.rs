@@ -1,0 +1,149 @@
+//! The `translate` subcommand, which converts scripts for the old tools to `cloudhsm-cli`.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use client::cluster::{Dial, authenticated_users};
+use files::config::Config;
+use protocol::user::{UserId, UserType};
+use tokio::runtime::Builder;
+use wire::Limits;
+
+use super::text;
+use super::text_file::TextFile;
+use crate::configure::describe_config_error;
+use crate::console;
+use crate::plural::counted;
+use crate::shell::code;
+use crate::testbed::Setup;
+use crate::transcript::diff;
+use crate::translate::proof::{Report, check};
+use crate::translate::{Options, Translation};
+
+/// Translate scripts for cloudhsm_mgmt_util and key_mgmt_util into a shell script for cloudhsm-cli
+///
+/// The input may be command files, saved sessions, command logs, straight-line expect scripts, or shell scripts, whose
+/// here-documents and singlecmd calls are replaced in place. Passwords become variables. A line that cannot be
+/// translated exactly is reported on standard error and marked with TODO, and the output script then exits before its
+/// first command.
+#[derive(Args)]
+#[command(after_help = crate::programs::with_manual(EXIT_CODES, "translate.md"))]
+pub(super) struct TranslateArguments {
+    /// The scripts, in the order in which they run
+    #[arg(value_name = "SCRIPT", required = true)]
+    scripts: Vec<PathBuf>,
+
+    /// Look up user IDs on the HSMs of this configuration
+    #[arg(long, value_name = "CONFIG", conflicts_with_all = ["check", "setup"])]
+    config: Option<PathBuf>,
+
+    /// The commands that create the users and keys which the scripts assume, as for a transcript
+    #[arg(long, value_name = "FILE")]
+    setup: Option<PathBuf>,
+
+    /// Assume that the old tool runs with --yes
+    #[arg(short = 'y', long)]
+    yes: bool,
+
+    /// Run the old and the new commands on two development clusters, and compare the results
+    #[arg(long)]
+    check: bool,
+
+    /// The number of HSMs in a development cluster
+    #[arg(long, value_name = "N", default_value_t = 2)]
+    dev: u32,
+}
+
+const EXIT_CODES: &str = "\
+Exit codes:
+  0  every line is translated; with --check, every command succeeded and the clusters are equal
+  1  with --check: an outcome or the clusters differ
+  2  invalid usage, configuration, script or setup
+  4  a line is not translated; with --check also: a command failed on both clusters, or none ran";
+
+impl TranslateArguments {
+    /// Translates all scripts, and returns the exit code.
+    pub(super) fn run(&self) -> Result<u8, String> {
+        let scripts: Vec<TextFile> =
+            self.scripts.iter().map(|path| TextFile::read(path)).collect::<Result<_, _>>()?;
+        let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
+        let options = Options {
+            users: self.config.as_deref().map(users).transpose()?.unwrap_or_default(),
+            setup: setup.map(|setup| setup.text().to_owned()),
+            is_confirmed: self.yes,
+            nodes: self.dev,
+        };
+        let texts: Vec<&str> = scripts.iter().map(|script| script.saved.text.as_str()).collect();
+        let translation = Translation::new(&texts, &options).map_err(text)?;
+        let unresolved = translation.unresolved();
+        unresolved
+            .iter()
+            .for_each(|(script, number, reason)| report_line(&scripts, *script, *number, reason));
+        let code = if unresolved.is_empty() { 0 } else { code::PARTIAL };
+        if self.check {
+            return Ok(conclude(&check(&translation, &options).map_err(text)?, &scripts, code));
+        }
+        console::write_stdout(translation.shell_script().as_bytes()).map_err(text)?;
+        Ok(code)
+    }
+}
+
+fn report_line(scripts: &[TextFile], script: usize, number: usize, reason: &str) {
+    scripts.get(script).into_iter().for_each(|script| console::report(&script.errors(&[number], reason)));
+}
+
+/// Returns the users by ID, except the IDs on which the responding HSMs disagree.
+fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, String> {
+    let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
+    let dials: Vec<Dial> = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
+    let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
+    let lists: Vec<_> = runtime
+        .block_on(authenticated_users(&dials, Limits::default().connect))
+        .into_iter()
+        .flatten()
+        .collect();
+    if lists.is_empty() {
+        return Err(format!("{}: no HSM of this configuration is reachable and trusted", path.display()));
+    }
+    let all = || lists.iter().flatten().map(|user| (user.id, (user.user_type, user.name.to_lowercase())));
+    let mut users: BTreeMap<_, _> = all().collect();
+    for (id, user) in all() {
+        users.retain(|known, named| *known != id || *named == user);
+    }
+    Ok(users)
+}
+
+/// Prints the result of a check, and returns the exit code.
+fn conclude(report: &Report, scripts: &[TextFile], translated: u8) -> u8 {
+    report
+        .differences
+        .iter()
+        .chain(&report.unproven)
+        .for_each(|(script, number, reason)| report_line(scripts, *script, *number, reason));
+    let [before, after] = &report.clusters;
+    super::print(&diff(before, after, "after the old script").replacen(
+        "old script as played",
+        "new script",
+        1,
+    ));
+    let side =
+        |(ran, succeeded): (usize, usize)| format!("{} ran, {succeeded} succeeded", counted(ran, "command"));
+    console::report(&format!("Old script: {}. New script: {}.", side(report.old), side(report.new)));
+    let (code, verdict) = if before != after || !report.differences.is_empty() {
+        (code::FAILED, "The translation does not do the same as the old script.")
+    } else if !report.unproven.is_empty() {
+        (
+            code::PARTIAL,
+            "Not proven: a command failed on both clusters. Create what the script assumes with --setup FILE.",
+        )
+    } else if !report.has_proof {
+        (code::PARTIAL, "Not proven: no command other than a login ran.")
+    } else if translated != 0 {
+        (translated, "Not proven: the clusters are equal, but not every line is translated.")
+    } else {
+        (0, "The users, their passwords and their keys are the same on both clusters.")
+    };
+    console::report(verdict);
+    code
+}

@@ -1,0 +1,64 @@
+//! Supervises the child process of `hsmd exec`: forwards signals to it, and reports its exit code.
+
+use std::os::unix::process::ExitStatusExt;
+use std::process::Command;
+use std::{io, thread};
+
+use rustix::io::retry_on_intr;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, getpgid, getpgrp, kill_process, waitid};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+use signal_hook::iterator::SignalsInfo;
+use signal_hook::iterator::exfiltrator::WithRawSiginfo;
+
+use crate::console::not_ignored;
+
+/// Catches the signals that would kill this process before it has deleted its cluster.
+pub(super) struct Supervisor(SignalsInfo<WithRawSiginfo>);
+
+/// Linux's `SI_KERNEL`: the signal comes from a terminal, not from a process.
+const FROM_KERNEL: i32 = 0x80;
+
+impl Supervisor {
+    /// Starts catching signals. Ignored signals, as under `nohup`, stay ignored for the child too.
+    pub(super) fn start() -> io::Result<Self> {
+        SignalsInfo::new(not_ignored(&[SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2])).map(Self)
+    }
+
+    /// Runs a program to completion, unless a signal has already arrived. Returns the exit code as a shell
+    /// reports it.
+    pub(super) fn run(&mut self, program: &mut Command) -> io::Result<i32> {
+        if let Some(info) = self.0.pending().next() {
+            return Ok(killed_by(info.si_signo));
+        }
+        let mut child = program.spawn()?;
+        let pid = Pid::from_child(&child);
+        let handle = self.0.handle();
+        thread::scope(|scope| {
+            scope.spawn(|| self.forward(pid));
+            // Do not reap the child yet, so that its PID cannot be reused while signals are forwarded.
+            let ended =
+                retry_on_intr(|| waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT));
+            handle.close();
+            ended
+        })?;
+        let status = child.wait()?;
+        Ok(status.code().unwrap_or_else(|| killed_by(status.signal().unwrap_or_default())))
+    }
+
+    fn forward(&mut self, pid: Pid) {
+        for info in self.0.forever() {
+            // A terminal sends these to the whole process group, and test runners skip their cleanup on a
+            // second one.
+            let is_from_terminal = info.si_code == FROM_KERNEL && [SIGINT, SIGQUIT].contains(&info.si_signo);
+            let is_already_delivered = is_from_terminal && getpgid(Some(pid)) == Ok(getpgrp());
+            if let Some(signal) = Signal::from_named_raw(info.si_signo).filter(|_| !is_already_delivered) {
+                // This fails only if the child now runs as another user, as under sudo.
+                let _ = kill_process(pid, signal);
+            }
+        }
+    }
+}
+
+fn killed_by(signal: i32) -> i32 {
+    signal.saturating_add(128)
+}

@@ -1,0 +1,167 @@
+//! `hsmd cluster`: creates and initializes clusters, and changes their members.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use hsmd::provisioning::client_files::{OtherBundle, write_bundle_over};
+use hsmd::provisioning::clone::clone_cluster_with;
+use hsmd::provisioning::init::{self, Names, NewCluster};
+use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
+use hsmd::provisioning::pki::CaChoice;
+use hsmd::provisioning::roster::{self, NewMember};
+use hsmd::storage::settings::HashCost;
+
+use super::next::{self, Users};
+use super::{ignore_signals, print, read_backup, text};
+use crate::dev::TypeArguments;
+
+#[derive(Subcommand)]
+pub(super) enum Command {
+    /// Create a cluster directory: the HSMs, a CA or CSR, and the client configuration files
+    Init {
+        /// Directory to create
+        #[arg(long)]
+        dir: PathBuf,
+        /// Number of HSMs
+        #[arg(long, default_value_t = 3)]
+        nodes: u32,
+        /// Base address; the HSMs get the addresses that follow it
+        #[arg(long, default_value_t = Ipv4Addr::new(127, 0, 1, 0))]
+        net: Ipv4Addr,
+        /// Put all HSMs on this host, on consecutive ports; they listen on all interfaces unless it is the loopback
+        #[arg(long, conflicts_with = "net", value_parser = host)]
+        host: Option<String>,
+        #[command(flatten)]
+        kind: TypeArguments,
+        /// Port of the HSMs; with --host, the first port
+        #[arg(long, default_value_t = 2225)]
+        port: u16,
+        /// Create a CSR for your own CA to sign, instead of a new CA; see `hsmd cluster initialize`
+        #[arg(long)]
+        csr: bool,
+        /// Create a clone from this backup, with the same users, keys and CA
+        #[arg(long, value_name = "FILE", conflicts_with = "csr")]
+        from_backup: Option<PathBuf>,
+        /// Encryption key file of the backup [default: the backup's path plus .key]
+        #[arg(long, requires = "from_backup")]
+        key_file: Option<PathBuf>,
+        /// First node ID of the clone; IDs must be unique in a clone family [default: after the source cluster's]
+        #[arg(long, requires = "from_backup")]
+        first_node: Option<u32>,
+    },
+    /// Write the CA certificate and the client configurations, without secrets, for another host or container
+    Bundle {
+        /// Cluster directory
+        #[arg(long)]
+        dir: PathBuf,
+        /// Output directory
+        #[arg(long)]
+        out: PathBuf,
+        /// Replace the bundle of another cluster in the output directory
+        #[arg(long)]
+        force: bool,
+    },
+    /// Install the cluster certificate that your CA issued from the CSR; the cluster must be stopped
+    Initialize {
+        /// Cluster directory
+        #[arg(long)]
+        dir: PathBuf,
+        /// Cluster certificate issued from the CSR (PEM)
+        #[arg(long, required_unless_present = "member", requires = "trust_anchor")]
+        signed_cert: Option<PathBuf>,
+        /// CA certificate, customerCA.crt: self-signed, or a chain from the issuing CA to the root (PEM)
+        #[arg(long, requires = "signed_cert")]
+        trust_anchor: Option<PathBuf>,
+        /// Copy the certificates, users and keys from this HSM of the same cluster, to rejoin a zeroized HSM
+        #[arg(long, value_name = "HSM_DIR", conflicts_with_all = ["signed_cert", "trust_anchor"])]
+        member: Option<PathBuf>,
+    },
+    /// Add an HSM with the users and keys of the cluster, which may be running
+    AddMember {
+        /// Cluster directory
+        #[arg(long)]
+        dir: PathBuf,
+        /// Host name or address of the new HSM [default: the next address, or the host that the HSMs share]
+        #[arg(long, value_parser = host)]
+        host: Option<String>,
+        /// Port of the new HSM [default: that of the others, or the next one on a shared host]
+        #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+        port: Option<u16>,
+        /// Node ID; IDs must be unique in a clone family [default: after the highest that the cluster has had]
+        #[arg(long)]
+        node_id: Option<u32>,
+        /// Copy the users and keys from this HSM [default: any, if all have the same users]
+        #[arg(long, value_name = "HSM_DIR")]
+        member: Option<PathBuf>,
+    },
+    /// Remove a stopped or lost HSM from the cluster, which may be running
+    RemoveMember {
+        /// Cluster directory
+        #[arg(long)]
+        dir: PathBuf,
+        /// Name of the HSM's directory, such as hsm1
+        name: String,
+    },
+}
+
+pub(super) fn run(command: Command) -> Result<(), String> {
+    ignore_signals()?;
+    match command {
+        Command::Init { dir, nodes, net, host, kind, port, csr, from_backup, key_file, first_node } => {
+            let vouching = if csr { CaChoice::SignsCsr } else { CaChoice::MadeHere };
+            let password_hash = HashCost::default();
+            let new = NewCluster { nodes, net, port, names: Names::Random, password_hash, vouching };
+            let mut options = init::Options::default();
+            options.cluster_type = kind.chosen().map_err(text)?;
+            options.host = host;
+            if let Some(file) = from_backup {
+                let mut backup = read_backup(&file, key_file)?;
+                clone_cluster_with(&dir, &new, &mut backup, first_node, &options).map_err(text)?;
+                next::warn_of_shared_addresses(&dir, &backup.settings.members);
+                return next::print_start_steps("Created", &dir, Users::OfBackup);
+            }
+            match init::cluster_with(&dir, &new, &options).map_err(text)? {
+                Some(csr) => next::print_csr_steps(&dir, &csr),
+                None => next::print_start_steps("Created", &dir, Users::New),
+            }
+        }
+        Command::Bundle { dir, out, force } => {
+            let other = if force { OtherBundle::Replace } else { OtherBundle::Keep };
+            write_bundle_over(&dir, &out, other).map_err(text)?;
+            print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
+        }
+        Command::Initialize { dir, signed_cert, trust_anchor, member } => {
+            let signed = match (signed_cert, trust_anchor, member) {
+                (Some(certificate), Some(trust_anchor), _) => SignedCertificates {
+                    certificate: PemInput::file(certificate),
+                    trust_anchor: PemInput::file(trust_anchor),
+                    from: Source::Owner,
+                },
+                (_, _, member) => SignedCertificates::by_member(&member.unwrap_or_default()),
+            };
+            initialize(&dir, &signed).map_err(text)?;
+            next::print_start_steps("Initialized", &dir, Users::of(&dir))
+        }
+        Command::AddMember { dir, host, port, node_id, member } => {
+            let mut new = NewMember::default();
+            new.host = host;
+            new.port = port;
+            new.node_id = node_id;
+            new.donor = member;
+            next::print_member_steps(&roster::add(&dir, &new).map_err(text)?)
+        }
+        Command::RemoveMember { dir, name } => {
+            next::print_removal_steps(&roster::remove(&dir, &name).map_err(text)?)
+        }
+    }
+}
+
+fn host(word: &str) -> Result<String, &'static str> {
+    let is_name =
+        !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+    let is_usable = word.parse::<IpAddr>().map_or(is_name, |address| !address.is_unspecified());
+    is_usable
+        .then(|| word.to_owned())
+        .ok_or("expected the host name or IP address that clients connect to, without a port")
+}

@@ -1,0 +1,168 @@
+//! `hsmd run`: serves every HSM in a directory until a signal arrives.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use tokio::runtime::Handle;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+
+use files::os_error_text;
+use hsmd::faults::{self, FaultSpec, InjectError, Injector};
+use hsmd::process::{self, FileLimitError};
+use hsmd::serving::probe::Probe;
+use hsmd::serving::run::{RunError, RunningHsm, StartOptions};
+use hsmd::storage::directory::{self, DirectoryError};
+use monitoring::metrics::MetricsServer;
+use monitoring::notify;
+
+/// The options of `hsmd run`.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Options {
+    /// The address for a single HSM, overriding its settings.
+    pub(super) listen: Option<SocketAddr>,
+    /// The address of the metrics endpoint, if any.
+    pub(super) metrics: Option<SocketAddr>,
+    /// The faults to inject.
+    pub(super) faults: Vec<FaultSpec>,
+    /// Whether key replication is turned off.
+    pub(super) no_replication: bool,
+}
+
+/// An error that stops the daemon from starting.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum DaemonError {
+    #[error(transparent)]
+    Folder(#[from] DirectoryError),
+    #[error("{dir}: --listen is for one HSM, this is a cluster of {1}", dir = .0.display())]
+    OneHsmOnly(PathBuf, usize),
+    #[error("{directory}: {1}", directory = .0.display())]
+    Hsm(PathBuf, RunError),
+    #[error(
+        "{directory}: cannot listen on {1}: Address already in use; if another cluster runs there, stop it, or create this one \
+         with other addresses (`hsmd cluster init --net`)",
+        directory = .0.display()
+    )]
+    AddressInUse(PathBuf, SocketAddr),
+    #[error("--metrics: cannot listen on {0}: {error}", error = os_error_text(.1))]
+    Metrics(SocketAddr, io::Error),
+    #[error("--fault {0}: {1}")]
+    Fault(String, InjectError),
+    #[error(transparent)]
+    Files(#[from] FileLimitError),
+    #[error("signals: {error}", error = os_error_text(.0))]
+    Signals(io::Error),
+}
+
+/// Serves until SIGTERM or SIGINT.
+///
+/// # Errors
+///
+/// Fails if the directory, an address or one of the HSMs cannot be used. No HSM is then left running.
+pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError> {
+    let directories = directory::hsm_directories(dir)?;
+    if options.listen.is_some() && directories.len() > 1 {
+        return Err(DaemonError::OneHsmOnly(dir.to_owned(), directories.len()));
+    }
+    process::protect_memory();
+    let max_connections = allow_files(&directories)?;
+    // Install the handlers first, so that a signal during startup also stops the HSMs cleanly.
+    let listen_to = |kind| signal(kind).map_err(DaemonError::Signals);
+    let mut terminate = listen_to(SignalKind::terminate())?;
+    let mut interrupt = listen_to(SignalKind::interrupt())?;
+    let metrics = listen_for_metrics(options.metrics).await?;
+    let running = start_all(&directories, &options, max_connections).await?;
+    if !options.no_replication {
+        running.iter().for_each(RunningHsm::start_replication);
+    }
+    let stop = CancellationToken::new();
+    start_monitoring(metrics, &running, &stop);
+    notify::ready(running.len());
+    tracing::info!("ready");
+    tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
+    notify::stopping();
+    tracing::info!("stopping");
+    stop.cancel();
+    stop_all(running).await;
+    Ok(())
+}
+
+/// Raises the limit on open files. Returns each HSM's connection limit, if that has to be lower than its
+/// setting.
+fn allow_files(directories: &[PathBuf]) -> Result<Option<u32>, DaemonError> {
+    let settings = directories.iter().map(|directory| directory::read_settings(directory));
+    let connections = settings.map(|settings| Ok(settings?.max_connections));
+    Ok(process::allow_files(&connections.collect::<Result<Vec<u32>, DirectoryError>>()?)?)
+}
+
+async fn listen_for_metrics(address: Option<SocketAddr>) -> Result<Option<MetricsServer>, DaemonError> {
+    let Some(address) = address else { return Ok(None) };
+    let endpoint = MetricsServer::listen(address).await;
+    endpoint.map(Some).map_err(|error| DaemonError::Metrics(address, error))
+}
+
+async fn start_all(
+    directories: &[PathBuf],
+    options: &Options,
+    max_connections: Option<u32>,
+) -> Result<Vec<RunningHsm>, DaemonError> {
+    let mut running = Vec::new();
+    let started = async {
+        for directory in directories {
+            let start = StartOptions { listen: options.listen, max_connections, ..StartOptions::default() };
+            let hsm = RunningHsm::start_with(directory, start)
+                .await
+                .map_err(|error| start_error(directory, error))?;
+            tracing::info!(hsm_id = %hsm.hsm_id, address = %hsm.address, "listening");
+            running.push(hsm);
+        }
+        inject_all(&running, &options.faults)
+    };
+    match started.await {
+        Ok(()) => Ok(running),
+        Err(error) => {
+            stop_all(running).await;
+            Err(error)
+        }
+    }
+}
+
+fn inject_all(running: &[RunningHsm], faults: &[FaultSpec]) -> Result<(), DaemonError> {
+    let injectors: Vec<Injector> = running.iter().map(|hsm| Injector::of(hsm, &Handle::current())).collect();
+    for fault in faults {
+        tracing::warn!("Injected fault: {fault}");
+        faults::inject(&injectors, fault, None)
+            .map_err(|error| DaemonError::Fault(fault.to_string(), error))?;
+    }
+    Ok(())
+}
+
+fn start_error(directory: &Path, error: RunError) -> DaemonError {
+    match error {
+        RunError::Folder(error) => error.into(),
+        RunError::Listen(address, error) if error.kind() == io::ErrorKind::AddrInUse => {
+            DaemonError::AddressInUse(directory.to_owned(), address)
+        }
+        error => DaemonError::Hsm(directory.to_owned(), error),
+    }
+}
+
+/// Starts the metrics endpoint and the watchdog, which monitor the HSMs until `stop`.
+fn start_monitoring(metrics: Option<MetricsServer>, running: &[RunningHsm], stop: &CancellationToken) {
+    let hsms: Vec<Probe> = running.iter().map(Probe::of).collect();
+    if let Some(endpoint) = metrics {
+        tracing::info!(address = %endpoint.address, "metrics");
+        tokio::spawn(endpoint.serve(hsms.clone(), stop.clone()));
+    }
+    let watchdog = notify::keep_watchdog(move || hsms.clone());
+    tokio::spawn(stop.clone().run_until_cancelled_owned(watchdog));
+}
+
+async fn stop_all(running: Vec<RunningHsm>) {
+    let stopping: Vec<_> = running.into_iter().map(|hsm| tokio::spawn(hsm.stop())).collect();
+    for stopped in stopping {
+        // A panic has already been reported.
+        let _ = stopped.await;
+    }
+}

@@ -1,0 +1,129 @@
+//! `hsmd exec`: runs a program, such as a test suite, against a temporary cluster.
+
+use std::env::consts::DLL_SUFFIX;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::{self, Command};
+use std::sync::Arc;
+use std::{env, fs, io};
+
+use crate::console::report;
+use crate::dev::TypeArguments;
+use crate::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
+
+use super::child::Supervisor;
+use super::rejections::{ClientReport, Scope};
+use super::text;
+
+/// The setup script that is used without `--setup`.
+const DEFAULT_SETUP: &str = "createUser CU app password1";
+
+/// Where `cargo build`, the packages and `cargo test` put the libraries, relative to this program.
+const LIBRARY_DIRECTORIES: [&str; 3] = ["", "../lib", "deps"];
+
+/// The help text that lists the program's environment variables.
+pub(super) const VARIABLES: &str = "\
+Without --setup, the set-up is: createUser CU app password1
+
+The program's environment:
+  PKCS11_MODULE_PATH        the PKCS #11 library
+  CLOUDHSM_CONFIG_FILENAME  its configuration
+  CLOUDHSM_PIN              user:password of the first crypto user of the set-up
+  CLOUDHSM_ROLE             crypto-user, for cloudhsm-cli
+  CLOUDHSM_JCE_JAR          the JCE provider's jar, if it is installed or built
+  CLOUDHSM_OPENSSL_DIR      a value for OPENSSL_ENGINES and OPENSSL_MODULES
+  CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1 by default
+  CLOUDHSM_CLUSTER_DIR      the cluster's directory, for `hsmd fault`";
+
+#[derive(clap::Args)]
+pub(super) struct Exec {
+    /// Number of HSMs
+    #[arg(long, default_value_t = 2)]
+    nodes: u32,
+    #[command(flatten)]
+    kind: TypeArguments,
+    /// Rules by which a cluster without a type reports what AWS would have rejected
+    #[arg(long, value_name = "RULES", default_value = "current")]
+    report: Scope,
+    #[command(flatten)]
+    preparation: Preparation,
+    /// The program and its arguments
+    #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
+    command: Vec<String>,
+}
+
+/// Runs a program, and exits with its exit code.
+pub(super) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Exec) -> Result<(), String> {
+    let (program, arguments) = command.split_first().ok_or("a program is missing")?;
+    let setup = preparation.read_setup().map_err(text)?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
+    let mut supervisor = Supervisor::start().map_err(text)?;
+    let violations = Arc::default();
+    let plan =
+        ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
+    let testbed = Testbed::start_with(plan, Some(&setup), &preparation).map_err(text)?;
+
+    let mut child = Command::new(program);
+    let environment @ [.., (_, directory)] = &testbed.environment().map_err(text)?;
+    let client_report = ClientReport::create(directory).map_err(text)?;
+    child.args(arguments).envs(environment.clone()).env("CLOUDHSM_ROLE", "crypto-user");
+    match testbed.pin() {
+        Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
+        None => child.env_remove("CLOUDHSM_PIN"),
+    };
+    match library() {
+        Ok(library) => drop(child.env("PKCS11_MODULE_PATH", library)),
+        Err(warning) => report(&warning),
+    }
+    child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
+    match openssl_directory(directory).map_err(text)? {
+        Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
+        None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
+    };
+    let exit_code =
+        supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::os_error_text(&error)));
+    drop(testbed);
+    if matches!(kind.chosen(), Ok(None)) {
+        client_report.print(&violations, scope);
+    }
+    match exit_code? {
+        0 => Ok(()),
+        code => process::exit(code),
+    }
+}
+
+/// Returns the path of the JCE provider's jar, where `java/build-jar` or the packages put it.
+fn jce_jar() -> Option<PathBuf> {
+    let name = concat!("cloudhsm-jce-", env!("CARGO_PKG_VERSION"), ".jar");
+    candidates(name, ["", "../java"]).into_iter().find(|path| path.exists())
+}
+
+/// Creates a directory in which OpenSSL finds the engine and the provider. Returns `None` if they are not installed.
+fn openssl_directory(cluster_directory: &Path) -> io::Result<Option<PathBuf>> {
+    let places = candidates(&format!("libcloudhsm_openssl_engine{DLL_SUFFIX}"), LIBRARY_DIRECTORIES);
+    let Some(library) = places.iter().find(|path| path.exists()) else { return Ok(None) };
+    let directory = cluster_directory.join("openssl");
+    fs::create_dir(&directory)?;
+    symlink(library, directory.join(format!("cloudhsm{DLL_SUFFIX}")))?;
+    Ok(Some(directory))
+}
+
+/// Returns the paths of a file in directories that are relative to this program's.
+fn candidates<const N: usize>(name: &str, directories: [&str; N]) -> [PathBuf; N] {
+    let program = env::current_exe().unwrap_or_default();
+    directories.map(|directory| program.with_file_name(directory).join(name))
+}
+
+/// Returns the path of the PKCS #11 library, or a warning.
+fn library() -> Result<PathBuf, String> {
+    let name = format!("libcloudhsm_pkcs11{DLL_SUFFIX}");
+    let places = candidates(&name, LIBRARY_DIRECTORIES);
+    places.iter().find(|path| path.exists()).cloned().ok_or_else(|| {
+        let [beside, installed, _] = places.each_ref().map(|path| path.display());
+        let effect = env::var("PKCS11_MODULE_PATH")
+            .map_or_else(|_| "is not set".to_owned(), |other| format!("still names {other}"));
+        format!(
+            "hsmd: warning: no PKCS #11 library at {beside} or {installed}, so PKCS11_MODULE_PATH {effect}\n\
+             `cargo install` omits it: run `cargo build --release`, and copy target/release/{name} there"
+        )
+    })
+}

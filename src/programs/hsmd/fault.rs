@@ -1,0 +1,44 @@
+//! `hsmd fault`: injects a fault into running HSMs, through their control sockets.
+
+use std::env;
+use std::path::PathBuf;
+
+use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec, Injector};
+
+use super::text;
+
+pub(super) const FAULTS: &str = "\
+A fault is `server N` followed by one of these, where N is an HSM's number (from 0) or `all`:
+  is down                      close all connections, and new ones at once
+  hangs                        keep connections open, and stop responding
+  is slow by MS ms             delay every response
+  is busy [for COUNT]          throttle all cryptographic requests, or the next COUNT (code 187)
+  restarts                     close all connections, and accept new ones
+  is back                      end all faults
+  lacks TYPE NAME              lose a user
+  lacks key HANDLE             lose a key
+  clock +N minutes|hours|days  advance the clock
+For every new connection:
+  refuses | stalls | is no HSM | has another key
+For one request, followed by `after COUNT`, the number of requests that are served first:
+  dies | hangs up | hangs up on a call | loses an answer | stalls | trickles | gives another token
+  sends garbage | sends half an answer | sends too much | sends another answer";
+
+#[derive(clap::Args)]
+pub(super) struct FaultArguments {
+    /// Cluster directory [default: $CLOUDHSM_CLUSTER_DIR, which `hsmd exec` sets]
+    #[arg(long)]
+    dir: Option<PathBuf>,
+    /// The fault, such as: server 1 is down
+    #[arg(required = true, value_name = "FAULT")]
+    words: Vec<String>,
+}
+
+/// Injects a fault, and returns once it is in effect.
+pub(super) fn inject(FaultArguments { dir, words }: FaultArguments) -> Result<(), String> {
+    let words = words.join(" ");
+    let fault: FaultSpec = words.parse().map_err(|_| format!("{words}: not a fault\n{FAULTS}"))?;
+    let dir = dir.or_else(|| env::var_os(CLUSTER_VARIABLE).map(PathBuf::from));
+    let dir = dir.ok_or("no cluster: pass --dir, or run this under `hsmd exec`")?;
+    faults::inject(&Injector::all_in(&dir).map_err(text)?, &fault, None).map(drop).map_err(text)
+}

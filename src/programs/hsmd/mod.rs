@@ -1,0 +1,325 @@
+//! `hsmd`: the software HSM and its administration commands.
+
+mod audit;
+mod child;
+mod cluster;
+mod daemon;
+mod exec;
+mod fault;
+mod next;
+mod rejections;
+mod service;
+
+use std::fmt::Display;
+use std::io::{Write, stderr, stdin};
+use std::net::SocketAddr;
+use std::panic;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
+use daemon::Options;
+use hsm::Unlock;
+use hsmd::faults::FaultSpec;
+use hsmd::provisioning::backup::{self, Backup};
+use hsmd::provisioning::init::{self};
+use hsmd::provisioning::unlock;
+use hsmd::provisioning::zeroize::ZeroizeTarget;
+use hsmd::storage::settings::HashCost;
+use monitoring::ready;
+use next::Users;
+use protocol::user::UserType;
+use signal_hook::consts::{SIGINT, SIGTERM};
+use tokio::runtime::Runtime;
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+
+use crate::console;
+use crate::generate::{Artifact, ManualSection, generate};
+use crate::plural::counted;
+
+/// A software HSM for the CloudHSM tools and PKCS #11 applications
+#[derive(Parser)]
+#[command(name = "hsmd", version, after_help = super::with_manual(EXIT_CODES, "hsmd.md"), arg_required_else_help = true)]
+#[command(override_usage = "hsmd [OPTIONS] <COMMAND>\n       hsmd --generate <KIND>")]
+struct Arguments {
+    #[command(subcommand)]
+    command: Option<Command>,
+    /// Format of the log on standard error
+    #[arg(long, global = true, value_enum, default_value_t = LogFormat::Text)]
+    log_format: LogFormat,
+    /// Print a completion script or the manual page, and exit
+    #[arg(long, value_name = "KIND", exclusive = true)]
+    generate: Option<Artifact>,
+}
+
+const EXIT_CODES: &str = "\
+Exit codes:
+  0  success; for `run` and `service`, stopped by SIGTERM or SIGINT
+  1  failure
+  2  usage error
+`exec` exits with the exit code of its program.";
+
+#[derive(Clone, Copy, ValueEnum)]
+enum LogFormat {
+    /// Lines of text
+    Text,
+    /// One JSON object per line
+    Json,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Create the data directory of a single-HSM cluster
+    Init {
+        /// Directory to create
+        dir: PathBuf,
+        /// Address and port for the HSM to listen on
+        #[arg(long, default_value = "127.0.1.1:2225")]
+        listen: SocketAddr,
+        /// Node ID, which forms the high bits of the HSM's key handles
+        #[arg(long, default_value_t = 0)]
+        node_id: u32,
+    },
+    /// Create and initialize clusters
+    #[command(subcommand)]
+    Cluster(cluster::Command),
+    /// Run all HSMs of a cluster, or a single HSM, until SIGTERM or SIGINT
+    Run {
+        /// Cluster directory, or the data directory of one HSM
+        dir: PathBuf,
+        /// Listen on this address instead of the one in hsmd.json (single HSM only)
+        #[arg(long)]
+        listen: Option<SocketAddr>,
+        /// Serve /metrics and /health over plain HTTP, on 127.0.0.1:9225 if no address is given
+        #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:9225")]
+        metrics: Option<SocketAddr>,
+        /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
+        #[arg(long = "fault", value_name = "FAULT")]
+        faults: Vec<FaultSpec>,
+        /// Do not replicate keys, so that differences between the HSMs persist
+        #[arg(long)]
+        no_replication: bool,
+    },
+    /// Wait until `hsmd run` or `hsmd service` accepts connections
+    Wait {
+        /// Directory that was passed to `hsmd run` or `hsmd service`
+        dir: PathBuf,
+        /// Maximum time to wait
+        #[arg(long, value_name = "SECONDS", default_value_t = 60)]
+        timeout: u64,
+    },
+    /// Emulate the CloudHSM API for `aws cloudhsmv2` and the AWS SDKs, until SIGTERM or SIGINT
+    Service(service::ServiceArguments),
+    /// Run a program, such as a test suite, against a temporary cluster
+    #[command(after_help = exec::VARIABLES)]
+    Exec(exec::Exec),
+    /// Inject a fault into a running HSM, or clear the fault
+    #[command(after_help = fault::FAULTS)]
+    Fault(fault::FaultArguments),
+    /// Write an encrypted backup of one HSM, running or stopped
+    Backup {
+        /// Data directory of the HSM
+        dir: PathBuf,
+        /// File to create
+        #[arg(long)]
+        out: PathBuf,
+        /// Encryption key file, created if it does not exist [default: the backup's path plus .key]
+        #[arg(long)]
+        key_file: Option<PathBuf>,
+    },
+    /// Verify a backup without restoring it
+    CheckBackup {
+        /// Backup file
+        file: PathBuf,
+        /// Encryption key file [default: the backup's path plus .key]
+        #[arg(long)]
+        key_file: Option<PathBuf>,
+    },
+    /// Print the audit log of an HSM, running or stopped, and verify that no record is missing or altered
+    #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+    Audit {
+        #[command(subcommand)]
+        command: Option<audit::Command>,
+        /// Data directory of the HSM
+        #[arg(required = true)]
+        dir: Option<PathBuf>,
+        /// Print one JSON object per line
+        #[arg(long)]
+        json: bool,
+    },
+    /// Unlock a user who is locked out, on one HSM, running or stopped; the audit log records it
+    Unlock {
+        /// Data directory of the HSM
+        dir: PathBuf,
+        /// User type: CO, CU or PRECO
+        user_type: String,
+        /// User name
+        name: String,
+    },
+    /// Erase the users, keys and owner certificates of a stopped HSM; prompts for the HSM's ID
+    Zeroize {
+        /// Data directory of the HSM
+        dir: PathBuf,
+    },
+}
+
+pub(super) fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    // `exec` leaves the output to its child process.
+    let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
+    start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
+    let result = match (arguments.generate, arguments.command) {
+        (None, Some(command)) => dispatch(command),
+        (Some(kind), None) => print_generated(kind),
+        (Some(_), Some(_)) => {
+            usage_error(ErrorKind::ArgumentConflict, "--generate cannot be combined with a command")
+        }
+        (None, None) => usage_error(ErrorKind::MissingSubcommand, "a command is missing"),
+    };
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            report(&error, arguments.log_format);
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn dispatch(command: Command) -> Result<(), String> {
+    match command {
+        Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
+        Command::Cluster(command) => cluster::run(command),
+        Command::Backup { dir, out, key_file } => write_backup(&dir, &out, key_file),
+        Command::CheckBackup { file, key_file } => check_backup(&file, key_file),
+        Command::Run { dir, listen, metrics, faults, no_replication } => {
+            run(&dir, Options { listen, metrics, faults, no_replication })
+        }
+        Command::Wait { dir, timeout } => ready::wait(&dir, Duration::from_secs(timeout)).map_err(text),
+        Command::Service(service) => service::run(service),
+        Command::Exec(exec) => exec::exec(exec),
+        Command::Fault(fault) => fault::inject(fault),
+        Command::Audit { command: Some(command), .. } => audit::run(command),
+        Command::Audit { command: None, dir, json } => audit::print_log(&dir.unwrap_or_default(), json),
+        Command::Unlock { dir, user_type, name } => unlock(&dir, &user_type, name),
+        Command::Zeroize { dir } => zeroize(&dir),
+    }
+}
+
+fn usage_error(kind: ErrorKind, reason: &str) -> ! {
+    Arguments::command().error(kind, reason).exit()
+}
+
+fn print_generated(artifact: Artifact) -> Result<(), String> {
+    console::write_stdout(
+        &generate(Arguments::command(), artifact, ManualSection::Daemons, &[]).map_err(text)?,
+    )
+    .map_err(text)
+}
+
+/// Starts the log. If standard error is closed, the HSMs keep running without a log.
+fn start_log(format: LogFormat, level: LevelFilter) {
+    let logged = console::log_filter(level);
+    let log = tracing_subscriber::fmt()
+        .with_max_level(LevelFilter::TRACE)
+        .with_writer(stderr)
+        .log_internal_errors(false);
+    match format {
+        LogFormat::Text => log.finish().with(logged).init(),
+        LogFormat::Json => {
+            log.json().flatten_event(true).finish().with(logged).init();
+            panic::set_hook(Box::new(|panic| tracing::error!("{panic}")));
+        }
+    }
+}
+
+/// Reports why the program failed. If standard error is closed, the message is lost.
+fn report(error: &str, format: LogFormat) {
+    match format {
+        LogFormat::Text => drop(writeln!(stderr(), "hsmd: {error}")),
+        LogFormat::Json => tracing::error!("{error}"),
+    }
+}
+
+/// Ignores Ctrl-C and SIGTERM from here on. An interrupted command would leave a temporary directory with
+/// keys behind.
+fn ignore_signals() -> Result<(), String> {
+    for number in [SIGINT, SIGTERM] {
+        signal_hook::flag::register(number, Arc::default()).map_err(text)?;
+    }
+    Ok(())
+}
+
+fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), String> {
+    ignore_signals()?;
+    init::hsm(dir, listen, node_id, HashCost::default()).map_err(text)?;
+    next::print_start_steps("Created", dir, Users::New)
+}
+
+fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
+    let key_file = key_file.unwrap_or_else(|| backup::key_file(out));
+    Backup::of(dir).and_then(|backup| backup.write(out, &key_file)).map_err(text)?;
+    print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))
+}
+
+fn check_backup(file: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
+    let backup = read_backup(file, key_file)?;
+    let (users, keys) = backup.hsm.counts();
+    let hsm = &backup.hsm.identity().hsm_id;
+    print(&format!(
+        "{}: backup of {hsm}, {}, {}\n",
+        file.display(),
+        counted(users, "user"),
+        counted(keys, "key")
+    ))
+}
+
+fn read_backup(file: &Path, key_file: Option<PathBuf>) -> Result<Backup, String> {
+    Backup::read(file, &key_file.unwrap_or_else(|| backup::key_file(file))).map_err(text)
+}
+
+fn run(dir: &Path, options: Options) -> Result<(), String> {
+    runtime()?.block_on(daemon::run(dir, options)).map_err(text)
+}
+
+/// Creates the runtime. It keeps tokio's default of 512 blocking threads, so that each HSM can wait for its
+/// disk while the others respond.
+fn runtime() -> Result<Runtime, String> {
+    Runtime::new().map_err(text)
+}
+
+fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), String> {
+    ignore_signals()?;
+    let user = Unlock { user_type: UserType::parse(user_type), name };
+    unlock::unlock(dir, &user).map_err(text)?;
+    print(&format!("Unlocked {} {}\n", user.user_type, user.name))
+}
+
+fn zeroize(dir: &Path) -> Result<(), String> {
+    let target = ZeroizeTarget::open(dir).map_err(text)?;
+    let hsm_id = target.hsm_id().to_owned();
+    print(&format!(
+        "All users and keys of {hsm_id} and the owner's certificates will be erased permanently.\n\
+         Type its ID to confirm: "
+    ))?;
+    let mut confirmation = String::new();
+    stdin().read_line(&mut confirmation).map_err(text)?;
+    if confirmation.trim() != hsm_id {
+        return Err(format!("not zeroized: that is not {hsm_id}"));
+    }
+    ignore_signals()?;
+    target.zeroize().map_err(text)?;
+    print(&format!("Zeroized {hsm_id}\n"))
+}
+
+fn print(written: &str) -> Result<(), String> {
+    console::write_stdout(written.as_bytes()).map_err(text)
+}
+
+fn text(error: impl Display) -> String {
+    error.to_string()
+}

@@ -1,0 +1,120 @@
+//! Prints the next steps after a command, as most commands are one step of several.
+
+use std::path::Path;
+
+use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::roster::MembershipChange;
+use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG, hsm_directories, read_settings};
+use protocol::device::Member;
+
+use super::print;
+use crate::console;
+
+/// The users that new HSMs start with.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Users {
+    /// Only `admin`, with the default password.
+    New,
+    /// The users of the HSM in a backup.
+    OfBackup,
+    /// The users of the cluster that the HSM has rejoined.
+    OfCluster,
+}
+
+impl Users {
+    /// Returns the users that the HSMs in a directory have after their initialization.
+    pub(super) fn of(dir: &Path) -> Self {
+        let first = hsm_directories(dir).unwrap_or_default().into_iter().next();
+        let is_activated =
+            first.and_then(|hsm| Backup::of(&hsm).ok()).is_some_and(|backup| backup.hsm.is_activated());
+        if is_activated { Self::OfCluster } else { Self::New }
+    }
+}
+
+/// Prints how to run a cluster and log in. `action` is what was done to the directory, such as `Created`.
+pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), String> {
+    let config = dir.join(CONFIG);
+    let applications = dir.join(PKCS11_CONFIG);
+    let dir = dir.display();
+    let mut steps = format!("{action} {dir}\nNext: hsmd run {dir}\n");
+    if config.exists() {
+        steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", config.display()));
+    }
+    steps.push_str(match users {
+        Users::New => {
+            "New HSMs are activated by: loginHSM PRECO admin password\n\
+             and then:                  changePswd PRECO admin <new password>\n"
+        }
+        Users::OfBackup => "Users and passwords are those of the backup.\n",
+        Users::OfCluster => "Users, passwords and keys are those of the cluster.\n",
+    });
+    if applications.exists() {
+        let applications = applications.display();
+        steps
+            .push_str(&format!("Applications need:        export CLOUDHSM_CONFIG_FILENAME={applications}\n"));
+    }
+    print(&steps)
+}
+
+/// Prints the next step for a new member.
+pub(super) fn print_member_steps(
+    MembershipChange { member, directory, .. }: &MembershipChange,
+) -> Result<(), String> {
+    let directory = directory.clone().unwrap_or_default();
+    print(&format!(
+        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd run {directory}\n",
+        member.hostname,
+        member.port,
+        directory = directory.display()
+    ))
+}
+
+/// Prints what is left to do after a member was removed.
+pub(super) fn print_removal_steps(
+    MembershipChange { member, directory, members, elsewhere, .. }: &MembershipChange,
+) -> Result<(), String> {
+    let mut lines = vec![format!("Removed the HSM at {}:{}\n", member.hostname, member.port)];
+    lines
+        .extend(directory.iter().map(|kept| format!("Its users and keys are still in {}\n", kept.display())));
+    lines.extend(elsewhere.iter().map(|other| {
+        format!(
+            "{} is not here: remove node {} from the members in its hsmd.json\n",
+            other.display(),
+            member.node_id
+        )
+    }));
+    if *members == 1 {
+        lines.push(
+            "One HSM is left: clients need a second one for keys, unless the availability check is off\n"
+                .to_owned(),
+        );
+    }
+    print(&lines.concat())
+}
+
+/// Prints how to sign the CSR and initialize the cluster.
+pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), String> {
+    print(&format!(
+        "Created {dir}\nSign {csr} with the owner's CA, then run\n\
+         hsmd cluster initialize --dir {dir} --signed-cert <signed certificate> --trust-anchor customerCA.crt\n",
+        dir = dir.display(),
+        csr = csr.display()
+    ))
+}
+
+/// Warns if a clone shares addresses with its source. Both have the same certificate, so a client cannot tell
+/// them apart.
+pub(super) fn warn_of_shared_addresses(clone: &Path, source: &[Member]) {
+    let address = |member: &Member| format!("{}:{}", member.hostname, member.port);
+    let members = read_settings(&clone.join("hsm0")).map(|settings| settings.members).unwrap_or_default();
+    let shared: Vec<_> =
+        members.iter().map(address).filter(|own| source.iter().any(|other| address(other) == *own)).collect();
+    if !shared.is_empty() {
+        console::report(&format!(
+            "hsmd: warning: the source cluster also has {}; while it runs, {} reaches the source, not the clone. \
+             To run both, create the clone with another --net",
+            shared.join(", "),
+            clone.join(CONFIG).display()
+        ));
+    }
+}

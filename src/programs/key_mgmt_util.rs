@@ -1,0 +1,392 @@
+//! The key management tool.
+
+use std::env;
+use std::fmt::Display;
+use std::io;
+use std::mem;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::rc::Rc;
+
+use clap::{CommandFactory, Parser};
+use client::cluster::{Cluster, Dial, all_unlisted, members};
+use client::interrupt::Interrupt;
+use files::config::{Config, KeyConfig};
+use files::os_error_text;
+use tokio::runtime::{Builder, Runtime};
+use wire::Limits;
+
+use crate::arguments::arguments;
+use crate::command::CompletionData;
+use crate::command_log::CommandLog;
+use crate::configure::advice;
+use crate::console::{self, Language, Lines, Output};
+use crate::generate::{Artifact, ManualSection, generate};
+use crate::kmu::{Build, COMMANDS, Session, SingleCommand, list_commands, start_up};
+use crate::outcome::Outcome;
+use crate::plural::counted;
+use crate::shell::{self, OnError, Operator, Prompt, Tool, for_command_line};
+use crate::testbed::{ClusterPlan, Driver, Piped, Preparation, SessionOptions, Testbed};
+
+/// Creates and manages the keys of a CloudHSM cluster
+///
+/// Reads commands from the terminal or, one per line, from standard input; `scriptfile` reads them from a file, and
+/// `singlecmd` runs one and exits. Diagnostics go to standard error; RUST_LOG=debug shows more.
+#[derive(Parser)]
+#[command(name = "key_mgmt_util", version, after_help = super::with_manual(EXIT_CODES, "key_mgmt_util.md"), override_usage = USAGE)]
+#[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
+#[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
+struct Arguments {
+    /// Use the development cluster in this directory; it is created and started if necessary
+    #[arg(long, value_name = "DIR")]
+    dev_dir: Option<PathBuf>,
+
+    /// Run a development cluster of N HSMs (3 by default) inside this program
+    #[arg(long, value_name = "N", num_args = 0..=1)]
+    dev: Option<Option<u32>>,
+
+    #[command(flatten)]
+    kind: crate::dev::TypeArguments,
+
+    #[command(flatten)]
+    preparation: Preparation,
+
+    /// When a terminal has line editing, completion and paging [default: auto, or $CLOUDHSM_TERMINAL]
+    #[arg(long, value_name = "MODE")]
+    terminal: Option<console::TerminalMode>,
+
+    /// Do not save the command history
+    #[arg(long)]
+    no_history: bool,
+
+    /// Print a completion script or the manual page, and exit
+    #[arg(long, value_name = "KIND", exclusive = true)]
+    generate: Option<Artifact>,
+
+    /// The client's or the console's configuration file, and `singlecmd` with a command or `scriptfile` with a file
+    #[arg(
+        trailing_var_arg = true,
+        allow_hyphen_values = true,
+        value_name = "CONFIG | singlecmd | scriptfile"
+    )]
+    words: Vec<String>,
+}
+
+impl Arguments {
+    /// Parses the command line. clap treats all arguments after the first positional one as the command's.
+    fn read() -> Self {
+        let mut arguments = Self::parse_from(arguments(password));
+        let own = &mut arguments.words;
+        let command = own.split_off(own.iter().position(|word| word == SINGLE).unwrap_or(own.len()));
+        if own.iter().any(|word| word == NO_HISTORY) {
+            arguments.no_history = true;
+            own.retain(|word| word != NO_HISTORY);
+        }
+        if !command.is_empty() {
+            own.pop_if(|word| ORIGINAL_NAMES.contains(&word.as_str()));
+        }
+        own.extend(command);
+        arguments
+    }
+
+    /// Returns the path of the history file, unless history is disabled.
+    fn history(&self) -> Option<PathBuf> {
+        if self.no_history { None } else { console::history_file("key_mgmt_util") }
+    }
+}
+
+/// Returns the password in a command-line argument after `singlecmd loginHSM`, if it has one.
+fn password(before: &[String], word: &str) -> Option<String> {
+    let login = before.iter().skip_while(|word| *word != SINGLE).skip(1).take(7);
+    let login: Vec<&str> = login.map(String::as_str).collect();
+    let is_password = login.first() == Some(&"loginHSM") && login.last() == Some(&"-p");
+    (is_password && login.len() < 7).then(|| word.to_owned())
+}
+
+/// The word before a single command.
+const SINGLE: &str = "singlecmd";
+
+/// The word before a file of commands.
+const FILE: &str = "scriptfile";
+
+/// The program's other names, which AWS's guide writes before [`SINGLE`].
+const ORIGINAL_NAMES: [&str; 2] = ["Cfm3Util", "Cfm2Util"];
+
+/// An option that may also follow the configuration file.
+const NO_HISTORY: &str = "--no-history";
+
+/// The environment variable that selects a build of AWS's tool.
+const BUILD: &str = "CLOUDHSM_KMU_BUILD";
+
+const USAGE: &str = "\
+key_mgmt_util [CONFIG] [singlecmd [loginHSM -u CU -s <user> -p <password>] <command>]
+       key_mgmt_util [CONFIG] scriptfile <FILE>
+       key_mgmt_util --dev-dir <DIR> [singlecmd …]
+       key_mgmt_util --dev [N] [--dev-dir <DIR>]
+       key_mgmt_util --generate <KIND>";
+
+const EXIT_CODES: &str = "\
+Without CONFIG, /opt/cloudhsm/etc/cloudhsm_client.cfg is read.
+Before singlecmd, the word Cfm3Util or Cfm2Util is ignored.
+
+Environment:
+  CLOUDHSM_KMU_BUILD    the wording of the output: A (default), as in AWS's user guide, or B, as in
+                        AWS's builds from December 2020 on, such as \"Cluster Status:\"
+  CLOUDHSM_HINTS        off: print no hints after a failure on a terminal
+  CLOUDHSM_COMMAND_LOG  append the commands, without passwords, to this file for `translate`
+
+Exit codes, with commands from standard input, scriptfile or singlecmd:
+    0  every command succeeded
+    1  a command failed, or a new key is not on every HSM
+    2  wrong usage or configuration
+  255  no server was reachable at startup, or the login of singlecmd failed";
+
+/// The name in error messages.
+const PROGRAM: &str = "key_mgmt_util";
+
+const FAILED: u8 = 1;
+const USAGE_ERROR: u8 = 2;
+const NOT_STARTED: u8 = 255;
+
+const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
+
+/// Runs the program.
+pub fn main() -> ExitCode {
+    let arguments = Arguments::read();
+    console::start_log();
+    let ran = match arguments.generate {
+        Some(artifact) => print_artifact(artifact).map(|()| 0).map_err(|error| (FAILED, error.to_string())),
+        None => run(&arguments),
+    };
+    console::exit(PROGRAM, ran)
+}
+
+fn print_artifact(artifact: Artifact) -> io::Result<()> {
+    console::write_stdout(&generate(
+        Arguments::command(),
+        artifact,
+        ManualSection::Commands,
+        &COMMANDS.at_prompt(),
+    )?)
+}
+
+/// An exit code and the error to report.
+type ExitError = (u8, String);
+
+fn run(arguments: &Arguments) -> Result<u8, ExitError> {
+    let (config, source) = read_words(arguments)?;
+    let build = read_build()?;
+    let interrupt = Interrupt::default();
+    // Open the console before connecting, which takes time: input typed before this point is echoed twice.
+    let history = arguments.history();
+    let console =
+        console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref());
+    let mut console = console.map_err(usage_error)?;
+    if let Some(mode) = arguments.terminal {
+        console.set_mode(mode);
+    }
+    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(usage_error)?);
+    let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
+    let mut log = CommandLog::open(PROGRAM, config).map_err(usage_error)?;
+    let Target { testbed, minimum_nodes, listed } = open(arguments, config, &runtime)?;
+    let driver = if is_typed { Driver::Person } else { Driver::Script };
+    let piped = Piped::attach(console.as_mut(), Tool::Keys, testbed, driver);
+    let code = piped.run(console.as_mut(), SessionOptions::default(), |console, testbed, site| {
+        let dials = testbed.dials(Tool::Keys, site).map_err(|error| error.to_string())?;
+        let cluster = Cluster::new(dials, Limits::default(), interrupt.clone());
+        let mut session =
+            Session::new(console, cluster, minimum_nodes, interrupt.clone(), Rc::clone(&runtime));
+        session.build = build;
+        if !start_up(&mut session) {
+            return Ok(NOT_STARTED);
+        }
+        if let Some((path, config)) = &listed {
+            warn(&mut session, config, path);
+        }
+        session.log = mem::take(&mut log);
+        let code = run_commands(&mut session, &source);
+        log = mem::take(&mut session.log);
+        Ok(code)
+    });
+    piped.stop(|| interrupt.is_raised());
+    if let Some(signal) = console.ended_by() {
+        console::exit_by_signal(signal);
+    }
+    code.map_err(usage_error)
+}
+
+/// Returns this tool's redaction, completion and hints for the console.
+fn language() -> Language {
+    Language {
+        redact: |line| COMMANDS.redact(line),
+        is_answer: |_| false,
+        recall: |line| COMMANDS.recall(line),
+        is_kept: |line| COMMANDS.is_public(line),
+        complete: Rc::new(|line| COMMANDS.complete(line, &CompletionData::default())),
+        hint: |line| COMMANDS.hint(line),
+    }
+}
+
+/// The source of the commands.
+enum Source {
+    /// Standard input.
+    Session,
+    /// A file, one per line.
+    File(PathBuf),
+    /// The program's command line.
+    Single(SingleCommand),
+}
+
+impl Source {
+    fn lines(&self) -> Result<Lines, ExitError> {
+        match self {
+            Self::Session | Self::Single(_) => Ok(Lines::Stdin),
+            Self::File(path) => {
+                let failed = |error| usage_error(format!("{}: {}", path.display(), os_error_text(&error)));
+                Lines::of_file(path).map_err(failed)
+            }
+        }
+    }
+}
+
+/// Returns the configuration file and the source of the commands.
+fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitError> {
+    let words = arguments.words.as_slice();
+    let (config, rest) = match words {
+        [] => (None, words),
+        [first, ..] if [SINGLE, FILE].contains(&first.as_str()) => (None, words),
+        [first, rest @ ..] => (Some(Path::new(first)), rest),
+    };
+    if config.is_some() && (arguments.dev.is_some() || arguments.dev_dir.is_some()) {
+        return Err(usage_error("either a configuration file or a development cluster, not both"));
+    }
+    if arguments.dev.is_none() && arguments.dev_dir.is_none() {
+        arguments.preparation.must_be_empty().map_err(usage_error)?;
+    }
+    match rest {
+        [] => Ok((config, Source::Session)),
+        [first, command @ ..] if first == SINGLE => {
+            Ok((config, Source::Single(SingleCommand::parse(command).map_err(usage_error)?)))
+        }
+        [first, file] if first == FILE => Ok((config, Source::File(file.into()))),
+        [first, ..] if first == FILE => Err(usage_error("scriptfile: it takes one file")),
+        [first, ..] => {
+            Err(usage_error(format!("Error: Unknown commandline arguments: {first}{}", usage_hint(rest))))
+        }
+    }
+}
+
+/// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.
+fn usage_hint(words: &[String]) -> String {
+    let command = words.iter().find_map(|word| for_command_line(word, Prompt::Keys));
+    let (what, how) = match (command, words) {
+        (Some(command), _) => ("a command", command),
+        (None, [option, ..]) if option == "-f" => ("the commands of a file", format!("{FILE} <FILE>")),
+        (None, _) => return String::new(),
+    };
+    format!("\nTo run {what}: {PROGRAM} [CONFIG] {how}")
+}
+
+/// Returns the build whose wording the output has. It is a variable because scripts written for AWS's tool pass no
+/// options.
+fn read_build() -> Result<Build, ExitError> {
+    let Some(name) = env::var_os(BUILD).filter(|name| !name.is_empty()) else { return Ok(Build::default()) };
+    let build = name.to_str().and_then(Build::parse);
+    build.ok_or_else(|| usage_error(format!("{BUILD}: {} is not A or B", name.display())))
+}
+
+/// The HSMs, and how many of them have to hold a new token key.
+struct Target {
+    testbed: Testbed,
+    minimum_nodes: usize,
+    /// The configuration that lists the HSMs, with its path; `None` if a member of the cluster listed them.
+    listed: Option<(PathBuf, Config)>,
+}
+
+fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Result<Target, ExitError> {
+    if arguments.dev.is_some() || arguments.dev_dir.is_some() {
+        return open_dev(arguments);
+    }
+    let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
+    let no_config = |error| {
+        usage_error(format!(
+            "{}{}",
+            crate::configure::describe_config_error(&error),
+            usage_hint(&[path.display().to_string()])
+        ))
+    };
+    let config = KeyConfig::load(path).map_err(no_config)?;
+    console::warn(PROGRAM, config.warnings());
+    let dials: Vec<Dial> = match &config {
+        KeyConfig::Client(client) => {
+            let members = runtime.block_on(members(client, Limits::default()));
+            members.map_err(|error| (NOT_STARTED, error.to_string()))?
+        }
+        KeyConfig::Console(config) => {
+            config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(usage_error)?
+        }
+    };
+    let minimum_nodes = config.minimum_nodes();
+    let listed = match config {
+        KeyConfig::Client(_) => None,
+        KeyConfig::Console(config) => Some((path.to_owned(), config)),
+    };
+    Ok(Target { testbed: Testbed::configured(path, dials), minimum_nodes, listed })
+}
+
+fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
+    let directory = arguments.dev_dir.as_deref();
+    let plan = ClusterPlan::development(arguments.dev.flatten(), arguments.kind, directory);
+    let testbed = Testbed::start(plan, &arguments.preparation).map_err(usage_error)?;
+    if let Some(dev) = testbed.dev().filter(|dev| !dev.is_joined()) {
+        let users = match directory {
+            _ if testbed.pin().is_some() => "the set-up has created its users".to_owned(),
+            Some(directory) => {
+                format!("cloudhsm_mgmt_util --dev --dev-dir {} creates its users", directory.display())
+            }
+            None => "it has no CU; --setup FILE creates users, or keep it with --dev-dir".to_owned(),
+        };
+        console::report(&format!(
+            "Development cluster: {} in this program; {users}.",
+            counted(dev.dials.len(), "HSM")
+        ));
+    }
+    Ok(Target { testbed, minimum_nodes: 1, listed: None })
+}
+
+/// Reports HSMs that the configuration lacks: new keys would not reach them.
+fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
+    for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
+        console::report(&format!("{PROGRAM}: {}", advice(path, &unlisted)));
+    }
+}
+
+fn run_commands(session: &mut Session<'_>, source: &Source) -> u8 {
+    let operator = match source {
+        Source::Single(single) => return run_single(session, single.clone()),
+        Source::File(_) => Operator::Script,
+        Source::Session => {
+            list_commands(session);
+            if console::is_at_terminal() { Operator::Person } else { Operator::Script }
+        }
+    };
+    shell::run(session, OnError::Continue).report(PROGRAM, operator)
+}
+
+fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
+    session.console.commence();
+    let outcome = single.run(session);
+    session.wait(async |cluster, _| cluster.close().await);
+    match outcome {
+        None => NOT_STARTED,
+        Some(
+            Outcome::Failed | Outcome::Partial | Outcome::Without | Outcome::Different | Outcome::Unreached,
+        ) => FAILED,
+        Some(Outcome::Done | Outcome::Quit) if session.console.is_lost() => FAILED,
+        Some(Outcome::Done | Outcome::Quit) => 0,
+    }
+}
+
+fn usage_error(error: impl Display) -> ExitError {
+    (USAGE_ERROR, error.to_string())
+}

@@ -1,0 +1,30 @@
+//! The programs: their command lines, and the `main` functions that `src/bin` calls.
+//!
+//! They are in the library so that one executable can contain them all; see [`multicall`].
+
+pub mod cloudhsm_cli;
+pub mod cloudhsm_client;
+pub mod cloudhsm_mgmt_util;
+pub mod configure;
+#[cfg(feature = "service")]
+pub mod configure_component;
+#[cfg(feature = "service")]
+mod hsmd;
+pub mod key_mgmt_util;
+#[cfg(feature = "service")]
+pub mod multicall;
+
+use std::alloc::System;
+
+use zeroizing_alloc::ZeroAlloc;
+
+/// Returns the end of a program's `--help`: its own text, and where to find its page of the manual.
+fn with_manual(text: &str, page: &str) -> String {
+    format!("{text}\n\nManual: docs/{page}, which the packages install in share/doc/cloudhsm-mgmt-util")
+}
+
+/// The type of [`ALLOCATOR`].
+pub type Allocator = ZeroAlloc<System>;
+
+/// An allocator that zeroes freed memory, because libraries such as TLS leave passwords and keys in their own buffers.
+pub const ALLOCATOR: Allocator = ZeroAlloc(System);

@@ -1,0 +1,28 @@
+//! The `hsmd` executable under the names of the other programs, as the packages install it.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::process::Command;
+
+use testutils::process::run;
+
+#[test]
+fn hsmd_is_each_program_under_its_name_and_through_a_link_to_that() {
+    let hsmd = Path::new(env!("CARGO_BIN_EXE_hsmd"));
+    let home = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let help = |program: &Path| run(Command::new(program).arg("--help"), "").with_code(0).stdout;
+    let version = |program: &Path| run(Command::new(program).arg("--version"), "").with_code(0).stdout;
+    for source in fs::read_dir("src/bin").unwrap() {
+        let name = source.unwrap().path().file_stem().unwrap().to_owned();
+        let installed = home.path().join(&name);
+        fs::hard_link(hsmd, &installed).unwrap();
+        let own = hsmd.with_file_name(&name);
+        assert_eq!(help(&installed), help(&own));
+        let page = help(&own).split_once("Manual: ").unwrap().1.split(',').next().unwrap().to_owned();
+        assert!(Path::new(&page).is_file(), "{page}");
+        let alias = installed.with_extension("alias");
+        symlink(&installed, &alias).unwrap();
+        assert_eq!(version(&alias), version(&own));
+    }
+}
