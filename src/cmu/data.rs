@@ -48,6 +48,7 @@ trait Data {
 
 impl Data for () {}
 impl Data for protocol::fence::Fenced {}
+impl Data for protocol::import::ImportedKey {}
 
 // These are written to files, and not reported.
 impl Data for MaskedObject {}

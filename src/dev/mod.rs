@@ -31,6 +31,7 @@ use hsmd::provisioning::init::{self, InitError, Names, NewCluster};
 use hsmd::provisioning::pki::CaChoice;
 use hsmd::serving::run::RunningHsm;
 use hsmd::storage::directory::{CONFIG, hsm_directories};
+use hsmd::storage::private_files::Durability;
 use hsmd::storage::settings::HashCost;
 use protocol::ClusterType;
 use protocol::message::PORT;
@@ -122,7 +123,7 @@ impl DevCluster {
         nodes: Option<u32>,
         cluster_type: Option<ClusterType>,
     ) -> Result<Self, DevError> {
-        match init_if_absent(directory, nodes, cluster_type, HashCost::default()) {
+        match init_if_absent(directory, nodes, cluster_type, Durability::Durable) {
             // Another program has just created the cluster.
             Err(_) if !is_absent_or_empty(directory) => {}
             created => created?,
@@ -137,7 +138,7 @@ impl DevCluster {
             sharing::make_private(&hsm).map_err(failed)?;
         }
         // Reuse the previous ports if they are free, so that the clients of a killed program can reconnect.
-        let mut dev = Self::run(directory, nodes, &sockets)?;
+        let mut dev = Self::run(directory, nodes, &sockets, Durability::Durable)?;
         dev.announce(directory)?;
         if let Role::Host(_, shared) = &mut dev.role {
             *shared = Some(directory.to_owned());
@@ -235,7 +236,12 @@ impl DevCluster {
     }
 
     /// Runs the HSMs of a directory, on the given sockets where those are free.
-    fn run(directory: &Path, nodes: Option<u32>, sockets: &[SocketAddr]) -> Result<Self, DevError> {
+    fn run(
+        directory: &Path,
+        nodes: Option<u32>,
+        sockets: &[SocketAddr],
+        durability: Durability,
+    ) -> Result<Self, DevError> {
         let hsms = hsm_directories(directory)?;
         check_size(directory, nodes, hsms.len())?;
         let config = Config::load(&directory.join(CONFIG))?;
@@ -243,7 +249,11 @@ impl DevCluster {
         let mut started = Hsms { runtime, running: Vec::new() };
         let mut dials = Vec::new();
         for (number, (hsm, server)) in hsms.iter().zip(config.servers()).enumerate() {
-            let running = started.block_on(RunningHsm::start(hsm, Some(free_address(sockets.get(number)))));
+            let listen = Some(free_address(sockets.get(number)));
+            let running = match durability {
+                Durability::Durable => started.block_on(RunningHsm::start(hsm, listen)),
+                Durability::Temporary => started.block_on(RunningHsm::start_temporary(hsm, listen)),
+            };
             let running =
                 running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::Run(hsm.clone(), error))?;
             dials.push(dial(running.address, server)?);
@@ -302,18 +312,24 @@ fn init_if_absent(
     directory: &Path,
     nodes: Option<u32>,
     cluster_type: Option<ClusterType>,
-    password_hash: HashCost,
+    durability: Durability,
 ) -> Result<(), InitError> {
     if !is_absent_or_empty(directory) {
         return Ok(());
     }
     let mut options = init::Options::default();
     options.cluster_type = cluster_type;
-    init::cluster_with(directory, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), NET, password_hash), &options)
+    options.durability = durability;
+    init::cluster_with(directory, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), NET, durability), &options)
         .map(drop)
 }
 
-fn new_cluster(nodes: u32, net: Ipv4Addr, password_hash: HashCost) -> NewCluster {
+fn new_cluster(nodes: u32, net: Ipv4Addr, durability: Durability) -> NewCluster {
+    let password_hash = match durability {
+        Durability::Durable => HashCost::default(),
+        // No hash outlives this program.
+        Durability::Temporary => HashCost::LEAST,
+    };
     NewCluster { nodes, net, port: PORT, names: Names::Numbered, password_hash, vouching: CaChoice::MadeHere }
 }
 

@@ -11,9 +11,8 @@ use super::{DevCluster, DevError, Role, TypeArguments, init_if_absent, new_clust
 use hsm::Hsm;
 use hsmd::engine::Violations;
 use hsmd::provisioning::backup::Backup;
-use hsmd::provisioning::clone::clone_cluster;
-use hsmd::storage::settings::HashCost;
-use hsmd::storage::store::Store;
+use hsmd::provisioning::clone::clone_temporarily;
+use hsmd::storage::private_files::Durability;
 use protocol::device::Member;
 
 /// The HSMs of a clone are named 127.0.2.1, 127.0.2.2 and so on.
@@ -34,27 +33,20 @@ pub(crate) fn temporary_parent(directory: &Path) -> Option<&Path> {
 }
 
 impl DevCluster {
-    /// Starts a new cluster. It uses the cheapest password hash, because no hash outlives this program.
+    /// Starts a new cluster. It syncs nothing, and uses the cheapest password hash.
     pub(crate) fn start_throwaway(
         kind: TypeArguments,
         nodes: Option<u32>,
         directory: &Path,
     ) -> Result<Self, DevError> {
-        init_if_absent(directory, nodes, kind.chosen()?, HashCost::LEAST)?;
-        Self::run(directory, nodes, &[]).inspect(Self::set_temporary)
+        init_if_absent(directory, nodes, kind.chosen()?, Durability::Temporary)?;
+        Self::run(directory, nodes, &[], Durability::Temporary)
     }
 
     /// Starts a clone.
     pub(crate) fn start_clone(backup: &Backup, nodes: u32, directory: &Path) -> Result<Self, DevError> {
-        clone_cluster(directory, &new_cluster(nodes, CLONE_NET, HashCost::LEAST), backup, None)?;
-        Self::run(directory, Some(nodes), &[]).inspect(Self::set_temporary)
-    }
-
-    fn set_temporary(&self) {
-        let Role::Host(hsms, _) = &self.role else { return };
-        for engine in hsms.running.iter().filter_map(super::RunningHsm::engine) {
-            hsms.block_on(engine.with_store(Store::set_temporary));
-        }
+        clone_temporarily(directory, &new_cluster(nodes, CLONE_NET, Durability::Temporary), backup)?;
+        Self::run(directory, Some(nodes), &[], Durability::Temporary)
     }
 
     /// Returns a backup of the first HSM of this cluster, whose directory is given.

@@ -9,6 +9,7 @@ use super::{Site, Testbed, TestbedError};
 use crate::dev::DevCluster;
 use hsmd::faults::CLUSTER_VARIABLE;
 use hsmd::provisioning::client_files::configs;
+use hsmd::storage::directory::PKCS11_CONFIG;
 
 impl Testbed {
     /// Writes the clients' configurations, with the ports that the system chose, and returns the variables that name them.
@@ -20,9 +21,12 @@ impl Testbed {
     pub fn environment(&self) -> Result<[(&'static str, PathBuf); 3], TestbedError> {
         let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
         let members: Vec<_> = self.dev.iter().chain(self.clone.get()).flat_map(DevCluster::members).collect();
+        let applications = self.cli_config(None)?;
+        // The file that the cluster was created with has the HSMs' names, at which they do not listen.
+        fs::copy(&applications, directory.join(PKCS11_CONFIG))?;
         Ok([
             ("CLOUDHSM_CONSOLE_CONFIG", self.write("console.cfg", &json!(configs(&members, &directory).0))?),
-            ("CLOUDHSM_CONFIG_FILENAME", self.cli_config(None)?),
+            ("CLOUDHSM_CONFIG_FILENAME", applications),
             (CLUSTER_VARIABLE, directory),
         ])
     }

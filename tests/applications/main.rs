@@ -14,6 +14,7 @@ mod programs;
 mod pytest;
 mod scenarios;
 mod servers;
+mod session_work;
 mod shell;
 mod test_suites;
 

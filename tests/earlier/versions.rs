@@ -17,7 +17,7 @@ use serde_json::Value;
 
 /// For each version: how many operations and refusals it has, and the variants that it added to other enums. Released
 /// rows never change.
-pub(crate) const VERSIONS: [(u16, usize, usize, &str); 11] = [
+pub(crate) const VERSIONS: [(u16, usize, usize, &str); 12] = [
     (1, 30, 54, ""),
     (2, 44, 62, "Dsa RsaWithExponent Sha1 Sha224"),
     (3, 54, 63, "RsaPkcsAny RsaRaw RsaPssWithSalt"),
@@ -28,7 +28,8 @@ pub(crate) const VERSIONS: [(u16, usize, usize, &str); 11] = [
     (8, 69, 72, ""),
     (9, 71, 79, "Unmodifiable"),
     (10, 74, 79, "P224 UseQuorum"),
-    (11, Request::NAMES.len(), Refusal::ALL.len(), "Commit"),
+    (11, 75, 81, "Commit"),
+    (12, Request::NAMES.len(), Refusal::ALL.len(), ""),
 ];
 
 #[test]

@@ -4,6 +4,7 @@
 
 mod ciphers;
 mod keys;
+mod members;
 mod signatures;
 
 use std::time::Duration;

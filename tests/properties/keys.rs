@@ -204,7 +204,7 @@ fn fingerprints(world: &mut World) -> KeyFingerprints {
 }
 
 /// Returns steps that log users in and create keys of every kind, so that random steps find some.
-fn initial_steps() -> Vec<Step> {
+pub(crate) fn initial_steps() -> Vec<Step> {
     let aes = KeySpec::Aes { bytes: 16 };
     let with_bob = Template { shared_with: vec![UserId(4)], ..Template::default() };
     let shared = GenerateKey { spec: aes, template: with_bob };

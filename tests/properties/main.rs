@@ -24,6 +24,7 @@ mod members;
 mod model;
 mod officers;
 mod permissions;
+mod persistence;
 mod quorum;
 mod quotas;
 mod replication;

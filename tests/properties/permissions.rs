@@ -7,11 +7,14 @@ use protocol::amendment::{AmendKey, Amendment, InspectKey};
 use protocol::attestation::Attest;
 use protocol::attribute::{Attribute, ReadAttributes, SetAttribute, Value};
 use protocol::certificate::{CertificateKind, GetCertificate};
-use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MacMechanism, VerifyCode};
+use protocol::cipher::{
+    Authenticate, CipherMechanism, Decrypt, DecryptMore, Encrypt, EncryptMore, MacMechanism, VerifyCode,
+};
 use protocol::compare::{PrintKeys, PrintUsers};
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::device::{DescribeHsm, DescribePartition, ListMembers};
 use protocol::fence::FenceKey;
+use protocol::import::ImportKey;
 use protocol::key::{
     CreatePublicByTemplate, CreatePublicKey, DeleteKey, DescribeKey, FindHeldKeys, FindKeys,
     GenerateByTemplate, Hash, KeyClass, KeyHandle, KeySpec, KeyType, Lifetime, ListKeys, PublicKeyInfo,
@@ -253,9 +256,22 @@ fn cipher_rows() -> Vec<Row> {
     let encrypted = WrappedBytes { bytes: vec![1], iv: Vec::new() };
     let recipient = vec![4];
     let code = MacMechanism::AesCmac;
+    let encrypt = Encrypt { key, mechanism: mechanism.clone(), data: data() };
+    let decrypt = Decrypt { key, mechanism, encrypted, recipient };
+    let template = keys::key_template("", "");
+    let import = ImportKey {
+        class: KeyClass::Secret,
+        key_type: KeyType::Aes,
+        value: data(),
+        template,
+        properties: Vec::new(),
+    };
     vec![
-        (Request::Encrypt(Encrypt { key, mechanism: mechanism.clone(), data: data() }), &[CU]),
-        (Request::Decrypt(Decrypt { key, mechanism, encrypted, recipient }), &[CU]),
+        (Request::ImportKey(import), &[CU]),
+        (Request::EncryptMore(EncryptMore(encrypt.clone())), &[CU]),
+        (Request::DecryptMore(DecryptMore(decrypt.clone())), &[CU]),
+        (Request::Encrypt(encrypt), &[CU]),
+        (Request::Decrypt(decrypt), &[CU]),
         (Request::Authenticate(Authenticate { key, mechanism: code, data: data() }), &[CU]),
         (Request::VerifyCode(VerifyCode { key, mechanism: code, data: data(), code: vec![1] }), &[CU]),
     ]

@@ -159,14 +159,13 @@ fn computed(what: &Computation) -> Result<ComputationOutput, Refusal> {
             wrap(wrapping, mechanism, Value::from_bytes(data.expose()).ok_or(Refusal::InvalidInput)?)
         }
         Computation::Unwrap { wrapping, mechanism, wrapped, class, key_type } => {
-            let value = Blob::opened(wrapped, wrapping, mechanism)?;
-            let is_of_kind = (value.class, value.key_type) == (*class, *key_type);
-            if is_of_kind {
-                Ok(ComputationOutput::Key(value.key().into()))
-            } else {
-                Err(Refusal::WrappedKeyInvalid)
-            }
+            key_of_kind(Blob::opened(wrapped, wrapping, mechanism)?, *class, *key_type)
         }
+        Computation::Import { value, class, key_type } => key_of_kind(
+            Value::from_bytes(value.expose()).ok_or(Refusal::WrappedKeyInvalid)?,
+            *class,
+            *key_type,
+        ),
         Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient } => {
             let sealed = Blob::opened(wrapped, wrapping, mechanism)?.to_bytes();
             Ok(ComputationOutput::Sealed(SealedBytes { sender: recipient.clone(), sealed }))
@@ -200,6 +199,11 @@ fn computed(what: &Computation) -> Result<ComputationOutput, Refusal> {
         Computation::Random(bytes) => Ok(ComputationOutput::Bytes(vec![4; *bytes as usize])),
         Computation::VerifyCode { key, data, code, .. } => verify(key, data.expose(), code),
     }
+}
+
+fn key_of_kind(value: Value, class: KeyClass, key_type: KeyType) -> Result<ComputationOutput, Refusal> {
+    let is_of_kind = (value.class, value.key_type) == (class, key_type);
+    if is_of_kind { Ok(ComputationOutput::Key(value.key().into())) } else { Err(Refusal::WrappedKeyInvalid) }
 }
 
 fn verify(key: &Material, data: &[u8], given: &[u8]) -> Result<ComputationOutput, Refusal> {

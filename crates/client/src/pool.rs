@@ -90,6 +90,24 @@ impl Client {
         }
     }
 
+    /// Ends the login, and with it all session keys. Unlike [`close`](Self::close), this keeps one connection, so that
+    /// the next login needs no handshake.
+    pub fn log_out(&self) {
+        let mut idle = self.idle.clear();
+        let mut kept = idle.pop();
+        match &mut kept {
+            Some((connection, runtime)) => runtime.block_on(connection.log_out_or_disconnect()),
+            None => self.shared.state().end_login(),
+        }
+        // Another thread may have opened a connection before the login ended.
+        for (mut connection, runtime) in idle.into_iter().chain(self.idle.clear()) {
+            runtime.block_on(connection.close());
+        }
+        if let Some(kept) = kept {
+            self.idle.put_back(self.idle.lend(kept));
+        }
+    }
+
     /// Returns a number that changes whenever a login ends.
     pub(crate) fn login_epoch(&self) -> u64 {
         self.shared.state().epoch

@@ -15,9 +15,14 @@ impl Decide for ReadAttributes {
 
 impl Decide for InspectKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<KeyDetails> {
-        let key = context.inspectable_key(self.handle)?;
-        let attributes = Attributes { unmodifiable: key.properties.unmodifiable, ..key.attributes.clone() };
-        Ok(Accepted::read(KeyDetails::new(key.description(), attributes)))
+        Ok(Accepted::read(context.inspectable_key(self.handle)?.details()))
+    }
+}
+
+impl Key {
+    pub(super) fn details(&self) -> KeyDetails {
+        let attributes = Attributes { unmodifiable: self.properties.unmodifiable, ..self.attributes.clone() };
+        KeyDetails::new(self.description(), attributes)
     }
 }
 

@@ -5,7 +5,10 @@
 //! so anyone who can encrypt counters can decrypt it.
 
 use super::{Accepted, Computation, ComputationOutput, Context, Decide, Key, RuleResult};
-use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MAX_DATA, MacMechanism, VerifyCode};
+use protocol::cipher::{
+    Authenticate, CipherMechanism, Decrypt, DecryptMore, Encrypt, EncryptMore, MAX_DATA, MAX_MORE_DATA,
+    MacMechanism, VerifyCode,
+};
 use protocol::key::{KeyClass, KeyHandle, KeyType, Signature};
 use protocol::wrap::{SealedBytes, WrappedBytes};
 use protocol::{Refusal, SecretBytes};
@@ -13,26 +16,14 @@ use protocol::{Refusal, SecretBytes};
 impl Decide for Encrypt {
     fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
         check_length(self.data.expose())?;
-        let key = context.cipher_key(self.key, &self.mechanism, KeyClass::Public)?;
-        let reveals = self.mechanism.reveals_blocks() && context.hsm.keys.is_guarded(key);
-        if !key.attributes.encrypt || reveals {
-            return Err(Refusal::KeyUnfit.into());
-        }
-        // The key's attributes promise that the data can be decrypted, but that would always be rejected.
-        if key.attributes.decrypt
-            && key.attributes.class == KeyClass::Secret
-            && context.hsm.keys.is_guarded(key)
-        {
-            return Err(Refusal::TrustedKeyDecrypts.into());
-        }
-        let key = key.material.clone();
-        let mechanism = self.mechanism.clone();
-        let data = self.data.clone();
-        Ok(Accepted::read(
-            context
-                .computed(Computation::Encrypt { key, mechanism, data }, ComputationOutput::wrapped)?
-                .clone(),
-        ))
+        context.encrypt(self)
+    }
+}
+
+impl Decide for EncryptMore {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
+        check_more_blocks(&self.0.mechanism, self.0.data.expose())?;
+        context.encrypt(&self.0)
     }
 }
 
@@ -40,19 +31,14 @@ impl Decide for Decrypt {
     fn decide(&self, context: &Context<'_>) -> RuleResult<SealedBytes> {
         let tag = if let CipherMechanism::AesGcm(gcm) = &self.mechanism { gcm.tag.bytes() } else { 0 };
         check_length(self.encrypted.bytes.get(tag..).unwrap_or_default())?;
-        let key = context.cipher_key(self.key, &self.mechanism, KeyClass::Private)?;
-        if context.hsm.keys.is_guarded(key) {
-            return Err(Refusal::TrustedKeyDecrypts.into());
-        }
-        if !key.attributes.decrypt {
-            return Err(Refusal::KeyUnfit.into());
-        }
-        let key = key.material.clone();
-        let mechanism = self.mechanism.clone();
-        let encrypted = self.encrypted.clone();
-        let recipient = self.recipient.clone();
-        let computation = Computation::Decrypt { key, mechanism, encrypted, recipient };
-        Ok(Accepted::read(context.computed(computation, ComputationOutput::sealed)?.clone()))
+        context.decrypt(self)
+    }
+}
+
+impl Decide for DecryptMore {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<SealedBytes> {
+        check_more_blocks(&self.0.mechanism, &self.0.encrypted.bytes)?;
+        context.decrypt(&self.0)
     }
 }
 
@@ -87,6 +73,38 @@ impl Decide for VerifyCode {
 }
 
 impl Context<'_> {
+    fn encrypt(&self, Encrypt { key, mechanism, data }: &Encrypt) -> RuleResult<WrappedBytes> {
+        let key = self.cipher_key(*key, mechanism, KeyClass::Public)?;
+        let reveals = mechanism.reveals_blocks() && self.hsm.keys.is_guarded(key);
+        if !key.attributes.encrypt || reveals {
+            return Err(Refusal::KeyUnfit.into());
+        }
+        // The key's attributes promise that the data can be decrypted, but that would always be rejected.
+        if key.attributes.decrypt && key.attributes.class == KeyClass::Secret && self.hsm.keys.is_guarded(key)
+        {
+            return Err(Refusal::TrustedKeyDecrypts.into());
+        }
+        let computation = Computation::Encrypt {
+            key: key.material.clone(),
+            mechanism: mechanism.clone(),
+            data: data.clone(),
+        };
+        Ok(Accepted::read(self.computed(computation, ComputationOutput::wrapped)?.clone()))
+    }
+
+    fn decrypt(&self, decrypt: &Decrypt) -> RuleResult<SealedBytes> {
+        let key = self.cipher_key(decrypt.key, &decrypt.mechanism, KeyClass::Private)?;
+        if self.hsm.keys.is_guarded(key) {
+            return Err(Refusal::TrustedKeyDecrypts.into());
+        }
+        if !key.attributes.decrypt {
+            return Err(Refusal::KeyUnfit.into());
+        }
+        let Decrypt { mechanism, encrypted, recipient, .. } = decrypt.clone();
+        let computation = Computation::Decrypt { key: key.material.clone(), mechanism, encrypted, recipient };
+        Ok(Accepted::read(self.computed(computation, ComputationOutput::sealed)?.clone()))
+    }
+
     /// Returns a key that the caller may use and that matches the mechanism. For RSA, it must be of class
     /// `pair_class`.
     fn cipher_key(
@@ -119,4 +137,13 @@ impl Context<'_> {
 
 fn check_length(data: &[u8]) -> Result<(), Refusal> {
     if data.len() <= MAX_DATA { Ok(()) } else { Err(Refusal::InvalidInput) }
+}
+
+/// Only the block modes can continue a call.
+fn check_more_blocks(mechanism: &CipherMechanism, data: &[u8]) -> Result<(), Refusal> {
+    if mechanism.reveals_blocks() && data.len() <= MAX_MORE_DATA {
+        Ok(())
+    } else {
+        Err(Refusal::InvalidInput)
+    }
 }

@@ -47,6 +47,8 @@ pub enum Computation {
     Derive { base: Material, derivation: Derivation, key_type: KeyType, bytes: u32 },
     /// Generates this many random bytes.
     Random(u32),
+    /// Imports a secret or private key from its value.
+    Import { value: SecretBytes, class: KeyClass, key_type: KeyType },
 }
 
 /// The result of a [`Computation`].
@@ -54,7 +56,7 @@ pub enum Computation {
 pub enum ComputationOutput {
     /// The result of [`Computation::Wrap`], [`Computation::WrapHost`] and [`Computation::Encrypt`].
     Wrapped(WrappedBytes),
-    /// The result of [`Computation::Unwrap`], [`Computation::TakeInPublic`] and [`Computation::Derive`].
+    /// The result of the computations that unwrap, import or derive a key.
     Key(Box<NewKey>),
     /// The result of [`Computation::UnwrapHost`] and [`Computation::Decrypt`].
     Sealed(SealedBytes),

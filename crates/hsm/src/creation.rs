@@ -23,17 +23,35 @@ impl Decide for CreateKeys {
             KeySource::Public(public) => public.decide(context)?.events,
             KeySource::Derive(derive) => derive.decide(context)?.events,
         };
-        let mut created = Vec::new();
-        let mut events = Vec::new();
+        let keys = context.with_properties(plain, &self.properties)?;
+        let created: Vec<_> = keys.iter().map(|(reference, _)| *reference).collect();
+        let events =
+            keys.into_iter().map(|(reference, key)| context.created_in_session(reference, key)).collect();
+        Ok(Accepted { key: created.first().map(|key| key.handle), ..Accepted::new(created, events) })
+    }
+}
+
+impl Context<'_> {
+    /// Returns the keys that these events would create, each with its list of properties added.
+    pub(super) fn with_properties(
+        &self,
+        plain: Vec<Event>,
+        properties: &[Vec<Property>],
+    ) -> Result<Vec<(KeyRef, Key)>, Refusal> {
+        let mut keys = Vec::new();
         for (number, event) in plain.into_iter().enumerate() {
             let Event::KeyCreated { handle, mut key, .. } = event else { continue };
-            for property in self.properties.get(number).into_iter().flatten() {
-                context.hsm.add_property(&mut key, property)?;
+            for property in properties.get(number).into_iter().flatten() {
+                self.hsm.add_property(&mut key, property)?;
             }
-            created.push(KeyRef { handle, identity: context.hsm.identity_of(handle, &key) });
-            events.push(Event::KeyCreated { handle, key, session: Some(context.caller) });
+            keys.push((KeyRef { handle, identity: self.hsm.identity_of(handle, &key) }, key));
         }
-        Ok(Accepted { key: created.first().map(|key| key.handle), ..Accepted::new(created, events) })
+        Ok(keys)
+    }
+
+    /// Returns the event that creates a key which ends with the caller's session. A token key is then provisional.
+    pub(super) fn created_in_session(&self, reference: KeyRef, key: Key) -> Event {
+        Event::KeyCreated { handle: reference.handle, key, session: Some(self.caller) }
     }
 }
 

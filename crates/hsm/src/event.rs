@@ -133,6 +133,8 @@ pub enum Event {
     SessionsClosed { user: UserId, at: u64 },
     /// A key that this HSM lacks was changed or deleted on the others.
     KeyFenced(protocol::search::KeyRef),
+    /// A session key or a provisional key got this handle. It is all that a store keeps of such a key.
+    HandleAssigned(KeyHandle),
 }
 
 impl Event {
@@ -154,6 +156,7 @@ impl Event {
             | Self::ChallengeUsed(_)
             | Self::TicketGiven { .. }
             | Self::KeyFenced(_)
+            | Self::KeyCreated { session: Some(_), .. }
             | Self::LoginJoined { .. } => false,
             Self::Made(_)
             | Self::TypeSet(_)
@@ -175,7 +178,8 @@ impl Event {
             | Self::BareKeyCreated { .. }
             | Self::BareKeyFollowed { .. }
             | Self::KeyPropertiesSet { .. }
-            | Self::KeyCreated { .. }
+            | Self::KeyCreated { session: None, .. }
+            | Self::HandleAssigned(_)
             | Self::KeyFollowed { .. }
             | Self::DeletionsForgotten(_)
             | Self::KeyDeleted(_)

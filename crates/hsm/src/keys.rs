@@ -135,6 +135,11 @@ impl Keys {
         }
     }
 
+    /// Marks a handle as the last one that this node has assigned.
+    pub(super) fn mark_latest(&mut self, handle: KeyHandle) {
+        self.next_index = self.next_index.after(handle, || true);
+    }
+
     pub(super) fn remove(&mut self, handle: KeyHandle) {
         let Ok(key) = self.get(handle).cloned() else { return };
         if key.approved > 0 {

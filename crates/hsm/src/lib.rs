@@ -25,6 +25,7 @@ mod event;
 mod handles;
 mod hash;
 mod idempotency;
+mod import;
 mod inventory;
 mod key;
 mod key_format;
@@ -37,6 +38,7 @@ mod masked;
 mod merge;
 mod mutual_tls;
 mod permission;
+mod persistence;
 mod policy;
 mod public_key;
 mod quorum;
@@ -255,6 +257,7 @@ impl Hsm {
             Event::Tallied(tallied) => self.audit = tallied.to_record().head(),
             Event::KeyCreated { handle, key, session } => self.apply_creation(*handle, key, *session),
             Event::KeyDeleted(handle) => self.apply_deletion(*handle),
+            Event::HandleAssigned(handle) => self.keys.mark_latest(*handle),
             Event::KeyFenced(key) => self.fence(*key),
             Event::KeyShared { handle, users, sharing } => {
                 self.track_changes(&[*handle], |hsm| hsm.keys.share(*handle, users, *sharing));

@@ -23,9 +23,9 @@ use protocol::message::OperationId;
 use protocol::user::UserId;
 use protocol::{ClusterType, Reply};
 
-/// The current format of the events of one decision. Format 1 has two layouts: `WithoutCredentials` and the
-/// current one.
-pub const EVENTS: u8 = 2;
+/// The current format of the events of one decision. Format 2 lacks [`Event::HandleAssigned`]. Format 1 has
+/// two layouts: `WithoutCredentials` and that of format 2.
+pub const EVENTS: u8 = 3;
 
 /// The current snapshot format: an [`Hsm`], the histories of its keys, the stored certificates, mutual TLS,
 /// the versions of certificates, and a list of tagged sections.
@@ -64,7 +64,7 @@ impl Event {
     /// Fails if the value is corrupt, or in a later format.
     pub fn read_stored(stored: &[u8]) -> Result<Vec<Self>, StoredFormatError> {
         match stored.split_first() {
-            Some((&EVENTS, events)) => decode_exact(events),
+            Some((2..=EVENTS, events)) => decode_exact(events),
             Some((1, events)) => decode_exact(events).or_else(|| events_without_credentials(events)),
             Some((0, _)) | None => None,
             Some(_) => return Err(StoredFormatError::Newer),

@@ -198,7 +198,7 @@ impl Context<'_> {
 }
 
 /// Rejects combinations of class and type that cannot be unwrapped.
-fn check_unwrappable(class: KeyClass, key_type: KeyType) -> Result<(), Refusal> {
+pub(super) fn check_unwrappable(class: KeyClass, key_type: KeyType) -> Result<(), Refusal> {
     match (class, key_type) {
         (KeyClass::Secret, KeyType::Aes | KeyType::TripleDes | KeyType::GenericSecret)
         | (KeyClass::Private, KeyType::Rsa | KeyType::Ec | KeyType::Dsa) => Ok(()),

@@ -49,8 +49,12 @@ impl JceCluster {
         }
     }
 
-    pub(crate) fn log_out(&self) {
+    pub(crate) fn close(&self) {
         self.client.close();
+    }
+
+    fn log_out(&self) {
+        self.client.log_out();
         self.keys.remove_session_keys();
     }
 

@@ -23,7 +23,7 @@ pub(crate) fn handle(request: &[u8]) -> Result<JceResponse, JceError> {
         }
         JceRequest::Close(number) => {
             let cluster = clusters().remove(&number).ok_or(JceError::Closed)?;
-            cluster.log_out();
+            cluster.close();
             Ok(JceResponse::None)
         }
     }

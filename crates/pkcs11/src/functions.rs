@@ -121,7 +121,8 @@ functions! {
     };
     C_GetObjectSize(_: Session, _: Object, _: Length) unsupported();
     C_GetAttributeValue(handle: Session, key: Object, requested[length]: OutArray<Attribute>) {
-        let slot = &session(handle)?.slot;
+        let session = session(handle)?;
+        let slot = &session.slot;
         let requested = requested?.attributes()?;
         if let Some(id) = slot.certificate(key) {
             let certificate = certificates::read(slot, id)?;
@@ -129,7 +130,7 @@ functions! {
             return attributes::fill_template(value, requested);
         }
         let kinds: Vec<_> = requested.iter().map(AttributeOut::kind).collect();
-        let reader = key_templates::reader(slot, key, &kinds)?;
+        let reader = key_templates::reader(slot, key, session.attributes(key, &requested)?, &kinds);
         attributes::fill_template(reader, requested)
     };
     C_SetAttributeValue(handle: Session, object: Object, template[length]: Attributes) {

@@ -1,5 +1,7 @@
 //! The templates that a key has for other keys: `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
 
+use std::sync::Arc;
+
 use cryptoki_sys::{
     CK_ATTRIBUTE_TYPE, CK_OBJECT_HANDLE, CK_ULONG, CKA_CLASS, CKA_MODIFIABLE, CKA_UNWRAP_TEMPLATE, CKA_VALUE,
     CKA_WRAP_TEMPLATE,
@@ -53,9 +55,9 @@ impl Template<'_> {
 pub(crate) fn reader(
     slot: &Slot,
     handle: CK_OBJECT_HANDLE,
+    key: Arc<Attributes>,
     kinds: &[CK_ATTRIBUTE_TYPE],
-) -> Result<impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error>, Error> {
-    let key = slot.attributes(handle)?;
+) -> impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error> {
     let values = move |kind| -> Result<_, Error> {
         let templates = slot.client.key_templates(&slot.object(handle)?.key)?;
         Ok(if kind == CKA_WRAP_TEMPLATE { templates.wrap } else { templates.unwrap })
@@ -76,13 +78,13 @@ pub(crate) fn reader(
     // A caller who also requests the class is probing, as bindings do for every key, and expects some attributes to
     // fail.
     let is_probe = kinds.contains(&CKA_CLASS);
-    Ok(move |kind| match read(kind, &key) {
+    move |kind| match read(kind, &key) {
         content if !attributes::is_unreadable_at_aws(kind, &key) => content,
         Ok(content) if is_probe && !slot.has_aws_type() => Ok(content),
         Ok(content) => slot.enforce(Rule::UnlistedAttribute, Error::AttributeTypeInvalid).map(|()| content),
         Err(_) if slot.has_aws_type() => Err(Error::AttributeTypeInvalid),
         Err(error) => Err(error),
-    })
+    }
 }
 
 /// Converts an attribute from PKCS #11's encoding to the HSMs'.

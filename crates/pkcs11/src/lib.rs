@@ -28,6 +28,7 @@ mod generate;
 mod import;
 mod info;
 mod key_templates;
+mod length_query;
 mod library;
 mod log;
 mod mechanism;

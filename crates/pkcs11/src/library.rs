@@ -59,8 +59,7 @@ pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), 
 pub(crate) fn finalize() -> Result<(), Error> {
     let library = library()?;
     LIBRARY.clear();
-    // The logout fails only if no user is logged in.
-    library.slots.iter().for_each(|slot| drop(slot.log_out()));
+    library.slots.iter().for_each(|slot| slot.client.close());
     Ok(())
 }
 

@@ -36,7 +36,7 @@ impl Objects {
     /// Returns the existing handle of a key, or assigns a new one.
     pub(crate) fn add(&mut self, key: Key, session: Option<CK_SESSION_HANDLE>) -> CK_OBJECT_HANDLE {
         let handle = *self.by_id.entry(key.id()).or_insert_with(next);
-        self.keys.entry(handle).or_insert(Object { key, attributes: None, session });
+        self.keys.entry(handle).or_insert(Object { attributes: key.initial_attributes(), key, session });
         handle
     }
 

@@ -8,12 +8,15 @@ use aws_lc_rs::digest::Context;
 use cryptoki_sys::CK_OBJECT_HANDLE;
 
 use client::ops::{Cipher, Direction, InputError, Signer, Verifier};
+use protocol::attribute::Attributes;
 use protocol::restriction::Rule;
 
+use crate::abi::AttributeOut;
 use crate::buffer::Capacity;
 use crate::certificates;
 use crate::cipher::ActiveCipher;
 use crate::error::Error;
+use crate::length_query::LengthQuery;
 use crate::mechanism::Mechanism;
 use crate::slot::Slot;
 use crate::template::SearchCriteria;
@@ -38,6 +41,7 @@ struct Active {
     decrypting: Option<ActiveCipher>,
     /// The operations that have received a part of their data.
     updated: BTreeSet<Operation>,
+    length_query: Option<LengthQuery>,
 }
 
 /// The kinds of operation that take data. A session can have one of each.
@@ -89,6 +93,21 @@ impl Session {
             Ok(()) | Err(_) => active.end(operation),
         }
         result
+    }
+
+    /// Returns the attributes of a key for `C_GetAttributeValue`.
+    pub(crate) fn attributes(
+        &self,
+        key: CK_OBJECT_HANDLE,
+        requested: &[AttributeOut<'_>],
+    ) -> Result<Arc<Attributes>, Error> {
+        let mut active = self.active();
+        if active.length_query.take().is_some_and(|query| query.is_completed_by(key, requested)) {
+            return Ok(self.slot.object(key)?.attributes);
+        }
+        let attributes = self.slot.attributes(key)?;
+        active.length_query = LengthQuery::of(key, requested);
+        Ok(attributes)
     }
 
     pub(crate) fn find(&self, criteria: &SearchCriteria<'_>) -> Result<(), Error> {

@@ -105,7 +105,7 @@ impl Slot {
         if !self.is_logged_in() {
             return Err(Error::NotLoggedIn);
         }
-        self.client.close();
+        self.client.log_out();
         self.objects().forget_keys();
         Ok(())
     }
@@ -195,7 +195,7 @@ impl Slot {
         let handle = self.objects().add(key, session);
         if session.is_some() {
             // The attributes are cached now, so that no search waits for the only HSM that has the key.
-            drop(self.attributes(handle));
+            drop(self.object(handle));
         }
         handle
     }

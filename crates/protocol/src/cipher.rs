@@ -14,6 +14,9 @@ use super::wrapping::Gcm;
 /// The maximum number of data bytes in one request.
 pub const MAX_DATA: usize = 16 * 1024;
 
+/// The maximum number of data bytes in an [`EncryptMore`] or [`DecryptMore`], which then still fits in a frame.
+pub const MAX_MORE_DATA: usize = 63 * 1024;
+
 /// The length of a [`Decrypt::recipient`] that is a one-time AES key instead of a public key.
 pub const ONE_TIME_KEY: usize = 32;
 
@@ -50,6 +53,29 @@ pub struct Decrypt {
 impl RequestMetadata for Decrypt {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.key)
+    }
+}
+
+/// Encrypts further blocks of an application's call in ECB, CBC or CTR mode, up to [`MAX_MORE_DATA`] bytes.
+///
+/// AWS limits the length of a call. The call's first request, an [`Encrypt`], is long enough to show whether it exceeds
+/// that limit, so these requests are exempt.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct EncryptMore(pub Encrypt);
+
+impl RequestMetadata for EncryptMore {
+    fn key(&self) -> Option<KeyHandle> {
+        self.0.key()
+    }
+}
+
+/// Decrypts further blocks of an application's call; see [`EncryptMore`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct DecryptMore(pub Decrypt);
+
+impl RequestMetadata for DecryptMore {
+    fn key(&self) -> Option<KeyHandle> {
+        self.0.key()
     }
 }
 

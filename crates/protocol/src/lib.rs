@@ -41,6 +41,7 @@ pub mod derivation;
 pub mod device;
 pub mod fence;
 pub mod flags;
+pub mod import;
 pub mod key;
 mod key_handle;
 pub mod key_id;

@@ -17,7 +17,7 @@ pub use crate::deprecated::Answer;
 
 /// The current protocol version, which covers the messages, the operations and the refusals. A release that
 /// adds to them raises it, and marks each addition with it: see [`release`](super::release).
-pub const VERSION: u16 = super::release::ELEVENTH;
+pub const VERSION: u16 = super::release::TWELFTH;
 
 /// The flag that an HSM adds to the version in its hello when it connects to another HSM.
 pub const MEMBER: u16 = 0x8000;
@@ -134,3 +134,11 @@ pub struct OperationId(pub u128);
 
 /// The HSM's response to a [`Call`]. A successful dry run is `Ok(None)`.
 pub type Response = Result<Option<Reply>, Refusal>;
+
+/// What an HSM reports besides a [`Response`]. Since version 12 it follows the response in the same frame, unless it is
+/// the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notice {
+    /// Whether the cluster's members have changed since this connection last listed them.
+    pub members_changed: bool,
+}

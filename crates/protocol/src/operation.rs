@@ -20,7 +20,7 @@ use super::amendment::{AmendKey, InspectKey, KeyDetails};
 use super::attestation::{Attest, Attestation};
 use super::attribute::{Attributes, ReadAttributes, SetAttribute};
 use super::certificate::{Certificate, GetCertificate};
-use super::cipher::{Authenticate, Decrypt, Encrypt, VerifyCode};
+use super::cipher::{Authenticate, Decrypt, DecryptMore, Encrypt, EncryptMore, VerifyCode};
 use super::compare::{KeyFingerprints, PrintKeys, PrintUsers, UserFingerprints};
 use super::creation::CreateKeys;
 use super::derivation::DeriveKey;
@@ -28,6 +28,7 @@ use super::device::{
     DescribeHsm, DescribePartition, HsmDescription, ListMembers, Member, PartitionDescription,
 };
 use super::fence::{FenceKey, Fenced};
+use super::import::{ImportKey, ImportedKey};
 use super::key::{
     CreatePublicByTemplate, CreatePublicKey, DeleteKey, DescribeKey, FindHeldKeys, FindKeys,
     GenerateByTemplate, GenerateKey, KeyDescription, KeyHandle, KeyList, ListKeys, PublicKeyInfo,
@@ -105,8 +106,8 @@ pub trait Visit<T> {
 pub enum Effect {
     /// The operation changes nothing.
     None,
-    /// The operation changes only session state: a login, a token or a digest. Its response is never replayed
-    /// from the idempotency cache.
+    /// The operation changes only session state: a login, a token, a digest or a session key. Its response is
+    /// never replayed from the idempotency cache.
     Session,
     /// The operation makes a durable change. It has a dry run, is audited, and is executed once however often
     /// it is sent.
@@ -333,4 +334,7 @@ operations! {
     10: ReadKeyProperties -> KeyProperties,       User,          None,    -,      -;
     10: ResumeLogin       -> (),                  Anyone,        Session, 0x0d,   -;
     11: FenceKey          -> Fenced,              User,          Session, -,      -;
+    12: ImportKey         -> ImportedKey,         CryptoUser,    Session, 0x1b,   -;
+    12: EncryptMore       -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
+    12: DecryptMore       -> SealedBytes,         CryptoUser,    Session, -,      UseKey;
 }

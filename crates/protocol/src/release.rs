@@ -45,6 +45,9 @@ pub const TENTH: u16 = 10;
 /// The version that added fences against late messages.
 pub const ELEVENTH: u16 = 11;
 
+/// The version that added imports in one request, long requests for bulk data, and notices of changed members.
+pub const TWELFTH: u16 = 12;
+
 /// Converts a response to one that clients of `version` can decode.
 ///
 /// # Errors

@@ -20,8 +20,8 @@ use super::user::{self, UserType};
 use super::wrapping::WrapMechanism;
 use super::{Refusal, Reply, Request, Visit};
 use super::{
-    attestation, compare, device, fence, key_properties, key_summary, key_templates, mutual_tls, random,
-    session, stored_certificate, wrap,
+    attestation, compare, device, fence, import, key_properties, key_summary, key_templates, mutual_tls,
+    random, session, stored_certificate, wrap,
 };
 
 /// A part of a request or reply that has a minimum protocol version.
@@ -186,6 +186,7 @@ structs! {
     attribute::Attributes { class, key_type }, attribute::ReadAttributes, attribute::SetAttribute { attribute, value },
     certificate::Certificate, certificate::GetCertificate { kind },
     cipher::Authenticate { mechanism }, cipher::Encrypt { mechanism }, cipher::VerifyCode { mechanism },
+    cipher::DecryptMore { 0 }, cipher::EncryptMore { 0 },
     compare::KeyFingerprints, compare::PrintKeys, compare::PrintUsers, compare::UserFingerprint { user_type },
     compare::UserFingerprints { users },
     creation::CreateKeys { source, properties },
@@ -193,6 +194,7 @@ structs! {
     device::DescribeHsm, device::DescribePartition, device::HsmDescription, device::ListMembers, device::Member,
     device::PartitionDescription { m_values },
     fence::FenceKey, fence::Fenced,
+    import::ImportKey { class, key_type, template, properties }, import::ImportedKey { details },
     key::CreatePublicByTemplate { template }, key::CreatePublicKey { lifetime }, key::DeleteKey, key::DescribeKey,
     key::FindHeldKeys { find }, key::FindKeys { class, key_type, lifetime },
     key::GenerateByTemplate { spec, templates }, key::GenerateKey { spec, template }, key::KeyDescription { lifetime },

@@ -20,8 +20,8 @@ use super::verifier::{self, IdentityError};
 use super::{Limits, TimeoutError, Timer, within};
 use files::os_error_text;
 use protocol::device::DescribePartition;
-use protocol::message::{Call, ClusterId, Hello, MEMBER, Response, Round, VERSION, Welcome};
-use protocol::release::{FIRST, SECOND, TENTH};
+use protocol::message::{Call, ClusterId, Hello, MEMBER, Notice, Response, Round, VERSION, Welcome};
+use protocol::release::{FIRST, SECOND, TENTH, TWELFTH};
 use protocol::{ClusterType, Operation, Request};
 
 /// The address of an HSM.
@@ -45,6 +45,8 @@ pub struct Link {
     cluster_type: ClusterType,
     cluster_id: Option<ClusterId>,
     version: u16,
+    /// The notice that came with the last response.
+    notice: Notice,
 }
 
 /// An error from opening a link. Nothing has changed on the HSM.
@@ -149,7 +151,8 @@ impl Link {
         let (hsm_id, cluster_type, cluster_id) =
             within("hello", limits.hello, exchange_hello(&mut frames, version)).await??;
         frames.set_limit(MAX_RESPONSE);
-        Ok(Self { frames, timer: Timer::new(limits), hsm_id, cluster_type, cluster_id, version })
+        let timer = Timer::new(limits);
+        Ok(Self { frames, timer, hsm_id, cluster_type, cluster_id, version, notice: Notice::default() })
     }
 
     /// Returns the ID that the HSM announced, such as `hsm-udw0tkfg1ab`.
@@ -176,6 +179,12 @@ impl Link {
         self.version
     }
 
+    /// Returns what the HSM has reported with its last response, or `None` if it is too old to report anything.
+    #[must_use]
+    pub fn notice(&self) -> Option<Notice> {
+        (self.version >= TWELFTH).then_some(self.notice)
+    }
+
     /// Returns whether the HSM has neither closed the connection nor sent unsolicited data.
     pub fn is_idle(&mut self) -> bool {
         self.frames.next().now_or_never().is_none()
@@ -200,8 +209,9 @@ impl Link {
         payload: Bytes,
         limits: &Limits,
     ) -> Result<(Self, T), CallError> {
-        let response = self.timer.within("call", limits.call, exchange(&mut self.frames, payload)).await??;
-        Ok((self, response))
+        let (response, notice) =
+            self.timer.within("call", limits.call, exchange(&mut self.frames, payload)).await??;
+        Ok((Self { notice, ..self }, response))
     }
 
     /// Returns the certificate that the HSM presented, in DER.
@@ -260,11 +270,11 @@ async fn exchange_hello(
 async fn exchange<T: DeserializeOwned>(
     frames: &mut Frames<TlsStream<NoSigpipeStream>>,
     call: Bytes,
-) -> Result<T, CallError> {
+) -> Result<(T, Notice), CallError> {
     frames.send(call).await.map_err(|_| CallError::Closed)?;
     let frame: Result<Bytes, io::Error> = frames.next().await.ok_or(CallError::Closed)?;
     match frame {
-        Ok(frame) => Ok(frame::decode(&frame)?),
+        Ok(frame) => Ok(frame::decode_with_trailer(&frame)?),
         Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(CallError::Garbage(MessageError)),
         Err(_) => Err(CallError::Closed),
     }

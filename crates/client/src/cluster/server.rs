@@ -10,6 +10,7 @@ use super::ClusterIdentity;
 use super::login::{LoggedInUser, LoginEffect};
 use files::config::ServerConfig;
 use protocol::ClusterType;
+use protocol::message::Notice;
 use wire::Limits;
 use wire::anchor::{Anchor, AnchorError};
 use wire::certificate::TrustError;
@@ -225,6 +226,11 @@ impl Server {
             ConnectionState::Limited(limitation) => Some(limitation),
             ConnectionState::Trusted(_) | ConnectionState::Down(_) => None,
         }
+    }
+
+    /// Returns what the HSM has reported with its last response; `None` if there is no link, or the HSM is too old.
+    pub(crate) fn notice(&self) -> Option<Notice> {
+        self.link.as_ref()?.notice()
     }
 
     /// Returns whether the connection is still open, as far as this end knows without sending anything.

@@ -78,6 +78,16 @@ impl Cluster {
         }
     }
 
+    /// Drops the link to a server, also if an overdue call holds it.
+    pub(crate) async fn disconnect(&mut self, number: usize) {
+        let overdue = self.detach(number).servers.get_mut(number).and_then(|server| server.overdue.take());
+        if let Some(overdue) = overdue {
+            overdue.abort();
+            // The task drops the link when it ends.
+            let _ = overdue.await;
+        }
+    }
+
     /// Moves one server's connection into a cluster of its own, which has the same server numbers. A probe can then own
     /// that connection while this cluster serves requests on the others.
     pub(crate) fn detach(&mut self, number: usize) -> Self {

@@ -2,6 +2,9 @@
 //! members commits it. Until then, a failure or an interrupt leaves nothing behind, so creation can fail over to
 //! another HSM.
 
+use std::slice;
+use std::sync::Arc;
+
 use super::keys::user_id;
 use super::{Connection, Key, ProbeEffort, RetryPolicy, request_for};
 use crate::Error;
@@ -11,12 +14,31 @@ use crate::dispatch::ServerResults;
 use crate::schedule::Attempt;
 use protocol::amendment::{AmendKey, Amendment};
 use protocol::creation::{CreateKeys, KeySource, Property};
+use protocol::import::{ImportKey, ImportedKey};
 use protocol::key::{DeleteKey, KeyHandle, KeySpec, Lifetime, SetKeyQuorum, ShareKey, Sharing};
 use protocol::key_templates::SetKeyTemplates;
 use protocol::masked::{ExtractKeys, InsertKeys, KeyCopy, MaskedObject, OnConflict};
 use protocol::release::TENTH;
 use protocol::user::ListUsers;
 use protocol::{Operation, Refusal, Since};
+
+/// A request that creates keys.
+#[derive(Clone, Copy)]
+pub(crate) enum Creation<'a> {
+    Keys(&'a CreateKeys),
+    Import(&'a ImportKey),
+}
+
+impl Creation<'_> {
+    /// Returns whether the new keys are session keys.
+    pub(super) fn is_for_session(self) -> bool {
+        let templates = match self {
+            Self::Keys(create) => create.source.templates(),
+            Self::Import(import) => slice::from_ref(&import.template),
+        };
+        templates.iter().all(|template| template.lifetime == Lifetime::Session)
+    }
+}
 
 impl Connection {
     /// Creates a key or a pair: a session key on one member, a token key on all that respond. The other members
@@ -26,9 +48,20 @@ impl Connection {
     ///
     /// If no key was created.
     pub async fn create(&mut self, from: &[&Key], create: &CreateKeys) -> Result<Vec<Key>, Error> {
+        self.create_from(from, Creation::Keys(create)).await
+    }
+
+    pub(super) async fn create_from(
+        &mut self,
+        from: &[&Key],
+        creation: Creation<'_>,
+    ) -> Result<Vec<Key>, Error> {
         let mut has_retry = self.settings().retries;
         let (mut keys, objects) = loop {
-            let (creator, keys) = self.create_on_one(from, create).await?;
+            let (creator, keys) = match creation {
+                Creation::Keys(create) => self.create_on_one(from, create).await?,
+                Creation::Import(import) => self.import_on_one(from, import).await?,
+            };
             if keys.iter().all(|key| key.is_pinned) {
                 return Ok(keys);
             }
@@ -106,13 +139,24 @@ impl Connection {
         Ok(results.into_iter().map(|(number, result)| (number, result.and_then(all_rows))).collect())
     }
 
+    async fn import_on_one(&mut self, from: &[&Key], import: &ImportKey) -> Result<(usize, Vec<Key>), Error> {
+        let request = request_for(from, import.clone())?;
+        let (creator, ImportedKey { key, details }) =
+            self.fail_over(from, &request, RetryPolicy::Failover).await?;
+        let key = Key {
+            is_pinned: Creation::Import(import).is_for_session(),
+            initial_attributes: Some(Arc::new(details.into_parts().1)),
+            ..Key::new(key.handle, Some(key.identity), creator)
+        };
+        Ok((creator, vec![key]))
+    }
+
     async fn create_on_one(
         &mut self,
         from: &[&Key],
         create: &CreateKeys,
     ) -> Result<(usize, Vec<Key>), Error> {
-        let is_pinned =
-            create.source.templates().iter().all(|template| template.lifetime == Lifetime::Session);
+        let is_pinned = Creation::Keys(create).is_for_session();
         let key = |creator, handle, identity| Key { is_pinned, ..Key::new(handle, identity, creator) };
         let needs_primes = |spec| {
             matches!(spec, KeySpec::Rsa { .. } | KeySpec::RsaWithExponent { .. } | KeySpec::Dsa { .. })

@@ -34,7 +34,10 @@ impl Connection {
                 (Err(Error::Refused(Refusal::Busy)), Some(pause)) if self.settings().retries => {
                     tokio::time::sleep(pause).await;
                 }
-                (result, _) => return result,
+                (result, _) => {
+                    self.follow_notices().await;
+                    return result;
+                }
             }
         }
     }

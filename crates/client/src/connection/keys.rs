@@ -1,6 +1,7 @@
 //! Finding, changing and deleting keys.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::{Connection, ProbeEffort, RetryPolicy, request_for};
 use crate::cluster::{PreparedRequest, ServerError};
@@ -28,11 +29,19 @@ pub struct Key {
     /// Whether the key is known to be a session key, which exists on one member only.
     pub(super) is_pinned: bool,
     pub(super) is_replaceable: bool,
+    pub(super) initial_attributes: Option<Arc<Attributes>>,
 }
 
 impl Key {
     pub(super) fn new(handle: KeyHandle, identity: Option<[u8; 16]>, holder: usize) -> Self {
-        Self { handle, identity, holders: vec![holder], is_pinned: false, is_replaceable: false }
+        Self {
+            handle,
+            identity,
+            holders: vec![holder],
+            is_pinned: false,
+            is_replaceable: false,
+            initial_attributes: None,
+        }
     }
 
     /// Marks a session key that the caller can create again on another member. A request with it fails after the failover
@@ -52,6 +61,13 @@ impl Key {
     #[must_use]
     pub fn is_available(&self, settings: &Settings) -> bool {
         self.is_pinned || self.holders.len() >= settings.copies
+    }
+
+    /// Returns the attributes that the key was created with, if the HSM has sent them, as it does for an import. That
+    /// saves a request for them.
+    #[must_use]
+    pub fn initial_attributes(&self) -> Option<Arc<Attributes>> {
+        self.initial_attributes.clone()
     }
 
     pub(super) fn reference(&self) -> Option<KeyRef> {

@@ -1,9 +1,10 @@
 //! The login of a client, and the approvals that it holds.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::{Connection, Coverage, ProbeEffort};
-use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError};
+use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError, WaitPolicy};
 use crate::dispatch::send_to_one;
 use crate::login::SharedLogin;
 use crate::tokens::{self, TokenError};
@@ -13,6 +14,9 @@ use protocol::quorum::{ApproveToken, GetToken, Token};
 use protocol::session::{Login, Logout};
 use protocol::user::ChangePassword;
 use wire::Limits;
+
+/// How long a logout waits for a response before it closes the link instead.
+const LOGOUT_WAIT: Duration = Duration::from_millis(100);
 
 impl Connection {
     /// Logs all connections of the client in, replacing any earlier login.
@@ -53,6 +57,26 @@ impl Connection {
         self.send_round(&self.members(), &PreparedRequest::new(Logout)?).await;
         self.disconnect_absent();
         Ok(())
+    }
+
+    /// Like [`log_out`](Self::log_out), but waits only briefly. Closing a link ends its login, too.
+    pub(crate) async fn log_out_or_disconnect(&mut self) {
+        self.forget_login();
+        self.probes.clear();
+        let Ok(logout) = PreparedRequest::new(Logout) else { return self.close().await };
+        let (ready, _) = self.split::<()>(&self.members());
+        self.cluster.wait_policy = WaitPolicy::AtMost(LOGOUT_WAIT);
+        let results = self.cluster.execute(&ready, &logout).await;
+        let done: Vec<_> = ready
+            .into_iter()
+            .zip(results)
+            .filter_map(|(number, result)| result.ok().map(|()| number))
+            .collect();
+        for number in self.cluster.server_numbers().into_iter().filter(|number| !done.contains(number)) {
+            self.cluster.disconnect(number).await;
+        }
+        // An HSM that had ended this login already says nothing about the next one.
+        self.cluster.was_logged_out = false;
     }
 
     /// Returns the user who is logged in.

@@ -1,8 +1,8 @@
 //! One caller's connections to the members of a cluster.
 //!
 //! There are three ways to use them: send a request to all members, send it to one with `failover`, and make a `change`
-//! on all, followed by a `fence` against late messages. `probe` keeps the links connected and logged in. The other
-//! modules build keys, certificates and logins on these.
+//! on all, followed by a `fence` against late messages. `probe` keeps the links connected and logged in, and `refresh`
+//! the list of members current. The other modules build keys, certificates and logins on these.
 
 mod certificates;
 mod change;
@@ -13,6 +13,7 @@ mod key_change;
 mod keys;
 mod login;
 mod probe;
+mod refresh;
 mod session_keys;
 
 use std::collections::BTreeMap;
@@ -32,6 +33,7 @@ use protocol::{Operation, Refusal};
 use wire::Limits;
 
 pub use change::Coverage;
+pub(crate) use create::Creation;
 pub use keys::Key;
 
 /// The cluster as one HSM, for one caller at a time. A [`Client`](crate::Client) has any number of them.
@@ -45,12 +47,14 @@ pub struct Connection {
     probes: BTreeMap<usize, Probe>,
     /// Identifies the login that the links have. If the client's epoch differs, the links are outdated.
     epoch: u64,
+    /// When the links were last checked for closed ones.
+    links_checked: Instant,
 }
 
 impl Connection {
     pub(crate) fn new(shared: Arc<Shared>, number: usize, interrupt: Interrupt) -> Self {
         let cluster = Cluster::new(Vec::new(), Limits::default(), interrupt);
-        Self { shared, number, cluster, probes: BTreeMap::new(), epoch: 0 }
+        Self { shared, number, cluster, probes: BTreeMap::new(), epoch: 0, links_checked: Instant::now() }
     }
 
     /// Connects to the current members. Other calls do that when they need it.
@@ -153,7 +157,11 @@ impl Connection {
         effort: ProbeEffort,
     ) -> ServerResults<O::Reply> {
         self.prepare(effort).await;
-        let results = self.send_round(&self.members(), request).await;
+        let mut results = self.send_round(&self.members(), request).await;
+        // Any other effort has just listed the members.
+        if effort == ProbeEffort::Routine && self.follow_notices().await {
+            results = self.send_round(&self.members(), request).await;
+        }
         let has_response =
             results.iter().any(|(_, result)| matches!(result, Ok(_) | Err(ServerError::Refused(_))));
         if has_response || !self.settings().retries || self.cluster.interrupt().is_raised() {

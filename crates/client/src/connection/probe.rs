@@ -1,4 +1,4 @@
-//! Keeping a connection's links open and logged in, and the list of members current.
+//! Keeping a connection's links open and logged in.
 //!
 //! A *probe* borrows one link, reconnects it if necessary, requests the HSM's members, and joins the login. No thread
 //! runs in the background: the probe of a slow HSM makes progress whenever the connection is used.
@@ -33,9 +33,6 @@ pub(super) struct ProbeOutcome {
     elapsed: Duration,
 }
 
-/// The maximum age of the list of members.
-const REFRESH: Duration = Duration::from_millis(250);
-
 impl Connection {
     pub(super) fn is_ready(&self, number: usize) -> bool {
         let state = self.shared.state();
@@ -46,25 +43,17 @@ impl Connection {
             && state.membership.conflict().is_none()
     }
 
-    /// Probes the members if that is due. Most of the time it costs nothing.
-    pub(super) async fn refresh(&mut self) {
-        self.sync_with_client();
-        if self.is_stale() {
-            self.prepare(ProbeEffort::Routine).await;
-        }
-    }
-
     /// Connects and logs in to as many members as `effort` allows.
     pub(super) async fn prepare(&mut self, effort: ProbeEffort) {
         self.sync_with_client();
+        self.drop_lost_links().await;
         let probes_all = effort != ProbeEffort::Routine || self.is_stale();
         if probes_all {
             self.shared.state().refreshed = Some(Instant::now());
         }
-        self.cluster.lost(&self.cluster.server_numbers()).await;
         let mut tried = Vec::new();
         let mut epoch = self.epoch;
-        // Members are outcome in waves, because a response may name more of them.
+        // Members are probed in waves, because a response may name more of them.
         while !self.cluster.interrupt().is_raised() && self.check_single_cluster().is_ok() {
             let mut wave = self.shared.state().membership.endpoints_to_probe();
             self.sync_with_client();
@@ -194,7 +183,7 @@ impl Connection {
     }
 
     /// Adopts what other connections have learned: new addresses, and the end of a login.
-    fn sync_with_client(&mut self) {
+    pub(super) fn sync_with_client(&mut self) {
         let state = self.shared.state();
         if self.epoch != state.epoch {
             self.epoch = state.epoch;
@@ -205,11 +194,6 @@ impl Connection {
         self.cluster
             .servers
             .extend(new.map(|(number, endpoint)| Server::new(number, Arc::clone(&endpoint.dial))));
-    }
-
-    fn is_stale(&self) -> bool {
-        let state = self.shared.state();
-        !state.membership.is_settled() || state.refreshed.is_none_or(|when| when.elapsed() > REFRESH)
     }
 }
 

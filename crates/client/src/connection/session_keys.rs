@@ -4,25 +4,25 @@
 //! a client create their session keys on the same member, the *home*. The home moves when it fails to create one.
 
 use super::Connection;
+use super::create::Creation;
 use super::keys::Key;
 use crate::Error;
-use protocol::creation::CreateKeys;
-use protocol::key::{KeyHandle, Lifetime};
+use protocol::key::KeyHandle;
 
 impl Connection {
     /// Creates keys like [`create`](Self::create), but session keys on the home if it can and has the keys `inputs`.
     pub(crate) async fn create_at_home(
         &mut self,
         inputs: &[&Key],
-        create: &CreateKeys,
+        creation: Creation<'_>,
     ) -> Result<Vec<Key>, Error> {
-        let is_session =
-            create.source.templates().iter().all(|template| template.lifetime == Lifetime::Session);
         let home = self.session_home();
-        if !is_session || inputs.iter().any(|key| key.is_pinned || !key.holders.contains(&home)) {
-            return self.create(inputs, create).await;
+        if !creation.is_for_session()
+            || inputs.iter().any(|key| key.is_pinned || !key.holders.contains(&home))
+        {
+            return self.create_from(inputs, creation).await;
         }
-        let keys = self.create_preferring(home, inputs, create).await?;
+        let keys = self.create_preferring(home, inputs, creation).await?;
         let creator = keys.first().and_then(|key| key.holders.first()).copied().unwrap_or(home);
         let current = self.move_home(home, creator);
         if current == creator {
@@ -34,7 +34,7 @@ impl Connection {
                 .await
                 .unwrap_or_else(|error| tracing::warn!("a session key stays until the logout: {error}"));
         }
-        self.create_preferring(current, inputs, create).await
+        self.create_preferring(current, inputs, creation).await
     }
 
     /// Returns whether a session key is on the member that gets new session keys.
@@ -46,12 +46,12 @@ impl Connection {
         &mut self,
         member: usize,
         inputs: &[&Key],
-        create: &CreateKeys,
+        creation: Creation<'_>,
     ) -> Result<Vec<Key>, Error> {
         // Failover first tries the members on which a request's keys were last seen. This stand-in has no identity, so it
         // is not part of the request.
         let preference = Key::new(KeyHandle(0), None, member);
-        self.create(&[inputs, &[&preference]].concat(), create).await
+        self.create_from(&[inputs, &[&preference]].concat(), creation).await
     }
 
     /// Moves the home unless another connection has moved it first, and returns where it is now.

@@ -3,10 +3,11 @@
 
 use crate::Error;
 use crate::input_error::{Direction, InputError};
-use protocol::cipher::{CipherMechanism, MAX_DATA};
+use protocol::Refusal;
+use protocol::cipher::{CipherMechanism, MAX_DATA, MAX_MORE_DATA};
 
-/// The size of the requests for padded data. AWS limits the length of a call for unpadded CBC only. An HSM cannot tell
-/// the two apart, so padded data is sent in requests that stay within that limit.
+/// The size of a call's first request for padded data. AWS limits the length of a call for unpadded CBC only. An HSM
+/// cannot tell the two apart, so this request stays within that limit.
 const PADDED_CHUNK: usize = 16_272;
 
 /// The padding of a block cipher.
@@ -30,8 +31,17 @@ pub(super) struct BlockCipher {
     blocks_left: u128,
 }
 
+/// The position of a request among those of one call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Position {
+    /// AWS's limit for the call applies to this request.
+    First,
+    /// The request may be longer. It needs protocol version 12.
+    More,
+}
+
 /// A function that makes an HSM encrypt or decrypt some blocks.
-type Transform<'a> = &'a dyn Fn(CipherMechanism, &[u8]) -> Result<Vec<u8>, Error>;
+type Transform<'a> = &'a dyn Fn(CipherMechanism, &[u8], Position) -> Result<Vec<u8>, Error>;
 
 impl BlockCipher {
     pub(super) fn new(mechanism: CipherMechanism, padding: Padding, direction: Direction) -> Self {
@@ -117,12 +127,28 @@ impl BlockCipher {
             self.blocks_left.checked_sub(count).ok_or(InputError::CounterOverflow(self.direction))?;
         // The spare capacity is for the final block, which the caller may append.
         let mut output = Vec::with_capacity(blocks.len().saturating_add(self.mechanism.block()));
-        let chunk_len = if self.padding == Padding::Pkcs7 { PADDED_CHUNK } else { MAX_DATA };
-        for chunk in blocks.chunks(chunk_len) {
-            let transformed = transform(self.mechanism.clone(), chunk)?;
-            let ciphertext = if self.direction == Direction::Encrypt { &transformed } else { chunk };
-            advance(&mut self.mechanism, ciphertext);
-            output.extend(transformed);
+        let first_len = if self.padding == Padding::Pkcs7 { PADDED_CHUNK } else { MAX_DATA };
+        let mut position = Position::First;
+        let mut later = Position::More;
+        let mut rest = blocks;
+        while !rest.is_empty() {
+            let length = if position == Position::First { first_len } else { MAX_MORE_DATA };
+            let (chunk, after) = rest.split_at(length.min(rest.len()));
+            match transform(self.mechanism.clone(), chunk, position) {
+                Err(Error::Refused(Refusal::OlderRelease)) if position == Position::More => {
+                    later = Position::First;
+                }
+                transformed => {
+                    let transformed = transformed?;
+                    advance(
+                        &mut self.mechanism,
+                        if self.direction == Direction::Encrypt { &transformed } else { chunk },
+                    );
+                    output.extend(transformed);
+                    rest = after;
+                }
+            }
+            position = later;
         }
         Ok(output)
     }
@@ -156,7 +182,9 @@ fn unpad(mut block: Vec<u8>) -> Option<Vec<u8>> {
 mod tests {
     use std::cell::RefCell;
 
-    use super::{BlockCipher, CipherMechanism, Direction, MAX_DATA, Padding};
+    use super::{
+        BlockCipher, CipherMechanism, Direction, Error, MAX_DATA, MAX_MORE_DATA, Padding, Position, Refusal,
+    };
 
     const ECB: CipherMechanism = CipherMechanism::AesEcb;
     const CBC: CipherMechanism = CipherMechanism::AesCbc([0; 16]);
@@ -171,7 +199,7 @@ mod tests {
         parts: &[&[u8]],
     ) -> (Result<Vec<u8>, String>, Vec<CipherMechanism>) {
         let requests = RefCell::new(Vec::new());
-        let transform = |mechanism, blocks: &[u8]| {
+        let transform = |mechanism, blocks: &[u8], _| {
             requests.borrow_mut().push(mechanism);
             Ok(blocks.to_vec())
         };
@@ -226,6 +254,26 @@ mod tests {
         );
         let counter = (MAX_DATA as u128 / 16).to_be_bytes();
         assert_eq!(requests(CTR, Direction::Decrypt), [CTR, CipherMechanism::AesCtr(counter)]);
+    }
+
+    #[test]
+    fn requests_after_the_first_are_longer_unless_the_hsm_is_too_old() {
+        let data = vec![7; MAX_DATA + MAX_MORE_DATA + 16];
+        let lengths = |is_old: bool| {
+            let lengths = RefCell::new(Vec::new());
+            let transform = |_, blocks: &[u8], position| {
+                if is_old && position == Position::More {
+                    return Err(Error::Refused(Refusal::OlderRelease));
+                }
+                lengths.borrow_mut().push(blocks.len());
+                Ok(blocks.to_vec())
+            };
+            let output = BlockCipher::new(CBC, Padding::None, Direction::Encrypt).update(&data, &transform);
+            assert_eq!(output.unwrap(), data);
+            lengths.into_inner()
+        };
+        assert_eq!(lengths(false), [MAX_DATA, MAX_MORE_DATA, 16]);
+        assert_eq!(lengths(true), [MAX_DATA, MAX_DATA, MAX_DATA, MAX_DATA, data.len() % MAX_DATA]);
     }
 
     #[test]

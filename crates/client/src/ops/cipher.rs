@@ -1,17 +1,15 @@
 //! Encryption and decryption of data. All of the data passes through an HSM.
 
-use super::blocks::{BlockCipher, Padding};
+use super::blocks::{BlockCipher, Padding, Position};
 use super::keys::LoadedKey;
 use super::message::{PKCS1_PADDING, left_pad};
 use crate::input_error::{Direction, InputError};
 use crate::usage::Usage;
 use crate::{Client, Error, Key};
-use crypto::sealing::{OneTimeKey, Recipient};
-use protocol::cipher::{CipherMechanism, Decrypt, Encrypt, MAX_DATA};
+use protocol::cipher::{CipherMechanism, MAX_DATA};
 use protocol::key::{Hash, KeyType};
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::Gcm;
-use protocol::{Refusal, SecretBytes};
 
 /// The length of an AES-GCM IV, in bytes.
 pub const GCM_IV_LEN: usize = 12;
@@ -185,7 +183,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// Fails like [`encrypt`](Self::encrypt), and with [`Refusal::WrappedKeyInvalid`] for a wrong GCM tag or RSA padding.
+    /// Fails like [`encrypt`](Self::encrypt), and with
+    /// [`WrappedKeyInvalid`](protocol::Refusal::WrappedKeyInvalid) for a wrong GCM tag or RSA padding.
     pub fn decrypt(
         &self,
         key: &LoadedKey,
@@ -204,7 +203,9 @@ impl Client {
         let Cipher { key, direction, mode: Mode::Block(blocks) } = cipher else {
             return Err(InputError::SinglePartOnly.into());
         };
-        blocks.update(part, &|mechanism, data| self.transform(key, *direction, mechanism, data))
+        blocks.update(part, &|mechanism, data, position| {
+            self.transform(key, *direction, mechanism, data, position)
+        })
     }
 
     /// Encrypts or decrypts the last or only part of the data, and returns the rest of the output.
@@ -215,7 +216,8 @@ impl Client {
     pub fn finish_cipher(&self, cipher: Cipher, last: &[u8]) -> Result<CipherOutput, Error> {
         cipher.output_len(last.len())?;
         let Cipher { key, direction, mode } = cipher;
-        let transform = |mechanism, data: &[u8]| self.transform(&key, direction, mechanism, data);
+        let transform =
+            |mechanism, data: &[u8], position| self.transform(&key, direction, mechanism, data, position);
         let bytes = match mode {
             Mode::Block(mut blocks) => {
                 let mut output = blocks.update(last, &transform)?;
@@ -225,8 +227,9 @@ impl Client {
             Mode::Rsa { mechanism: CipherMechanism::RsaRaw, modulus_len } => transform(
                 CipherMechanism::RsaRaw,
                 &left_pad(last, modulus_len).ok_or(InputError::DataLength)?,
+                Position::First,
             )?,
-            Mode::Rsa { mechanism, .. } => transform(mechanism, last)?,
+            Mode::Rsa { mechanism, .. } => transform(mechanism, last, Position::First)?,
             Mode::Gcm(gcm, iv) => return self.finish_gcm(&key, direction, gcm, iv, last),
         };
         Ok(CipherOutput { bytes, iv: None })
@@ -259,60 +262,6 @@ impl Client {
         };
         let encrypted = WrappedBytes { bytes: ciphertext.to_vec(), iv: iv.to_vec() };
         Ok(CipherOutput { bytes: self.send_decrypt(key, &mechanism, &encrypted)?, iv: None })
-    }
-
-    /// Encrypts or decrypts with a mechanism for which the HSM generates no IV.
-    fn transform(
-        &self,
-        key: &Key,
-        direction: Direction,
-        mechanism: CipherMechanism,
-        data: &[u8],
-    ) -> Result<Vec<u8>, Error> {
-        match direction {
-            Direction::Encrypt => Ok(self.send_encrypt(key, mechanism, data)?.bytes),
-            Direction::Decrypt => {
-                self.send_decrypt(key, &mechanism, &WrappedBytes { bytes: data.to_vec(), iv: Vec::new() })
-            }
-        }
-    }
-
-    pub(super) fn send_encrypt(
-        &self,
-        key: &Key,
-        mechanism: CipherMechanism,
-        data: &[u8],
-    ) -> Result<WrappedBytes, Error> {
-        let data = SecretBytes::new(data.to_vec().into());
-        self.send(&[key], Encrypt { key: key.handle, mechanism, data })
-    }
-
-    /// The HSM seals the plaintext for this one request; see [`crypto::sealing`].
-    pub(super) fn send_decrypt(
-        &self,
-        key: &Key,
-        mechanism: &CipherMechanism,
-        encrypted: &WrappedBytes,
-    ) -> Result<Vec<u8>, Error> {
-        let send = |recipient: &[u8]| {
-            let request = Decrypt {
-                key: key.handle,
-                mechanism: mechanism.clone(),
-                encrypted: encrypted.clone(),
-                recipient: recipient.to_vec(),
-            };
-            self.send(&[key], request)
-        };
-        let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
-        let plaintext = match send(one_time_key.expose()) {
-            // HSMs of earlier releases seal only for a public key.
-            Err(Error::Refused(Refusal::OlderRelease)) => {
-                let recipient = Recipient::new().map_err(|_| Error::Random)?;
-                recipient.open(&send(recipient.public_key())?).map(|data| data.expose().to_vec())
-            }
-            sealed => one_time_key.open(sealed?),
-        };
-        plaintext.map_err(|_| Error::BadResponse)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::cipher::check_aad;
 use super::keys::LoadedKey;
+use crate::connection::Creation;
 use crate::input_error::InputError;
 use crate::{Client, Connection, Error, Key};
 use protocol::creation::{CreateKeys, KeySource, Property};
@@ -212,7 +213,17 @@ impl Connection {
         source: KeySource,
         properties: [Vec<Property>; N],
     ) -> Result<[Key; N], Error> {
-        match self.create_at_home(inputs, &CreateKeys { source, properties: properties.into() }).await {
+        self.create_exactly(inputs, Creation::Keys(&CreateKeys { source, properties: properties.into() }))
+            .await
+    }
+
+    /// Creates `N` keys, on an HSM that has the keys `inputs`.
+    pub(super) async fn create_exactly<const N: usize>(
+        &mut self,
+        inputs: &[&Key],
+        creation: Creation<'_>,
+    ) -> Result<[Key; N], Error> {
+        match self.create_at_home(inputs, creation).await {
             // No HSM is missing, so a retry cannot help: the cluster is too small.
             Err(Error::TooFewCopies(_)) if self.members().len() < 2 => Err(Error::Unavailable),
             keys => keys?.try_into().map_err(|_| Error::BadResponse),

@@ -1,20 +1,22 @@
 //! Importing and exporting keys in plaintext.
 //!
-//! Secret and private keys enter an HSM only by unwrapping, and leave it only by wrapping. So both directions use a
-//! *transport key*: an AES session key with which the HSM also encrypts or decrypts the value for the client.
+//! Secret and private keys leave an HSM only by wrapping, so an export uses a *transport key*: an AES session key with
+//! which the HSM also decrypts the value for the client. HSMs before protocol version 12 need one for imports, too.
 
 use std::sync::PoisonError;
 
 use zeroize::Zeroizing;
 
 use super::creation::{NewKey, WrappedKey};
+use crate::connection::Creation;
 use crate::{Client, Connection, Error, Key};
-use protocol::Refusal;
 use protocol::cipher::CipherMechanism;
 use protocol::creation::KeySource;
 use protocol::flags::Flags;
+use protocol::import::ImportKey;
 use protocol::key::{GenerateByTemplate, KeyClass, KeySpec, KeyTemplate, KeyType, Lifetime};
 use protocol::wrapping::{Gcm, WrapMechanism};
+use protocol::{Refusal, SecretBytes};
 
 /// The value of a key to import.
 #[derive(Clone, Copy)]
@@ -41,18 +43,19 @@ impl Client {
                 return self.run(async |connection| connection.import_public_key(spki, new).await);
             }
         };
-        let import = |transport_key: Key, new| {
-            let wrapped =
-                self.send_encrypt(&transport_key, CipherMechanism::AesGcm(Gcm::default()), value)?;
-            let mechanism = WrapMechanism::AesGcm(Gcm::default());
-            self.unwrap_key(&transport_key, WrappedKey { mechanism, wrapped, class, key_type }, new)
+        let NewKey { template, properties } = new.clone();
+        let import = ImportKey {
+            class,
+            key_type,
+            value: SecretBytes::new(value.to_vec().into()),
+            template,
+            properties,
         };
-        // The first attempt gives up on a slow HSM, because the second can use another one.
-        match self.import_transport_key().and_then(|key| import(key.replaceable(), new.clone())) {
-            Err(Error::Refused(Refusal::InvalidHandle) | Error::Unreachable(_) | Error::TooFewCopies(_)) => {
-                import(self.renew_import_transport_key()?, new)
+        match self.run(async |connection| connection.create_exactly(&[], Creation::Import(&import)).await) {
+            Err(Error::Refused(Refusal::OlderRelease)) => {
+                self.import_by_unwrapping(class, key_type, value, new)
             }
-            imported => imported,
+            imported => imported.map(|[key]| key),
         }
     }
 
@@ -76,6 +79,28 @@ impl Client {
             tracing::warn!("a transport key stays until the logout: {error}");
         }
         value
+    }
+
+    fn import_by_unwrapping(
+        &self,
+        class: KeyClass,
+        key_type: KeyType,
+        value: &[u8],
+        new: NewKey,
+    ) -> Result<Key, Error> {
+        let import = |transport_key: Key, new| {
+            let wrapped =
+                self.send_encrypt(&transport_key, CipherMechanism::AesGcm(Gcm::default()), value)?;
+            let mechanism = WrapMechanism::AesGcm(Gcm::default());
+            self.unwrap_key(&transport_key, WrappedKey { mechanism, wrapped, class, key_type }, new)
+        };
+        // The first attempt gives up on a slow HSM, because the second can use another one.
+        match self.import_transport_key().and_then(|key| import(key.replaceable(), new.clone())) {
+            Err(Error::Refused(Refusal::InvalidHandle) | Error::Unreachable(_) | Error::TooFewCopies(_)) => {
+                import(self.renew_import_transport_key()?, new)
+            }
+            imported => imported,
+        }
     }
 
     /// Returns the transport key of this login's imports. Generates one if there is none, or if its HSM is unreachable or

@@ -43,7 +43,7 @@ impl Client {
         self.run(Connection::connect)
     }
 
-    /// Logs a crypto user in on all connections, replacing an earlier login. [`close`](Self::close) logs out.
+    /// Logs a crypto user in on all connections, replacing an earlier login. [`log_out`](Self::log_out) ends it.
     ///
     /// # Errors
     ///

@@ -93,6 +93,7 @@
 
 mod blocks;
 mod cipher;
+mod cipher_requests;
 mod creation;
 mod import;
 mod keys;

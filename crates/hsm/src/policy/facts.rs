@@ -7,7 +7,9 @@ use crate::{Event, Hsm};
 use protocol::Request;
 use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, Attributes};
-use protocol::cipher::{Authenticate, CipherMechanism, Decrypt, Encrypt, MacMechanism, VerifyCode};
+use protocol::cipher::{
+    Authenticate, CipherMechanism, Decrypt, Encrypt, EncryptMore, MacMechanism, VerifyCode,
+};
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::key::{Hash, KeyClass, KeyHandle, KeyType, Sharing, Sign, Verify};
 use protocol::quorum::Service;
@@ -86,7 +88,10 @@ impl Facts<'_> {
     }
 
     fn encrypts_with_triple_des(&self) -> bool {
-        matches!(self.request, Request::Encrypt(encrypt) if encrypt.mechanism.key_type() == KeyType::TripleDes)
+        let (Request::Encrypt(encrypt) | Request::EncryptMore(EncryptMore(encrypt))) = self.request else {
+            return false;
+        };
+        encrypt.mechanism.key_type() == KeyType::TripleDes
     }
 
     fn uses_rsa_pkcs1_encryption(&self) -> bool {

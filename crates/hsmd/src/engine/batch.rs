@@ -7,7 +7,10 @@ use protocol::Refusal;
 
 /// A decision, and the caller who waits for it to be durable.
 pub(super) struct PendingDecision {
-    pub(super) events: Vec<Event>,
+    /// Whether the decision has changed the HSM, if only a session.
+    pub(super) is_change: bool,
+    /// The events for the store.
+    pub(super) stored: Vec<Event>,
     pub(super) responder: Responder,
 }
 
@@ -40,11 +43,13 @@ impl Batch {
     }
 
     pub(super) fn add(&mut self, hsm: &Hsm, events: Vec<Event>, responder: Responder) {
-        if !events.is_empty() {
-            let next = self.next.get_or_insert_with(|| hsm.clone());
-            next.apply_all(&events);
-        }
-        self.decided.push(PendingDecision { events, responder });
+        let is_change = !events.is_empty();
+        let stored = if is_change {
+            self.next.get_or_insert_with(|| hsm.clone()).apply_decision(events)
+        } else {
+            events
+        };
+        self.decided.push(PendingDecision { is_change, stored, responder });
     }
 }
 
@@ -64,12 +69,6 @@ impl Responder {
             Self::Nobody => {}
         }
     }
-}
-
-/// Returns the events of each decision that changes persistent state.
-pub(super) fn persistent_events(decided: &[PendingDecision]) -> Vec<&[Event]> {
-    let events = decided.iter().map(|decided| decided.events.as_slice());
-    events.filter(|events| events.iter().any(Event::is_lasting)).collect()
 }
 
 #[cfg(test)]

@@ -38,6 +38,9 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, R
             let value = unwrap(mechanism, decrypting(mechanism, &by), wrapped).map_err(|_| NOT_UNWRAPPED)?;
             seal(recipient, &value).map(ComputationOutput::Sealed).map_err(|_| Refusal::InvalidInput)
         }
+        Computation::Import { value, class, key_type } => {
+            keep(vault, keys::of_class(*class, *key_type, value.expose()).map_err(|_| NOT_UNWRAPPED)?)
+        }
         Computation::TakeInPublic(PublicKeyInfo(key)) => {
             keep(vault, keys::public(key).map_err(|_| Refusal::InvalidInput)?)
         }
@@ -70,11 +73,7 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, R
             let key = derive(derivation, &open(vault, base)?, (*key_type, *bytes));
             keep(vault, key.map_err(|_| Refusal::InvalidInput)?)
         }
-        Computation::Random(bytes) => {
-            let mut random = vec![0; usize::try_from(*bytes).unwrap_or_default()];
-            rand::fill(&mut random).map_err(|_| Refusal::OutOfResources)?;
-            Ok(ComputationOutput::Bytes(random))
-        }
+        Computation::Random(bytes) => random(*bytes),
     }
 }
 
@@ -100,12 +99,19 @@ pub(super) fn is_quick(what: &Computation) -> bool {
         Computation::Unwrap { mechanism, class, .. } => {
             mechanism.key_type() == KeyType::Aes && *class == KeyClass::Secret
         }
+        Computation::Import { class, .. } => *class == KeyClass::Secret,
         Computation::TakeInPublic(_) | Computation::Derive { .. } => false,
     }
 }
 
 /// All unwrapping and decryption errors look alike, so that they are no padding oracle.
 const NOT_UNWRAPPED: Refusal = Refusal::WrappedKeyInvalid;
+
+fn random(bytes: u32) -> Result<ComputationOutput, Refusal> {
+    let mut random = vec![0; usize::try_from(bytes).unwrap_or_default()];
+    rand::fill(&mut random).map_err(|_| Refusal::OutOfResources)?;
+    Ok(ComputationOutput::Bytes(random))
+}
 
 fn wrap_with(
     vault: &Vault,

@@ -16,7 +16,8 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::attempt::Attempt;
-use super::batch::{Batch, PendingDecision, Responder, persistent_events};
+use super::batch::{Batch, PendingDecision, Responder};
+use super::deferred::Deferred;
 use super::job::{Job, Transaction};
 use super::published::PublishedState;
 use super::shared_store::SharedStore;
@@ -39,6 +40,7 @@ pub(super) struct Core {
     /// Whether the published state is current.
     is_published: bool,
     store: SharedStore,
+    deferred: Deferred,
     /// The store's file; `None` for a store in memory.
     path: Option<PathBuf>,
     /// Set from a failure of the store until it accepts writes again.
@@ -73,6 +75,7 @@ impl Core {
             hsm,
             published,
             is_published: true,
+            deferred: Deferred::new(store.is_temporary()),
             store: SharedStore::new(store),
             path,
             recovery: None,
@@ -112,6 +115,7 @@ impl Core {
     pub(super) fn close(&mut self) {
         let rest = self.unauthenticated.take_all();
         self.write_audit(rest);
+        self.write_deferred();
         self.store.close();
     }
 
@@ -147,7 +151,10 @@ impl Core {
                 self.members = members.into();
                 self.is_published = false;
             }
-            Job::Store(work) => self.store.spawn(work),
+            Job::Store(work) => {
+                self.write_deferred();
+                self.store.spawn(work);
+            }
             Job::StoreReopened(stored) => self.reopened(stored, batch),
         }
     }
@@ -207,8 +214,10 @@ impl Core {
         }
     }
 
-    fn finish(&mut self, Batch { decided, next }: Batch) {
-        let durable = next.is_none_or(|next| self.commit(&persistent_events(&decided), next));
+    fn finish(&mut self, Batch { mut decided, next }: Batch) {
+        let stored = decided.iter_mut().map(|decision| mem::take(&mut decision.stored));
+        let durable =
+            next.is_none_or(|next| self.commit(stored.filter(|events| !events.is_empty()).collect(), next));
         // Publish before responding: a client may follow up on another connection, which reads the published state.
         if !self.is_published {
             self.published.publish(&self.hsm, &self.members);
@@ -217,8 +226,8 @@ impl Core {
         // What was decided after a change that did not become durable was decided on a state that never existed, so it
         // is refused, even if it only reads.
         let mut is_valid = true;
-        for PendingDecision { events, responder } in decided {
-            is_valid &= durable || events.is_empty();
+        for PendingDecision { is_change, responder, .. } in decided {
+            is_valid &= durable || !is_change;
             responder.send(is_valid);
         }
     }
@@ -241,9 +250,9 @@ impl Core {
 
     /// Makes the changes durable, and only then replaces the HSM with `next`, so that no client sees what a crash could
     /// undo. Returns whether that succeeded.
-    fn commit(&mut self, changes: &[&[Event]], next: Hsm) -> bool {
-        // Logins and the like end with their session: there is nothing to write.
-        let is_durable = changes.is_empty() || self.write(changes, &next);
+    fn commit(&mut self, changes: Vec<Vec<Event>>, next: Hsm) -> bool {
+        let due = self.deferred.add(changes);
+        let is_durable = self.write(&due, &next);
         if is_durable {
             self.hsm = next;
             self.is_published = false;
@@ -251,7 +260,16 @@ impl Core {
         is_durable
     }
 
-    fn write(&mut self, changes: &[&[Event]], next: &Hsm) -> bool {
+    fn write_deferred(&mut self) {
+        let due = self.deferred.take();
+        self.write(&due, &self.hsm.clone());
+    }
+
+    fn write(&mut self, changes: &[Vec<Event>], next: &Hsm) -> bool {
+        if changes.is_empty() {
+            return true;
+        }
+        let changes = &changes.iter().map(Vec::as_slice).collect::<Vec<_>>();
         let written = self.store.with(|store| store.commit(changes).map(|()| store.compact(next)));
         let (is_durable, failure) = match written {
             // What is committed stays, even if the snapshot after it fails.

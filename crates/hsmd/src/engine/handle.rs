@@ -142,6 +142,11 @@ impl Engine {
         receiver.await.unwrap_or(Err(Refusal::ShuttingDown))
     }
 
+    /// Returns the cluster's members, as the HSM lists them to clients.
+    pub(crate) fn members(&self) -> Arc<[Member]> {
+        self.published.members()
+    }
+
     /// Replaces the list of the cluster's members.
     pub async fn set_members(&self, members: Vec<Member>) {
         // A stopped engine needs no members.

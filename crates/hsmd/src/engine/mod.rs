@@ -2,7 +2,8 @@
 //!
 //! [`Engine`] is a handle to an HSM. Its `core` has one owner at a time: the caller that finds it idle, or else its
 //! `task`. The core makes each `batch` of decisions durable in the `shared_store`, and `store_recovery` reopens a store
-//! that has failed. Reads bypass the core, and use the `published` state.
+//! that has failed. Reads bypass the core, and use the `published` state. In a temporary HSM, the records of session work
+//! are `deferred`.
 //!
 //! [`worker`] does slow work on other threads: it hashes passwords, in the order of the `hash_queue`, and generates and
 //! uses keys. [`attester`] signs attestations. `reservations` order the changes of clients among each other, and
@@ -14,6 +15,7 @@ mod batch;
 pub mod clock;
 pub mod compute;
 mod core;
+mod deferred;
 mod handle;
 pub mod hash_queue;
 mod job;

@@ -54,6 +54,10 @@ impl PublishedState {
         self.state.store(Arc::new((hsm.clone(), Arc::clone(members))));
     }
 
+    pub(super) fn members(&self) -> Arc<[Member]> {
+        Arc::clone(&self.state.load().1)
+    }
+
     pub(super) fn mutual_tls(&self) -> MutualTls {
         self.state.load().0.mutual_tls().clone()
     }

@@ -51,6 +51,7 @@ impl Worker {
     ) -> Option<WorkOutput> {
         let work = match work {
             Work::Compute(of) if is_quick(&of) => return self.run_inline(Work::Compute(of), None, None),
+            Work::Random => return self.run_inline(Work::Random, None, None),
             work => work,
         };
         let (hash_permit, permit) = match work {

@@ -11,7 +11,7 @@ use crate::storage::directory::{
     CA, HARDWARE, HARDWARE_SIGNED, KEY, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE,
 };
 use crate::storage::private_files::{
-    WriteError, create_directory, create_subdirectory, make_private, write, write_json,
+    Durability, WriteError, create_directory_as, create_subdirectory, write, write_json,
 };
 use crate::storage::settings::Settings;
 use crate::storage::store::Store;
@@ -41,6 +41,15 @@ pub fn clone_cluster(
     first_node: Option<u32>,
 ) -> Result<(), InitError> {
     create_clone(dir, new, backup, first_node, &Options::default())
+}
+
+/// Like [`clone_cluster`], for a directory that is deleted when the process exits. Nothing is synced.
+///
+/// # Errors
+///
+/// See [`clone_cluster`].
+pub fn clone_temporarily(dir: &Path, new: &NewCluster, backup: &Backup) -> Result<(), InitError> {
+    create_clone(dir, new, backup, None, &Options { durability: Durability::Temporary, ..Options::default() })
 }
 
 /// Like [`clone_cluster`], with options.
@@ -89,7 +98,7 @@ fn create_clone(
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let manufacturer = certify(&hsms, backup)?;
-    create_directory(dir, |staging, destination| {
+    create_directory_as(options.durability, dir, |staging, destination| {
         for (number, ((member, identity), hardware)) in
             members.iter().zip(hsms).zip(&manufacturer.hardware).enumerate()
         {
@@ -146,9 +155,7 @@ fn fill(
     let mut hsm = backup.hsm_under(&master).map_err(unusable)?.clone_as(identity.clone());
     let first_record = AuditRecord::first(Clock::default().now()).into();
     hsm.apply(&first_record);
-    let store = directory.join(STORE);
-    Store::create_from(&store, &hsm, &first_record)?;
-    Ok(make_private(&store)?)
+    Ok(Store::create_unsynced_from(&directory.join(STORE), &hsm, &first_record)?)
 }
 
 fn write_certificates(

@@ -14,7 +14,7 @@ use crate::storage::directory::{
 };
 use crate::storage::password::{HashCostError, Hasher, Memory};
 use crate::storage::private_files::{
-    WriteError, create_directory, create_subdirectory, make_private, write, write_json,
+    Durability, WriteError, create_directory, create_directory_as, create_subdirectory, write, write_json,
 };
 use crate::storage::settings::{HashCost, Settings};
 use crate::storage::store::{Store, StoreError};
@@ -54,6 +54,8 @@ pub struct Options {
     pub cluster_type: Option<ClusterType>,
     /// A host name or address shared by all HSMs, which then have consecutive ports.
     pub host: Option<String>,
+    /// Whether the new directory is synced.
+    pub durability: Durability,
 }
 
 impl Options {
@@ -134,7 +136,7 @@ pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<O
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let pki = make_pki(&hsms, new.vouching)?;
-    create_directory(dir, |staging, destination| {
+    create_directory_as(options.durability, dir, |staging, destination| {
         let family = new_family()?;
         for ((member, identity), hardware) in members.iter().zip(&hsms).zip(&pki.hardware) {
             let directory = staging.join(format!("hsm{}", member.node_id));
@@ -253,8 +255,7 @@ pub(super) fn fill(
     let mut history = first_history(hsm.identity.clone(), &vault)?;
     history.extend(hsm.cluster_type.map(Event::TypeSet));
     history.push(AuditRecord::first(Clock::default().now()).into());
-    Store::create(&store, &history)?;
-    Ok(make_private(&store)?)
+    Ok(Store::create_unsynced(&store, &history)?)
 }
 
 /// Returns the events that create an HSM and its default users.

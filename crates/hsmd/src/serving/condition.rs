@@ -27,7 +27,7 @@ pub enum Condition {
 }
 
 pub(super) fn is_cryptographic(request: &Request) -> bool {
-    use Request::{CreateKeys, GenerateByTemplate, GenerateKey, GenerateRandom, Verify, WrapKey};
+    use Request::{CreateKeys, GenerateByTemplate, GenerateKey, GenerateRandom, ImportKey, Verify, WrapKey};
     request.service() == Some(Service::UseKey)
         || matches!(
             request,
@@ -35,6 +35,7 @@ pub(super) fn is_cryptographic(request: &Request) -> bool {
                 | GenerateByTemplate(_)
                 | GenerateKey(_)
                 | GenerateRandom(_)
+                | ImportKey(_)
                 | Verify(_)
                 | WrapKey(_)
         )

@@ -14,6 +14,7 @@ pub mod control;
 pub mod fault_request;
 mod gate;
 mod listener;
+mod notices;
 pub mod probe;
 pub mod requests;
 pub mod run;

@@ -26,7 +26,7 @@ use crate::replication::{Replication, replicate};
 use crate::storage::directory::{DirectoryError, HsmDirectory, read_cluster_name};
 use crate::storage::password::{HashCostError, Hasher};
 use crate::storage::settings::Settings;
-use crate::storage::store::StoreError;
+use crate::storage::store::{Store, StoreError};
 use files::os_error_text;
 use hsm::LostObject;
 use protocol::Refusal;
@@ -110,8 +110,23 @@ impl RunningHsm {
     ///
     /// See [`start`](Self::start).
     pub async fn start_with(directory: &Path, start: StartOptions) -> Result<Self, RunError> {
+        Self::serve(directory, HsmDirectory::open(directory)?, start)
+    }
+
+    /// Like [`start`](Self::start), for a directory that this process has just created, and deletes when it exits.
+    /// Nothing is synced, and the records of logins and session keys are written late.
+    ///
+    /// # Errors
+    ///
+    /// See [`start`](Self::start).
+    pub async fn start_temporary(directory: &Path, listen: Option<SocketAddr>) -> Result<Self, RunError> {
+        let opened = HsmDirectory::open_with(directory, Store::open_temporary)?;
+        Self::serve(directory, opened, StartOptions { listen, ..StartOptions::default() })
+    }
+
+    fn serve(directory: &Path, opened: HsmDirectory, start: StartOptions) -> Result<Self, RunError> {
         let StartOptions { listen, clock, max_connections: file_limit } = start;
-        let HsmDirectory { settings, store, hsm, key, certificates, vault } = HsmDirectory::open(directory)?;
+        let HsmDirectory { settings, store, hsm, key, certificates, vault } = opened;
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let address = listen.unwrap_or(settings.listen);
         let client_ca = settings.client_ca.as_ref().map(|file| directory.join(file));

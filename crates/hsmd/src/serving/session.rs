@@ -11,6 +11,7 @@ use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 
+use super::notices::ListedMembers;
 use super::shared::Shared;
 use super::unauthenticated::{Stage, TrackedConnection};
 use crate::engine::Attempt;
@@ -177,6 +178,7 @@ async fn serve_calls(
 ) -> Result<(), SessionError> {
     let mut hashes = RecentHashes::default();
     let mut reserved = None;
+    let mut listed = ListedMembers::default();
     loop {
         let frame = tokio::select! {
             frame = next_call(frames, shared, tracked) => frame?,
@@ -210,22 +212,31 @@ async fn serve_calls(
         }
         tracked.set_stage(Stage::Waiting);
         shared.requests.count(name, &response);
-        match response {
-            Ok(Some(Reply::Login(()) | Reply::JoinLogin(()) | Reply::ResumeLogin(()))) => {
-                tracked.logged_in();
-                frames.set_limit(MAX_BATCH_CALL);
-            }
-            Ok(Some(Reply::Logout(()))) => {
-                tracked.logged_out();
-                frames.set_limit(MAX_CALL);
-            }
-            _ => {}
-        }
+        track_login(&response, frames, tracked);
         let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
-        let response = as_known_to(version, response);
-        let sent = timeout(shared.limits.call, respond(frames, &response, fault, shared)).await;
+        let response = listed.encode(&as_known_to(version, response), version, &shared.engine)?;
+        let sent = timeout(shared.limits.call, respond(frames, response, fault, shared)).await;
         sent.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+    }
+}
+
+/// Applies the limits for connections with or without a login, if the response has changed that.
+fn track_login(
+    response: &Response,
+    frames: &mut Frames<TlsStream<TcpStream>>,
+    tracked: &mut TrackedConnection,
+) {
+    match response {
+        Ok(Some(Reply::Login(()) | Reply::JoinLogin(()) | Reply::ResumeLogin(()))) => {
+            tracked.logged_in();
+            frames.set_limit(MAX_BATCH_CALL);
+        }
+        Ok(Some(Reply::Logout(()))) => {
+            tracked.logged_out();
+            frames.set_limit(MAX_CALL);
+        }
+        _ => {}
     }
 }
 
@@ -246,11 +257,10 @@ async fn trigger_fault(
 
 async fn respond(
     frames: &mut Frames<TlsStream<TcpStream>>,
-    response: &Response,
+    frame: Bytes,
     fault: Option<Fault>,
     shared: &Shared,
 ) -> Result<(), SessionError> {
-    let frame = frame::encode(response)?;
     if let Some(fault) = fault {
         return damage::respond(fault, frames, &frame).await.ok_or(SessionError::Fault);
     }

@@ -186,7 +186,7 @@ impl HsmDirectory {
         Self::open_with(path, Store::open_to_read)
     }
 
-    fn open_with(
+    pub(crate) fn open_with(
         path: &Path,
         open: impl FnOnce(&Path) -> Result<(Store, Hsm), StoreError>,
     ) -> Result<Self, DirectoryError> {

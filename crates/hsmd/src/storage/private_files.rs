@@ -28,11 +28,30 @@ pub enum WriteError {
     Unwritable(PathBuf, io::Error),
 }
 
+/// Whether files must survive a crash of the machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Durability {
+    /// Everything is synced.
+    #[default]
+    Durable,
+    /// Nothing is synced, because the files are deleted when the process exits.
+    Temporary,
+}
+
 /// Creates the directory `dir` atomically, so that an interruption never leaves a partial HSM.
 ///
 /// `populate` receives a temporary directory to fill, and the final path. If it succeeds, the temporary
-/// directory is renamed to `dir`.
+/// directory is synced with all that it contains, and renamed to `dir`.
 pub fn create_directory<E: From<WriteError>>(
+    dir: &Path,
+    populate: impl FnOnce(&Path, &Path) -> Result<(), E>,
+) -> Result<(), E> {
+    create_directory_as(Durability::Durable, dir, populate)
+}
+
+/// Like [`create_directory`], with a choice about syncing.
+pub(crate) fn create_directory_as<E: From<WriteError>>(
+    durability: Durability,
     dir: &Path,
     populate: impl FnOnce(&Path, &Path) -> Result<(), E>,
 ) -> Result<(), E> {
@@ -50,9 +69,12 @@ pub fn create_directory<E: From<WriteError>>(
     populate(staging.path(), &destination)?;
     // Sync the entries first, then the directory's own name: after a crash `dir` is either absent or
     // complete.
-    sync(staging.path()).map_err(unwritable)?;
-    fs::rename(staging.path(), &destination).map_err(unwritable)?;
-    sync(parent).map_err(unwritable)?;
+    let rename = || fs::rename(staging.path(), &destination);
+    let renamed = match durability {
+        Durability::Durable => sync_tree(staging.path()).and_then(|()| rename()).and_then(|()| sync(parent)),
+        Durability::Temporary => rename(),
+    };
+    renamed.map_err(unwritable)?;
     // The directory was renamed, so there is nothing to clean up.
     let _ = staging.keep();
     Ok(())
@@ -63,14 +85,10 @@ pub fn create_subdirectory(path: &Path) -> Result<(), WriteError> {
     DirBuilder::new().mode(0o700).create(path).map_err(unwritable(path))
 }
 
-/// Writes a file while [`create_directory`] is populating a directory. That function syncs the directory entry.
+/// Writes a file while [`create_directory`] is populating a directory. That function syncs it.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-    let written = file.and_then(|mut file| {
-        file.write_all(bytes)?;
-        file.sync_all()
-    });
-    written.map_err(unwritable(path))
+    file.and_then(|mut file| file.write_all(bytes)).map_err(unwritable(path))
 }
 
 /// Like [`write`](write()), for a value in JSON.
@@ -166,6 +184,14 @@ fn temporary(path: &Path, bytes: &[u8]) -> io::Result<NamedTempFile> {
 
 fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
+}
+
+/// Syncs a directory and everything in it.
+fn sync_tree(path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        fs::read_dir(path)?.try_for_each(|entry| sync_tree(&entry?.path()))?;
+    }
+    sync(path)
 }
 
 /// Makes a directory's entries durable, which syncing a file does not do.

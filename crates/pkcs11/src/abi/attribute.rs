@@ -56,9 +56,14 @@ impl AttributeOut<'_> {
         self.given.type_
     }
 
+    /// Returns whether the caller wants the value, and not only its length.
+    pub(crate) fn has_buffer(&self) -> bool {
+        !self.given.pValue.is_null()
+    }
+
     /// Writes a value if the caller has passed a buffer, and returns its length.
     pub(crate) fn put(&self, value: &[u8]) -> Result<usize, Error> {
-        if !self.given.pValue.is_null() {
+        if self.has_buffer() {
             let start = Out(self.given.pValue.cast(), PhantomData);
             OutBuffer { start, capacity: checked_len::<u8>(self.given.ulValueLen)? }.append(value)?;
         }

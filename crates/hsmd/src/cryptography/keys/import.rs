@@ -3,7 +3,7 @@
 use aws_lc_rs::error::{KeyRejected, Unspecified};
 
 use super::{PlaintextKey, dsa, ec, ed25519, encoding, rsa, symmetric};
-use protocol::key::KeyType;
+use protocol::key::{KeyClass, KeyType};
 
 /// The error for bytes that are not a key of a supported type and size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,6 +25,19 @@ impl From<KeyRejected> for InvalidKeyError {
 impl From<der::Error> for InvalidKeyError {
     fn from(_: der::Error) -> Self {
         Self
+    }
+}
+
+/// Imports a [secret] or a [private] key.
+pub(crate) fn of_class(
+    class: KeyClass,
+    key_type: KeyType,
+    value: &[u8],
+) -> Result<PlaintextKey, InvalidKeyError> {
+    match class {
+        KeyClass::Secret => secret(key_type, value),
+        KeyClass::Private => private(key_type, value),
+        KeyClass::Public => Err(InvalidKeyError),
     }
 }
 

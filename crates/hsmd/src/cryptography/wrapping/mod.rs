@@ -119,10 +119,5 @@ pub fn unwrap_key(
     (class, key_type): (KeyClass, KeyType),
 ) -> Result<PlaintextKey, KeyUnwrapError> {
     let value = unwrap(mechanism, key, wrapped)?;
-    let key = match class {
-        KeyClass::Secret => keys::secret(key_type, &value),
-        KeyClass::Private => keys::private(key_type, &value),
-        KeyClass::Public => Err(keys::InvalidKeyError),
-    };
-    key.map_err(|_| KeyUnwrapError)
+    keys::of_class(class, key_type, &value).map_err(|_| KeyUnwrapError)
 }

@@ -17,6 +17,7 @@ mod journal;
 mod opening;
 mod overlay;
 mod tables;
+mod unsynced;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -44,7 +45,7 @@ pub struct Store {
 enum Mode {
     ReadOnly,
     ReadWrite,
-    /// Like `ReadWrite`, but with single-phase commits, for a store that is not reopened after a crash.
+    /// Like `ReadWrite`, for a store that is not reopened after a crash.
     Temporary,
 }
 
@@ -94,7 +95,13 @@ impl Store {
         self.path.as_deref()
     }
 
-    /// Skips the second sync of each commit, for a store that is deleted when the process exits.
+    /// Returns whether the store is deleted when the process exits.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.mode == Mode::Temporary
+    }
+
+    /// Skips the second sync of each commit.
+    #[deprecated(note = "start the HSM with `RunningHsm::start_temporary`, which never syncs")]
     pub fn set_temporary(&mut self) {
         if self.mode == Mode::ReadWrite {
             self.mode = Mode::Temporary;
@@ -182,7 +189,7 @@ fn failed(error: impl Into<redb::Error>) -> StoreError {
 
 /// Appends the rows of one decision.
 fn add_rows(rows: &mut Vec<Row>, number: u64, events: &[Event]) -> Result<(), StoreError> {
-    // Session state, such as a login or a session key, ends with the session and is not stored.
+    // Session state, such as a token or a session key, ends with the session and is not stored.
     let lasting: Vec<&Event> = events.iter().filter(|event| event.is_lasting()).collect();
     let value = encode(EVENTS, &lasting).map_err(|_| StoreError::Record(number))?;
     rows.push(Row { table: Table::History, number, value: value.into() });

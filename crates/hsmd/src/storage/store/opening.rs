@@ -4,6 +4,7 @@
 
 use std::cell::Cell;
 use std::fs::{self, File, TryLockError};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -18,6 +19,7 @@ use super::header::prefer_newest_commit;
 use super::journal::{self, Journal};
 use super::overlay::Overlay;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
+use super::unsynced::Unsynced;
 use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, failed};
 use crate::storage::disk;
 use hsm::{Event, Hsm, StoredFormatError};
@@ -36,6 +38,12 @@ impl Store {
     ///
     /// Fails if the file cannot be written, or already exists. An existing file is not touched.
     pub fn create(path: &Path, history: &[Event]) -> Result<(), StoreError> {
+        Self::create_unsynced(path, history)?;
+        sync(path)
+    }
+
+    /// Like [`create`](Self::create), in a directory that the caller syncs as a whole.
+    pub(crate) fn create_unsynced(path: &Path, history: &[Event]) -> Result<(), StoreError> {
         write_history(&create_file(path)?, history)
     }
 
@@ -45,6 +53,12 @@ impl Store {
     ///
     /// See [`create`](Self::create).
     pub fn create_from(path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
+        Self::create_unsynced_from(path, hsm, record)?;
+        sync(path)
+    }
+
+    /// Like [`create_from`](Self::create_from), in a directory that the caller syncs as a whole.
+    pub(crate) fn create_unsynced_from(path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
         let database = create_file(path)?;
         let transaction = begin_two_phase(&database)?;
         write_first(&transaction, hsm, record)?;
@@ -61,7 +75,9 @@ impl Store {
         let transaction = begin_two_phase(&database)?;
         self.copy_audit(&transaction)?;
         write_first(&transaction, hsm, record)?;
-        transaction.commit().map_err(failed)
+        transaction.commit().map_err(failed)?;
+        drop(database);
+        sync(path)
     }
 
     /// Opens an existing store and replays it.
@@ -89,6 +105,14 @@ impl Store {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
             Ok(()) | Err(_) => Ok(opened),
         }
+    }
+
+    /// Opens a store that this process has just created, and deletes when it exits. It is neither verified nor synced.
+    pub(crate) fn open_temporary(path: &Path) -> Result<(Self, Hsm), StoreError> {
+        let file = File::options().read(true).write(true).open(path)?;
+        lock(|| file.try_lock())?;
+        let database = builder().create_with_backend(Unsynced(file)).map_err(unreadable)?;
+        Self::load(database, Some(path), Mode::Temporary)
     }
 
     /// Like [`open`](Self::open), but creates, changes and removes no file, and rejects commits.
@@ -191,12 +215,16 @@ fn write_first(transaction: &WriteTransaction, hsm: &Hsm, record: &Event) -> Res
     write_snapshot(transaction, 1, hsm)
 }
 
+/// Creates an empty store. It is of no use before it is complete, so it is synced only then.
 fn create_file(path: &Path) -> Result<Database, StoreError> {
-    // redb would open an existing store.
-    if path.exists() {
-        return Err(StoreError::Exists);
+    match File::options().read(true).write(true).create_new(true).mode(0o600).open(path) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(StoreError::Exists),
+        file => builder().create_with_backend(Unsynced(file?)).map_err(failed),
     }
-    builder().create(path).map_err(failed)
+}
+
+fn sync(path: &Path) -> Result<(), StoreError> {
+    Ok(File::open(path)?.sync_all()?)
 }
 
 fn builder() -> Builder {

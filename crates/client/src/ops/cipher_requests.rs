@@ -1,0 +1,74 @@
+//! The requests that make an HSM encrypt or decrypt.
+
+use super::blocks::Position;
+use crate::input_error::Direction;
+use crate::{Client, Error, Key};
+use crypto::sealing::{OneTimeKey, Recipient};
+use protocol::cipher::{CipherMechanism, Decrypt, DecryptMore, Encrypt, EncryptMore};
+use protocol::wrap::WrappedBytes;
+use protocol::{Refusal, SecretBytes};
+
+impl Client {
+    /// Encrypts or decrypts with a mechanism for which the HSM generates no IV.
+    pub(super) fn transform(
+        &self,
+        key: &Key,
+        direction: Direction,
+        mechanism: CipherMechanism,
+        data: &[u8],
+        position: Position,
+    ) -> Result<Vec<u8>, Error> {
+        let encrypted = || WrappedBytes { bytes: data.to_vec(), iv: Vec::new() };
+        match (direction, position) {
+            (Direction::Encrypt, Position::First) => Ok(self.send_encrypt(key, mechanism, data)?.bytes),
+            (Direction::Encrypt, Position::More) => {
+                Ok(self.send(&[key], EncryptMore(encrypt(key, mechanism, data)))?.bytes)
+            }
+            (Direction::Decrypt, Position::First) => self.send_decrypt(key, &mechanism, &encrypted()),
+            (Direction::Decrypt, Position::More) => {
+                let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
+                let request = DecryptMore(decrypt(key, mechanism, encrypted(), one_time_key.expose()));
+                one_time_key.open(self.send(&[key], request)?).map_err(|_| Error::BadResponse)
+            }
+        }
+    }
+
+    pub(super) fn send_encrypt(
+        &self,
+        key: &Key,
+        mechanism: CipherMechanism,
+        data: &[u8],
+    ) -> Result<WrappedBytes, Error> {
+        self.send(&[key], encrypt(key, mechanism, data))
+    }
+
+    /// The HSM seals the plaintext for this one request; see [`crypto::sealing`].
+    pub(super) fn send_decrypt(
+        &self,
+        key: &Key,
+        mechanism: &CipherMechanism,
+        encrypted: &WrappedBytes,
+    ) -> Result<Vec<u8>, Error> {
+        let send = |recipient: &[u8]| {
+            self.send(&[key], decrypt(key, mechanism.clone(), encrypted.clone(), recipient))
+        };
+        let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
+        let plaintext = match send(one_time_key.expose()) {
+            // HSMs before protocol version 9 seal only for a public key.
+            Err(Error::Refused(Refusal::OlderRelease)) => {
+                let recipient = Recipient::new().map_err(|_| Error::Random)?;
+                recipient.open(&send(recipient.public_key())?).map(|data| data.expose().to_vec())
+            }
+            sealed => one_time_key.open(sealed?),
+        };
+        plaintext.map_err(|_| Error::BadResponse)
+    }
+}
+
+fn encrypt(key: &Key, mechanism: CipherMechanism, data: &[u8]) -> Encrypt {
+    Encrypt { key: key.handle, mechanism, data: SecretBytes::new(data.to_vec().into()) }
+}
+
+fn decrypt(key: &Key, mechanism: CipherMechanism, encrypted: WrappedBytes, recipient: &[u8]) -> Decrypt {
+    Decrypt { key: key.handle, mechanism, encrypted, recipient: recipient.to_vec() }
+}

@@ -1,0 +1,52 @@
+//! What a store keeps of a decision. Nothing of a session key is stored except its handle, which is not assigned again.
+
+use super::{Event, Hsm};
+use protocol::key::KeyHandle;
+
+impl Hsm {
+    /// Applies the events of a decision, and returns those that a store must keep to arrive at the same state without
+    /// its sessions.
+    #[must_use]
+    pub fn apply_decision(&mut self, events: Vec<Event>) -> Vec<Event> {
+        let is_session_key =
+            |handle: &KeyHandle| self.keys.token(*handle).is_err() && self.keys.get(*handle).is_ok();
+        let session_keys: Vec<_> =
+            events.iter().filter_map(Event::changed_key).filter(is_session_key).collect();
+        self.apply_all(&events);
+        let stored = |event: Event| match event {
+            Event::KeyCreated { handle, session: Some(_), .. } => Some(Event::HandleAssigned(handle)),
+            event if event.changed_key().is_some_and(|handle| session_keys.contains(&handle)) => None,
+            event => event.is_lasting().then_some(event),
+        };
+        events.into_iter().filter_map(stored).collect()
+    }
+}
+
+impl Event {
+    /// Returns whether a stored event only accounts for a session's work: it changes no user, token key or setting.
+    #[must_use]
+    pub fn is_bookkeeping(&self) -> bool {
+        matches!(
+            self,
+            Self::LoggedIn { .. }
+                | Self::LoggedOut(_)
+                | Self::HandleAssigned(_)
+                | Self::Performed(_)
+                | Self::Recorded(_)
+                | Self::KeyRecorded(_)
+                | Self::Tallied(_)
+        )
+    }
+
+    /// Returns the existing key that the event changes or deletes.
+    fn changed_key(&self) -> Option<KeyHandle> {
+        let (Self::KeyDeleted(handle)
+        | Self::KeyShared { handle, .. }
+        | Self::AttributeSet { handle, .. }
+        | Self::KeyPropertiesSet { handle, .. }) = self
+        else {
+            return None;
+        };
+        Some(*handle)
+    }
+}
