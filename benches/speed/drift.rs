@@ -22,6 +22,7 @@ use wire::Limits;
 use super::hsms::{Hsms, PASSWORD, add_keys, send, session};
 use super::process::{Background, run, wait_for};
 use super::rounds::{Comparison, Row};
+use super::subject;
 
 /// The number of HSMs: the source, twelve that receive all keys, one that receives some, and two for growth rates.
 const NODES: u8 = 16;
@@ -187,7 +188,7 @@ impl Bench {
         let backup = self.hsms.path().join(format!("backup{round}"));
         let directory = self.hsms.path().join(format!("clone{round}"));
         let start = Instant::now();
-        let hsmd = || Command::new(env!("CARGO_BIN_EXE_hsmd"));
+        let hsmd = || subject::program("hsmd");
         run(hsmd().arg("backup").arg(self.hsms.path().join("cluster/hsm0")).arg("--out").arg(&backup));
         let net = format!("127.{}.0.0", 100 + round);
         let init = ["cluster", "init", "--nodes", "1", "--net", &net, "--from-backup"];
@@ -225,7 +226,7 @@ impl Bench {
         config["servers"] = servers.iter().map(|server| all[*server].clone()).collect();
         let some = path.with_file_name(format!("{servers:?}.cfg"));
         fs::write(&some, config.to_string()).unwrap();
-        let mut console = Command::new(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
+        let mut console = subject::program("cloudhsm_mgmt_util");
         console.arg(some);
         console
     }

@@ -32,7 +32,7 @@ pub(crate) fn compare() -> Vec<Row> {
     let floor = || time_each(COMMANDS, || runtime.block_on(echo_servers.send_to_all()));
     let what = "`listUsers` on 28 servers";
     let peer = "the same bytes, bare tokio-rustls";
-    vec![Comparison { what, peer, budget: Some(2.0), rounds: 15 }.run(|| console.commands(), floor)]
+    vec![Comparison { what, peer, budget: None, rounds: 15 }.run(|| console.commands(), floor)]
 }
 
 /// A console process that reads commands from a pipe.

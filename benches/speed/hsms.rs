@@ -17,6 +17,7 @@ use tempfile::TempDir;
 use wire::Limits;
 
 use super::process::{Background, output, run};
+use super::subject;
 
 /// The CO's password.
 pub(crate) const PASSWORD: &str = "officerpw1";
@@ -47,11 +48,11 @@ impl Hsms {
         let nodes_text = nodes.to_string();
         let net_text = format!("127.{net}.0.0");
         let init = ["cluster", "init", "--nodes", &nodes_text, "--net", &net_text, "--dir"];
-        run(Command::new(env!("CARGO_BIN_EXE_hsmd")).args(init).arg(&cluster));
+        run(subject::program("hsmd").args(init).arg(&cluster));
         // Replication would copy the keys whose copying is being measured.
         (0..nodes).for_each(|node| disable_replication(&cluster.join(format!("hsm{node}/hsmd.json"))));
-        let daemon = Background::start(Command::new(env!("CARGO_BIN_EXE_hsmd")).arg("run").arg(&cluster));
-        run(Command::new(env!("CARGO_BIN_EXE_hsmd")).arg("wait").arg(&cluster));
+        let daemon = Background::start(subject::program("hsmd").arg("run").arg(&cluster));
+        run(subject::program("hsmd").arg("wait").arg(&cluster));
         let hsms = Self { daemon, directory };
         let script = hsms.path().join("activate.txt");
         fs::write(&script, ACTIVATE).unwrap();
@@ -66,7 +67,7 @@ impl Hsms {
 
     /// Returns a console command for this cluster.
     pub(crate) fn console(&self) -> Command {
-        let mut console = Command::new(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
+        let mut console = subject::program("cloudhsm_mgmt_util");
         console.arg(self.config());
         console
     }

@@ -1,14 +1,14 @@
 //! Times signatures through the JCE provider against SunPKCS11 with SoftHSM.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use super::hsms::Hsms;
-use super::process::{is_installed, output};
+use super::process::is_installed;
 use super::program::Program;
 use super::rounds::{Comparison, Row};
 use super::soft_hsm::{PIN, REQUIRED, SoftHsm};
+use super::subject;
 
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/speed/Sign.java");
 
@@ -21,10 +21,8 @@ pub(crate) fn compare() -> Vec<Row> {
         return vec![Row::Skipped { what, missing: REQUIRED }];
     };
     let hsms = Hsms::start(2, 96);
-    let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
-    let build_jar = concat!(env!("CARGO_MANIFEST_DIR"), "/java/build-jar");
-    let jar = output(Command::new(build_jar).arg(programs).arg(hsms.path()));
-    let arguments = ["-cp", jar.trim(), PROGRAM];
+    let jar = subject::jar(hsms.path());
+    let arguments = ["-cp", jar.to_str().unwrap(), PROGRAM];
 
     let mut java = Command::new("java");
     java.env("CLOUDHSM_CONFIG_FILENAME", hsms.path().join("cluster/cloudhsm-pkcs11.cfg"));

@@ -32,6 +32,7 @@ mod redis;
 mod rounds;
 mod signing;
 mod soft_hsm;
+mod subject;
 mod test_suite;
 
 use rounds::Row;

@@ -15,6 +15,7 @@ use tokio::runtime::Runtime;
 use super::hsms::{Hsms, PASSWORD, add_keys};
 use super::process::{Background, wait_for};
 use super::rounds::{Comparison, Row};
+use super::subject;
 
 const FEW: usize = 500;
 
@@ -70,7 +71,7 @@ fn measure(keys: usize) -> Peaks {
 }
 
 fn start(hsms: &Hsms, node: u8) -> Background {
-    let mut hsmd = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+    let mut hsmd = subject::program("hsmd");
     let hsm = Background::start(hsmd.arg("run").arg(hsms.path().join(format!("cluster/hsm{node}"))));
     wait_for(SocketAddr::from((Ipv4Addr::new(127, NET, 0, node + 1), 2225)));
     hsm

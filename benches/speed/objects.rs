@@ -11,9 +11,11 @@ use super::program::{Library, Program, Work};
 use super::rounds::{Comparison, Row, time_each};
 use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 
-/// Each case's description, its name, and its repetitions in a round.
-const CASES: [(&str, &str, u32); 2] =
-    [("`C_FindObjects` over 16,666 keys", "find", 5), ("40 calls of `C_GetAttributeValue`", "read", 50)];
+/// Each case's description, its name, its repetitions in a round, and its budget.
+const CASES: [(&str, &str, u32, Option<f64>); 2] = [
+    ("`C_FindObjects` over 16,666 keys", "find", 5, None),
+    ("four attributes of each of 40 keys read", "read", 50, Some(1.5)),
+];
 
 pub(crate) fn compare() -> Vec<Row> {
     let Some(soft_hsm) = SoftHsm::with_keys(MAX_KEYS) else {
@@ -21,11 +23,9 @@ pub(crate) fn compare() -> Vec<Row> {
     };
     let hsms = Hsms::start(1, 99);
     Runtime::new().unwrap().block_on(add_keys(&hsms, MAX_KEYS, &Template::default()));
-    let measure = |(what, word, count)| {
-        let mut ours = Program::ours(&hsms, &[word]);
-        let mut theirs = Program::theirs(&soft_hsm, &[word]);
-        let comparison = Comparison { what, peer: PEER, budget: None, rounds: 5 };
-        comparison.run(|| ours.work(count), || theirs.work(count))
+    let measure = |(what, word, count, budget)| {
+        let comparison = Comparison { what, peer: PEER, budget, rounds: 5 };
+        Program::ours(&hsms, &[word]).compare(Program::theirs(&soft_hsm, &[word]), comparison, count)
     };
     CASES.map(measure).into()
 }

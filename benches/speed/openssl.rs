@@ -1,6 +1,5 @@
 //! Times signatures through the OpenSSL engine against libp11's engine over SoftHSM.
 
-use std::env;
 use std::process::Command;
 
 use super::hsms::directory;
@@ -8,6 +7,7 @@ use super::process::run;
 use super::program::Program;
 use super::rounds::{Comparison, Row};
 use super::soft_hsm::{PIN, SoftHsm};
+use super::subject;
 
 const WHAT: &str = "an RSA-2048 signature through an OpenSSL engine";
 
@@ -27,8 +27,8 @@ pub(crate) fn compare() -> Vec<Row> {
         }];
     };
 
-    let engine = env::current_exe().unwrap().with_file_name("libcloudhsm_openssl_engine.so");
-    let mut ours = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+    let engine = subject::library("libcloudhsm_openssl_engine.so");
+    let mut ours = subject::program("hsmd");
     ours.args(["exec", "--", "sh", "-c", GENERATE_AND_SIGN]).args([
         &program,
         &engine,

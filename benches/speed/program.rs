@@ -16,12 +16,15 @@ use cryptoki::slot::Slot;
 use cryptoki::types::AuthPin;
 
 use super::hsms::Hsms;
+use super::rounds::{Comparison, Row, time_each};
 use super::soft_hsm::{PIN, SoftHsm};
-use super::test_suite;
-use super::{objects, signing};
+use super::{objects, signing, subject, test_suite};
 
 /// The argument that makes this executable run as the application.
 pub(crate) const PROGRAM: &str = "program";
+
+/// The line of input that makes the application time empty round trips instead of its workload.
+const ROUND_TRIP: &str = "round trip";
 
 const P256: &[u8] = b"\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07";
 
@@ -50,7 +53,7 @@ impl Program {
 
     /// Starts the application under `hsmd exec`, with a throw-away cluster.
     pub(crate) fn under_exec(work: &[&str]) -> Self {
-        let mut program = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+        let mut program = subject::program("hsmd");
         program.arg("exec").arg(env::current_exe().unwrap());
         Self::start(&mut program, library().to_str().unwrap(), "app:password1", work)
     }
@@ -70,9 +73,24 @@ impl Program {
         Self(program.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap())
     }
 
+    /// Compares this application with a peer's. Each round also times empty round trips, in this one.
+    pub(crate) fn compare(mut self, mut theirs: Self, comparison: Comparison, count: u32) -> Row {
+        let mut multiples = Vec::new();
+        let ours = || {
+            let time = self.work(count);
+            multiples.push(time.div_duration_f64(self.time(ROUND_TRIP)));
+            time
+        };
+        comparison.run(ours, || theirs.work(count)).with_round_trips(multiples)
+    }
+
     /// Runs the workload `count` times, and returns the mean time.
     pub(crate) fn work(&mut self, count: u32) -> Duration {
-        writeln!(self.0.stdin.as_mut().unwrap(), "{count}").unwrap();
+        self.time(&count.to_string())
+    }
+
+    fn time(&mut self, line: &str) -> Duration {
+        writeln!(self.0.stdin.as_mut().unwrap(), "{line}").unwrap();
         let mut response = String::new();
         BufReader::new(self.0.stdout.as_mut().unwrap()).read_line(&mut response).unwrap();
         Duration::from_nanos(response.trim().parse().unwrap())
@@ -88,12 +106,17 @@ impl Drop for Program {
 }
 
 fn library() -> PathBuf {
-    env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so")
+    subject::library("libcloudhsm_pkcs11.so")
 }
 
 impl Library {
     pub(crate) fn log_in(&self) {
         self.session.login(UserType::User, Some(&self.pin)).unwrap();
+    }
+
+    /// Makes the cheapest call that reaches an HSM.
+    pub(crate) fn round_trip(&self) {
+        self.session.generate_random_slice(&mut [0; 16]).unwrap();
     }
 
     pub(crate) fn open_session(&self) -> Session {
@@ -132,6 +155,10 @@ pub(crate) fn serve(arguments: &[String]) {
         _ => panic!("no such work"),
     };
     for line in stdin().lines() {
-        println!("{}", work(line.unwrap().parse().unwrap()).as_nanos());
+        let time = match line.unwrap().as_str() {
+            ROUND_TRIP => time_each(1000, || library.round_trip()),
+            count => work(count.parse().unwrap()),
+        };
+        println!("{}", time.as_nanos());
     }
 }

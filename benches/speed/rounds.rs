@@ -17,8 +17,19 @@ pub(crate) struct Comparison {
 
 /// A row of the table.
 pub(crate) enum Row {
-    Measured { comparison: Comparison, ours: String, theirs: String, ratio: f64, spread: (f64, f64) },
-    Skipped { what: &'static str, missing: &'static str },
+    Measured {
+        comparison: Comparison,
+        ours: String,
+        theirs: String,
+        ratio: f64,
+        spread: (f64, f64),
+        /// Our time as a multiple of an empty round trip, for a workload that waits for the network.
+        round_trips: Option<f64>,
+    },
+    Skipped {
+        what: &'static str,
+        missing: &'static str,
+    },
 }
 
 impl Comparison {
@@ -47,7 +58,7 @@ impl Comparison {
         let ours = shown(&ours);
         let theirs = shown(&theirs);
         let ratio = median(&ratios);
-        Row::Measured { comparison: self, ours, theirs, ratio, spread }
+        Row::Measured { comparison: self, ours, theirs, ratio, spread, round_trips: None }
     }
 
     /// Returns a row for a count per operation, where the peer's count is 1. Rounding to hundredths hides events that
@@ -56,7 +67,7 @@ impl Comparison {
         let ratio = (count * 100.0).round() / 100.0;
         let ours = format!("{ratio:.2}");
         let theirs = "1".to_owned();
-        Row::Measured { comparison: self, ours, theirs, ratio, spread: (ratio, ratio) }
+        Row::Measured { comparison: self, ours, theirs, ratio, spread: (ratio, ratio), round_trips: None }
     }
 
     /// Returns a row for two sizes in kilobytes.
@@ -64,7 +75,17 @@ impl Comparison {
         let [large, small] = [ours, theirs].map(|size| size as f64 / 1024.0);
         let ratio = large / small;
         let [ours, theirs] = [large, small].map(|size| format!("{size:.1} MB"));
-        Row::Measured { comparison: self, ours, theirs, ratio, spread: (ratio, ratio) }
+        Row::Measured { comparison: self, ours, theirs, ratio, spread: (ratio, ratio), round_trips: None }
+    }
+}
+
+impl Row {
+    /// Adds the median of our times, each as a multiple of the empty round trip that was measured after it.
+    pub(crate) fn with_round_trips(mut self, multiples: Vec<f64>) -> Self {
+        if let Self::Measured { round_trips, .. } = &mut self {
+            *round_trips = Some(median(&sorted(multiples.into_iter())));
+        }
+        self
     }
 }
 
@@ -77,11 +98,12 @@ pub(crate) fn time_each(times: u32, mut work: impl FnMut()) -> Duration {
 
 /// Formats the rows as a Markdown table.
 pub(crate) fn table(rows: &[Row]) -> String {
-    let mut table = "| what | ours | theirs | ratio (spread) | budget | kept |\n".to_owned();
-    table.push_str("| --- | --- | --- | --- | --- | --- |\n");
+    let mut table = "| Benchmark | Ours | Round trips | Baseline | Ratio (range) | Aim | Met |\n".to_owned();
+    table.push_str("| --- | --- | --- | --- | --- | --- | --- |\n");
     for row in rows {
         match row {
-            Row::Measured { comparison, ours, theirs, ratio, spread: (least, most) } => {
+            Row::Measured { comparison, ours, theirs, ratio, spread: (least, most), round_trips } => {
+ let round_trips = round_trips.map_or("-".to_owned(), |multiple| format!("{multiple:.1}"));
                 let Comparison { what, peer, budget, .. } = comparison;
                 let spread =
                     if least == most { String::new() } else { format!(" ({least:.3} to {most:.3})") };
@@ -91,10 +113,10 @@ pub(crate) fn table(rows: &[Row]) -> String {
                 };
                 writeln!(
                     table,
-                    "| {what} | {ours} | {theirs}, {peer} | {ratio:.3}{spread} | {budget} | {kept} |"
+                    "| {what} | {ours} | {round_trips} | {theirs}, {peer} | {ratio:.3}{spread} | {budget} | {kept} |"
                 )
             }
-            Row::Skipped { what, missing } => writeln!(table, "| {what} | skipped: no {missing} | | | | |"),
+            Row::Skipped { what, missing } => writeln!(table, "| {what} | skipped: no {missing} | | | | | |"),
         }
         .unwrap();
     }

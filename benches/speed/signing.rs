@@ -13,13 +13,14 @@ use super::rounds::{Comparison, Row, time_each};
 use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 
 /// A case's description, key type, threads, signatures per thread and round, and budget.
-type Case = (&'static str, &'static str, &'static str, u32, f64);
+type Case = (&'static str, &'static str, &'static str, u32, Option<f64>);
 
+/// ECDSA takes less time than a round trip, so it has no budget.
 const CASES: [Case; 4] = [
-    ("an RSA-2048 signature, one thread", "rsa", "1", 200, 1.0),
-    ("an RSA-2048 signature, eight threads", "rsa", "8", 50, 0.83),
-    ("an ECDSA P-256 signature, one thread", "ec", "1", 1000, 1.0),
-    ("an ECDSA P-256 signature, eight threads", "ec", "8", 400, 0.83),
+    ("an RSA-2048 signature, one thread", "rsa", "1", 200, Some(1.0)),
+    ("an RSA-2048 signature, eight threads", "rsa", "8", 50, Some(0.83)),
+    ("an ECDSA P-256 signature, one thread", "ec", "1", 1000, None),
+    ("an ECDSA P-256 signature, eight threads", "ec", "8", 400, None),
 ];
 
 /// The argument that selects [`first`].
@@ -34,10 +35,8 @@ pub(crate) fn compare() -> Vec<Row> {
     let hsms = Hsms::start(2, 98);
     let measure = |(what, key, threads, count, budget): Case| {
         let work = [key, threads];
-        let mut ours = Program::ours(&hsms, &work);
-        let mut theirs = Program::theirs(&soft_hsm, &work);
-        let comparison = Comparison { what, peer: PEER, budget: Some(budget), rounds: 9 };
-        comparison.run(|| ours.work(count), || theirs.work(count))
+        let comparison = Comparison { what, peer: PEER, budget, rounds: 9 };
+        Program::ours(&hsms, &work).compare(Program::theirs(&soft_hsm, &work), comparison, count)
     };
     let mut rows = Vec::from(CASES.map(measure));
     let mut ours = Program::ours(&hsms, &[FIRST]);

@@ -34,10 +34,18 @@ impl SoftHsm {
     /// Creates a token with `count` AES keys, or returns `None` if SoftHSM is not installed. Generating them all would
     /// take hours, so one key's file is copied.
     pub(crate) fn with_keys(count: usize) -> Option<Self> {
-        let module = MODULES.into_iter().find(|module| Path::new(module).exists())?;
         if !is_installed("softhsm2-util") || !is_installed("pkcs11-tool") {
             return None;
         }
+        let soft_hsm = Self::new()?;
+        run(soft_hsm.tool().args(["--keygen", "--key-type", "AES:32", "--label", "key"]));
+        soft_hsm.copy_key(&soft_hsm.directory.path().join("tokens"), count);
+        Some(soft_hsm)
+    }
+
+    /// Creates an empty token, or returns `None` if SoftHSM's module is not installed.
+    pub(crate) fn new() -> Option<Self> {
+        let module = MODULES.into_iter().find(|module| Path::new(module).exists())?;
         let soft_hsm = Self { directory: directory(), module };
         let tokens = soft_hsm.directory.path().join("tokens");
         fs::create_dir(&tokens).unwrap();
@@ -45,8 +53,6 @@ impl SoftHsm {
         fs::write(soft_hsm.config(), config).unwrap();
         let init = ["--init-token", "--free", "--label", "speed", "--so-pin", PIN, "--pin", PIN];
         run(soft_hsm.with_config("softhsm2-util").args(init));
-        run(soft_hsm.tool().args(["--keygen", "--key-type", "AES:32", "--label", "key"]));
-        soft_hsm.copy_key(&tokens, count);
         Some(soft_hsm)
     }
 

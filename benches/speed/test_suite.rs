@@ -1,38 +1,52 @@
 //! The operations that dominate a test suite: logins, imports and bulk encryption, under `hsmd exec` and on SoftHSM.
 
+use std::thread;
+use std::time::Duration;
+
 use cryptoki::mechanism::Mechanism;
 use cryptoki::mechanism::aead::GcmParams;
 use cryptoki::object::{Attribute, KeyType, ObjectClass};
 
+use super::process::run;
 use super::program::{Library, Program, Work};
 use super::rounds::{Comparison, Row, time_each};
 use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
+use super::subject;
 
 /// The argument that selects [`work`].
 pub(crate) const SUITE: &str = "suite";
 
-/// Each case's description, its operation, and its repetitions in a round.
-const CASES: [(&str, &str, u32); 6] = [
-    ("a logout and a login", "login", 50),
-    ("an AES session key imported", "import", 100),
-    ("a login and its first import", "first", 10),
-    ("100 MB encrypted with AES-CBC", "cbc", 1),
-    ("1 KiB encrypted with AES-GCM", "encrypt", 2000),
-    ("1 KiB decrypted with AES-GCM", "decrypt", 2000),
+/// Each case's description, its operation, its repetitions in a round, and its budget.
+const CASES: [(&str, &str, u32, Option<f64>); 8] = [
+    ("an empty round trip: 16 random bytes", "random", 2000, None),
+    ("the same after 300 ms of rest", "rest", 3, None),
+    ("a logout and a login", "login", 50, Some(1.0)),
+    ("an AES session key imported", "import", 100, Some(5.0)),
+    ("a login and its first import", "first", 10, None),
+    ("100 MB encrypted with AES-CBC", "cbc", 1, Some(1.5)),
+    ("1 KiB encrypted with AES-GCM", "encrypt", 2000, None),
+    ("1 KiB decrypted with AES-GCM", "decrypt", 2000, None),
 ];
+
+const REST: Duration = Duration::from_millis(300);
 
 pub(crate) fn compare() -> Vec<Row> {
     let Some(soft_hsm) = SoftHsm::with_keys(1) else {
         return vec![Row::Skipped { what: "a test suite's operations", missing: REQUIRED }];
     };
-    let measure = |(what, operation, count)| {
+    let measure = |(what, operation, count, budget)| {
         let work = [SUITE, operation];
-        let mut ours = Program::under_exec(&work);
-        let mut theirs = Program::theirs(&soft_hsm, &work);
-        Comparison { what, peer: PEER, budget: None, rounds: 7 }
-            .run(|| ours.work(count), || theirs.work(count))
+        let comparison = Comparison { what, peer: PEER, budget, rounds: 7 };
+        Program::under_exec(&work).compare(Program::theirs(&soft_hsm, &work), comparison, count)
     };
-    CASES.map(measure).into()
+    [start_and_end()].into_iter().chain(CASES.map(measure)).collect()
+}
+
+fn start_and_end() -> Row {
+    let ours = || time_each(10, || run(subject::program("hsmd").args(["exec", "--", "true"])));
+    let theirs = || time_each(10, || drop(SoftHsm::new()));
+    let what = "`hsmd exec -- true`, start to exit";
+    Comparison { what, peer: "`softhsm2-util --init-token`", budget: Some(1.5), rounds: 9 }.run(ours, theirs)
 }
 
 pub(crate) fn work<'a>(library: &'a Library, operation: &'a str) -> Work<'a> {
@@ -52,12 +66,20 @@ pub(crate) fn work<'a>(library: &'a Library, operation: &'a str) -> Work<'a> {
             library.log_in();
             (operation == "first").then(import);
         }
+        "random" | "rest" => library.round_trip(),
         "import" => _ = import(),
         "cbc" => _ = session.encrypt(&Mechanism::AesCbcPad([7; 16]), key, &bulk).unwrap(),
         "encrypt" => _ = session.encrypt(&gcm(&mut [0; 12]), key, &[7; 1024]).unwrap(),
         _ => assert_eq!(session.decrypt(&gcm(&mut iv), key, &ciphertext).unwrap(), [7; 1024]),
     };
-    Box::new(move |count| time_each(count, &mut once))
+    let rested = |once: &mut dyn FnMut()| {
+        thread::sleep(REST);
+        time_each(1, once)
+    };
+    Box::new(move |count| match operation {
+        "rest" => (0..count).map(|_| rested(&mut once)).sum::<Duration>() / count,
+        _ => time_each(count, &mut once),
+    })
 }
 
 fn gcm(iv: &mut [u8; 12]) -> Mechanism<'_> {
