@@ -69,3 +69,13 @@ fn a_password_after_a_misspelled_line_is_hidden_but_a_command_runs() {
         assert_eq!(output.stdout.contains("canary77"), is_alone, "{}", output.stdout);
     }
 }
+
+#[test]
+fn a_user_whom_no_responding_server_has_is_not_said_to_be_on_the_others() {
+    let script = "loginHSM PRECO admin password\nchangePswd PRECO admin password1\ny\n\
+        #! server 1 is down\ndeleteUser CU typo\nI\nI\n";
+    let stderr = run(&mut console(&["--dev", "2"]), script).stderr;
+    let hint =
+        "No server that responds has the user. If the name is right, start server 1; then: server 1, then";
+    assert!(stderr.contains(hint), "{stderr}");
+}

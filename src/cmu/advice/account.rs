@@ -24,15 +24,30 @@ pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lac
         let lines = [format!("loginHSM PRECO {first} password"), format!("changePswd PRECO {first} -hpswd")];
         return format!("The HSM is not activated yet: {}", on_each(session, lacking, &lines));
     }
-    let others: Vec<_> = session.scope().into_iter().filter(|number| !lacking.contains(number)).collect();
-    if failed.command.permission == Some(Permission::of::<DeleteUser>()) && !others.is_empty() {
-        let steps = on_each(session, &others, &[failed.about(user_type, name)]);
-        return format!("Only {} can have the user: {steps}", servers(&others));
+    let is_deletion = failed.command.permission == Some(Permission::of::<DeleteUser>());
+    let others: Vec<_> =
+        session.scope().into_iter().filter(|number| is_deletion && !lacking.contains(number)).collect();
+    let responding: Vec<_> =
+        UserLists::read(session, &others).0.into_iter().map(|(number, _)| number).collect();
+    let command = [failed.about(user_type, name)];
+    if !responding.is_empty() {
+        return format!(
+            "Only {} can have the user: {}",
+            servers(&others),
+            on_each(session, &others, &command)
+        );
     }
     if let Some(other) = users.iter().find(|user| user.name.eq_ignore_ascii_case(name)) {
         let name = shown(&other.name);
         let steps = on_each(session, lacking, &[failed.about(other.user_type, &name)]);
         return format!("There is a {} {name}: {steps}", other.user_type);
+    }
+    if !others.is_empty() {
+        let steps = on_each(session, &others, &command);
+        return format!(
+            "No server that responds has the user. If the name is right, start {}; then: {steps}",
+            servers(&others)
+        );
     }
     copy_users(session, &[UserRef::exactly(user_type, name)], lacking)
         .unwrap_or_else(|| "listUsers shows the users".to_owned())

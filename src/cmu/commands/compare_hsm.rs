@@ -39,8 +39,8 @@ The HSMs of one cluster replicate keys and certificates automatically. A key tha
 you repair it with deleteKey, syncKey or syncHSM.
 
 Credentials are compared by keyed hashes, whose key never leaves the HSMs, so they cannot be used to guess
-passwords. Only HSMs of the same clone family share that key and can be compared. A password that was hashed by an
-earlier release or with another cost counts as different (different hash parameters) until it is changed or copied.
+passwords. Only HSMs of the same clone family share that key and can be compared. A password that was hashed with
+another cost or kind of salt counts as different (different hash parameters) until it is changed or copied.
 
 The exit code is 4 if anything other than a user ID differs.",
     example: "compareHSM 0",
