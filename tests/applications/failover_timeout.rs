@@ -46,7 +46,7 @@ fn a_session_closes_while_its_hsm_hangs_and_its_keys_are_deleted_later() {
     let mut application = Application::on(&cluster);
     application.expect("generate token");
     (0..20).for_each(|count| application.expect(&format!("import-for-session key{count}")));
-    assert_eq!(session_keys(&cluster), "21", "with the transport key");
+    assert_eq!(session_keys(&cluster), "20");
     fault(&cluster, "server 0 hangs");
     let start = Instant::now();
     application.expect("close, find token");
@@ -54,6 +54,6 @@ fn a_session_closes_while_its_hsm_hangs_and_its_keys_are_deleted_later() {
     fault(&cluster, "server 0 is back");
     wait_until(|| {
         application.expect("find token");
-        session_keys(&cluster) == "1"
+        session_keys(&cluster) == "0"
     });
 }

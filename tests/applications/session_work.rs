@@ -53,6 +53,7 @@ fn a_cluster_that_persists_syncs_every_new_file_and_audit_record() {
         # Two for the login, and two for the key.
         test $(($(syncs) - before)) -ge 4
         kill -KILL %1
+        wait
         hsmd audit cluster/hsm0 | grep -c CN_GENERATE_KEY
         hsmd run cluster &
         hsmd wait cluster

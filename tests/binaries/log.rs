@@ -24,6 +24,7 @@ fn every_line_is_a_json_object() {
         assert!(message(text).is_some(), "no {text:?} in {lines:?}");
     }
     assert!(message("listening").unwrap()["hsm_id"].as_str().unwrap().starts_with("hsm-"));
+    assert_eq!(message("ready").unwrap()["target"], "hsmd::daemon");
     assert!(lines.iter().any(|line| line["call"] == "ListUsers" && line["level"] == "DEBUG"), "{lines:?}");
 }
 

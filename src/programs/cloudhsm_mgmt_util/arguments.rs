@@ -4,15 +4,15 @@ use std::io::{self, Cursor, IsTerminal};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum, value_parser};
+use clap::{ArgGroup, Parser, Subcommand, value_parser};
 use wire::Limits;
 
 use super::check::CheckArguments;
 use super::commands::CommandsArguments;
 use super::record::RecordArguments;
+use super::script::ScriptArguments;
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
-use crate::cmu::{Caution, OnRefusal};
 use crate::console::{self, Lines, Output, TerminalMode};
 use crate::generate::Artifact;
 use crate::shell::{self, OnError, Unreachable};
@@ -86,45 +86,6 @@ pub(super) struct Arguments {
     /// Print a completion script or the manual page, and exit
     #[arg(long, value_name = "KIND", group = "cluster", exclusive = true)]
     pub(super) generate: Option<Artifact>,
-}
-
-#[derive(Args)]
-pub(super) struct ScriptArguments {
-    /// Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]
-    #[arg(long, value_name = "HOW")]
-    on_error: Option<OnError>,
-
-    /// Answer yes at confirmation prompts
-    #[arg(short = 'y', long)]
-    yes: bool,
-
-    /// Answer the prompt after a server rejects a change: change nothing, or skip the servers that reject it
-    #[arg(long, value_name = "ANSWER")]
-    on_refusal: Option<RefusalAnswer>,
-}
-
-impl ScriptArguments {
-    pub(super) fn options(&self, on_error: OnError) -> SessionOptions {
-        let on_refusal = match self.on_refusal {
-            None => OnRefusal::Ask,
-            Some(RefusalAnswer::Abort) => OnRefusal::Abort,
-            Some(RefusalAnswer::Ignore) => OnRefusal::Ignore,
-        };
-        let caution = if self.yes { Caution::Taken } else { Caution::Asked };
-        SessionOptions {
-            caution,
-            on_refusal,
-            on_error: self.on_error.unwrap_or(on_error),
-            ..SessionOptions::default()
-        }
-    }
-}
-
-/// The values of `--on-refusal`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum RefusalAnswer {
-    Abort,
-    Ignore,
 }
 
 /// The subcommands, which run instead of a session.

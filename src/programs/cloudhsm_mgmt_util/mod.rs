@@ -8,6 +8,7 @@ mod dev;
 mod hsms;
 mod junit;
 mod record;
+mod script;
 mod sign;
 mod startup_failure;
 mod stray;

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use hsmd::faults::FaultSpec;
 
-use super::arguments::ScriptArguments;
 use super::hsms::{HsmArguments, Hsms};
+use super::script::ScriptArguments;
 use super::text_file::TextFile;
 use crate::console;
 use crate::shell::{OnError, Tool, code};

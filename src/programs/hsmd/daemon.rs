@@ -17,6 +17,9 @@ use hsmd::storage::directory::{self, DirectoryError};
 use monitoring::metrics::MetricsServer;
 use monitoring::notify;
 
+/// The source that log lines name. Users filter by it, so it does not follow the module's path.
+const LOG_TARGET: &str = "hsmd::daemon";
+
 /// The options of `hsmd run`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Options {
@@ -79,10 +82,10 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     let stop = CancellationToken::new();
     start_monitoring(metrics, &running, &stop);
     notify::ready(running.len());
-    tracing::info!("ready");
+    tracing::info!(target: LOG_TARGET, "ready");
     tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
     notify::stopping();
-    tracing::info!("stopping");
+    tracing::info!(target: LOG_TARGET, "stopping");
     stop.cancel();
     stop_all(running).await;
     Ok(())
@@ -114,7 +117,7 @@ async fn start_all(
             let hsm = RunningHsm::start_with(directory, start)
                 .await
                 .map_err(|error| start_error(directory, error))?;
-            tracing::info!(hsm_id = %hsm.hsm_id, address = %hsm.address, "listening");
+            tracing::info!(target: LOG_TARGET, hsm_id = %hsm.hsm_id, address = %hsm.address, "listening");
             running.push(hsm);
         }
         inject_all(&running, &options.faults)
@@ -131,7 +134,7 @@ async fn start_all(
 fn inject_all(running: &[RunningHsm], faults: &[FaultSpec]) -> Result<(), DaemonError> {
     let injectors: Vec<Injector> = running.iter().map(|hsm| Injector::of(hsm, &Handle::current())).collect();
     for fault in faults {
-        tracing::warn!("Injected fault: {fault}");
+        tracing::warn!(target: LOG_TARGET, "Injected fault: {fault}");
         faults::inject(&injectors, fault, None)
             .map_err(|error| DaemonError::Fault(fault.to_string(), error))?;
     }
@@ -152,7 +155,7 @@ fn start_error(directory: &Path, error: RunError) -> DaemonError {
 fn start_monitoring(metrics: Option<MetricsServer>, running: &[RunningHsm], stop: &CancellationToken) {
     let hsms: Vec<Probe> = running.iter().map(Probe::of).collect();
     if let Some(endpoint) = metrics {
-        tracing::info!(address = %endpoint.address, "metrics");
+        tracing::info!(target: LOG_TARGET, address = %endpoint.address, "metrics");
         tokio::spawn(endpoint.serve(hsms.clone(), stop.clone()));
     }
     let watchdog = notify::keep_watchdog(move || hsms.clone());

@@ -42,6 +42,9 @@ use crate::console;
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::plural::counted;
 
+/// The source that log lines name. Users filter by it, so it does not follow the module's path.
+const LOG_TARGET: &str = "hsmd";
+
 /// A software HSM for the CloudHSM tools and PKCS #11 applications
 #[derive(Parser)]
 #[command(name = "hsmd", version, after_help = super::with_manual(EXIT_CODES, "hsmd.md"), arg_required_else_help = true)]
@@ -232,7 +235,7 @@ fn start_log(format: LogFormat, level: LevelFilter) {
         LogFormat::Text => log.finish().with(logged).init(),
         LogFormat::Json => {
             log.json().flatten_event(true).finish().with(logged).init();
-            panic::set_hook(Box::new(|panic| tracing::error!("{panic}")));
+            panic::set_hook(Box::new(|panic| tracing::error!(target: LOG_TARGET, "{panic}")));
         }
     }
 }
@@ -241,7 +244,7 @@ fn start_log(format: LogFormat, level: LevelFilter) {
 fn report(error: &str, format: LogFormat) {
     match format {
         LogFormat::Text => drop(writeln!(stderr(), "hsmd: {error}")),
-        LogFormat::Json => tracing::error!("{error}"),
+        LogFormat::Json => tracing::error!(target: LOG_TARGET, "{error}"),
     }
 }
 
