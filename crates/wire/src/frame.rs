@@ -2,7 +2,9 @@
 //!
 //! Frames carry passwords, so each has its own buffer, which is never reallocated and is wiped on drop.
 
+use std::hint::black_box;
 use std::io;
+use std::sync::Once;
 
 use bytes::{Buf, Bytes};
 use serde::Serialize;
@@ -27,6 +29,9 @@ pub const MAX_BATCH_CALL: usize = 192 * 1024;
 
 /// The maximum size of a response.
 pub const MAX_RESPONSE: usize = 4 * 1024 * 1024;
+
+/// The length above which a frame's buffers together exceed glibc's default threshold for trimming the heap.
+const BULK_FRAME: usize = 32 * 1024;
 
 /// A stream split into frames.
 pub struct Frames<S> {
@@ -108,6 +113,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
         if length > self.limit {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "frame size too big"));
         }
+        if length > BULK_FRAME {
+            retain_freed_buffers();
+        }
         let unread = || PartialBuffer { bytes: WipedBytes::from(vec![0; length]), read: 0 };
         if !self.content.get_or_insert_with(unread).fill(&mut self.stream).await? {
             return Err(truncated_frame());
@@ -115,6 +123,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
         self.length.read = 0;
         Ok(self.content.take().map(|content| Bytes::from_owner(content.bytes)))
     }
+}
+
+/// Keeps glibc from returning the buffers of each long frame to the kernel, whose page faults would add half to the time
+/// of bulk encryption. Its threshold for that is twice the largest block that was freed so far; see mallopt(3).
+fn retain_freed_buffers() {
+    static DONE: Once = Once::new();
+    DONE.call_once(|| drop(black_box(Vec::<u8>::with_capacity(16 * BULK_FRAME))));
 }
 
 fn truncated_frame() -> io::Error {
