@@ -44,8 +44,8 @@ def sockets():
     return {target for target in targets if target.startswith("socket:")}
 
 
-def label_length(key):
-    asked = create_string_buffer(words(A.LABEL, 0, 0))
+def length(key, kind):
+    asked = create_string_buffer(words(kind, 0, 0))
     call("GetAttributeValue", session, key, asked, 1)
     return struct.unpack_from("3L", asked)[2]
 
@@ -70,12 +70,13 @@ with sends(GenerateRandom=1):
 # The value is read again if it follows its length late, as it may on a loaded machine.
 before = requests()
 for _ in range(20):
-    assert label_length(key) == len(read(key, A.LABEL))
-assert 20 <= (requests() - before)["InspectKey"] < 30
+    assert length(key, A.LABEL) == len(read(key, A.LABEL))
+    assert length(key, A.ID) == length(key, A.ID) == 0
+assert 40 <= (requests() - before)["InspectKey"] < 55
 with sends(InspectKey=5):
     read(key, A.LABEL)
     read(key, A.LABEL)
-    label_length(key)
+    length(key, A.LABEL)
     read(key, A.ID)
     read(key, A.LABEL)
 
