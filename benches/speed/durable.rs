@@ -89,7 +89,8 @@ fn count_syncs(what: &'static str, hsms: &Hsms, mut changes: impl FnMut() -> Dur
     changes();
     run(Command::new("kill").args(["-INT", &strace.0.id().to_string()]));
     wait_for_exit(strace);
-    let comparison = Comparison { what, peer: "one each", budget: Some(1.0), rounds: 1 };
+    // A commit has two phases, so that damage to the last one is detected.
+    let comparison = Comparison { what, peer: "one each", budget: Some(2.0), rounds: 1 };
     comparison.counted(f64::from(syncs(&trace)) / f64::from(CHANGES))
 }
 
