@@ -1,4 +1,4 @@
-//! What a store keeps of a decision. Nothing of a session key is stored except its handle, which is not assigned again.
+//! What a store keeps of a decision. It keeps a session key's handle, which is not assigned again, but not the key.
 
 use super::{Event, Hsm};
 use protocol::key::KeyHandle;
