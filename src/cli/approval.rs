@@ -5,7 +5,7 @@ use clap::Args;
 use super::login::{Role, role};
 use super::response::CliError;
 use super::session::Session;
-use super::token_file::ApprovalFile;
+use crate::signing::cli_file::QuorumFile;
 use clap::ValueEnum;
 use client::Error;
 use protocol::Refusal;
@@ -28,7 +28,7 @@ impl ApprovalOption {
 
 /// Submits the signatures in a token file.
 pub(super) fn submit(session: &mut Session<'_>, path: &str) -> Result<(), CliError> {
-    let file = ApprovalFile::load(path)?;
+    let file = QuorumFile::load(path)?;
     if file.signatures.is_empty() {
         return Err(CliError::new("No token signatures provided"));
     }

@@ -10,7 +10,7 @@ use super::approval::ApprovalOption;
 use super::key::{Condition, reference};
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
-use super::token_file::{ApprovalFile, RegistrationFile};
+use crate::signing::cli_file::{QuorumFile, RegistrationFile};
 use client::Coverage;
 use protocol::Refusal;
 use protocol::device::DescribePartition;
@@ -150,7 +150,7 @@ impl Generate {
             GetToken { service, name: user, key: key.as_ref().map_or(KeyHandle(0), |key| key.handle) };
         let tokens = session.run(async |cluster| cluster.tokens(key.as_ref().as_slice(), &request).await)?;
         let key = key.map(|key| reference(key.handle));
-        ApprovalFile::write(&self.token, name, key, &tokens)?;
+        QuorumFile::write(&self.token, name, key, &tokens)?;
         success(Written { path: self.token })
     }
 }

@@ -17,7 +17,11 @@ use protocol::second_factor;
 pub use crate::deprecated::private_key::*;
 
 /// An officer's private key, which is always RSA with 2048 bits.
-pub struct PrivateKey(RsaKeyPair);
+pub struct PrivateKey {
+    pair: RsaKeyPair,
+    /// The PEM label of its public key.
+    label: &'static str,
+}
 
 /// A private key file that has been read but not yet decrypted.
 pub struct PrivateKeyPem {
@@ -72,9 +76,12 @@ impl PrivateKeyPem {
     ///
     /// Fails if the file is unreadable or contains no private key.
     pub fn load(path: &str) -> Result<Self, PrivateKeyError> {
-        let content = Zeroizing::new(read(path, MAX_FILE)?);
+        Self::parse(&Zeroizing::new(read(path, MAX_FILE)?))
+    }
+
+    pub(super) fn parse(content: &[u8]) -> Result<Self, PrivateKeyError> {
         // The first block may hold EC or DSA parameters, so search all of them.
-        let blocks = pem::parse_many(pem_lines(&content).as_bytes()).map_err(|_| PrivateKeyError::NotPem)?;
+        let blocks = pem::parse_many(pem_lines(content).as_bytes()).map_err(|_| PrivateKeyError::NotPem)?;
         let key = blocks.into_iter().find(|block| block.tag().ends_with("PRIVATE KEY"));
         let key = key.ok_or(PrivateKeyError::NotPem)?;
         let encoding = match key.tag() {
@@ -126,7 +133,10 @@ impl PrivateKeyPem {
 }
 
 fn require_2048_bits(pair: RsaKeyPair) -> Result<PrivateKey, PrivateKeyError> {
-    if pair.public_modulus_len() == SIGNATURE { Ok(PrivateKey(pair)) } else { Err(PrivateKeyError::NotRsa) }
+    if pair.public_modulus_len() != SIGNATURE {
+        return Err(PrivateKeyError::NotRsa);
+    }
+    Ok(PrivateKey { pair, label: "PUBLIC KEY" })
 }
 
 impl PrivateKey {
@@ -137,7 +147,7 @@ impl PrivateKey {
     /// Fails if the cryptographic library fails.
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, PrivateKeyError> {
         let mut signature = vec![0; SIGNATURE];
-        let signed = self.0.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), message, &mut signature);
+        let signed = self.pair.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), message, &mut signature);
         signed.map(|()| signature).map_err(|_| PrivateKeyError::Unusable)
     }
 
@@ -149,7 +159,7 @@ impl PrivateKey {
     pub fn sign_digest(&self, digest: second_factor::Digest) -> Result<Vec<u8>, PrivateKeyError> {
         let mut signature = vec![0; SIGNATURE];
         let digest = Digest::import_less_safe(&digest.0, &SHA256).map_err(|_| PrivateKeyError::Unusable)?;
-        let signed = self.0.sign_digest(&RSA_PKCS1_SHA256, &digest, &mut signature);
+        let signed = self.pair.sign_digest(&RSA_PKCS1_SHA256, &digest, &mut signature);
         signed.map(|()| signature).map_err(|_| PrivateKeyError::Unusable)
     }
 
@@ -159,9 +169,18 @@ impl PrivateKey {
     ///
     /// Fails if the cryptographic library fails.
     pub fn public_pem(&self) -> Result<String, PrivateKeyError> {
-        let der = AsDer::<PublicKeyX509Der<'_>>::as_der(self.0.public_key())
-            .map_err(|_| PrivateKeyError::Unusable)?;
         let lines = EncodeConfig::new().set_line_ending(LineEnding::LF);
-        Ok(pem::encode_config(&Pem::new("PUBLIC KEY", der.as_ref()), lines))
+        Ok(pem::encode_config(&Pem::new(self.label, self.public_der()?), lines))
+    }
+
+    /// Returns the DER-encoded SubjectPublicKeyInfo.
+    pub(super) fn public_der(&self) -> Result<Vec<u8>, PrivateKeyError> {
+        let der = AsDer::<PublicKeyX509Der<'_>>::as_der(self.pair.public_key());
+        der.map(|der| der.as_ref().to_vec()).map_err(|_| PrivateKeyError::Unusable)
+    }
+
+    /// Changes the PEM label under which the public key is written.
+    pub(super) fn labelled(self, label: &'static str) -> Self {
+        Self { label, ..self }
     }
 }

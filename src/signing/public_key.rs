@@ -1,5 +1,6 @@
 //! Reads and writes public keys in PEM.
 
+use super::throwaway;
 use files::{self, AccessError, OverwriteError, Readers, pem_lines, read};
 
 pub use crate::deprecated::public_key::*;
@@ -14,6 +15,8 @@ pub enum PublicKeyError {
     NotPem,
     #[error("a private key; the public key is needed")]
     Private,
+    #[error("a throw-away key of another run, which could lock a quorum for good; use the officer's own key")]
+    Throwaway,
 }
 
 /// The maximum size of a key file, in bytes.
@@ -25,7 +28,9 @@ const MAX_FILE: u64 = 64 * 1024;
 ///
 /// Fails if a file of another kind is there, such as the private key.
 pub fn must_be_free(path: &str) -> Result<(), OverwriteError> {
-    files::must_be_free(path, "a public key", |_| load(path).is_ok())
+    files::must_be_free(path, "a public key", |_| {
+        matches!(load(path), Ok(_) | Err(PublicKeyError::Throwaway))
+    })
 }
 
 /// Writes a public key in PEM.
@@ -50,7 +55,7 @@ pub fn load(path: &str) -> Result<Vec<u8>, PublicKeyError> {
 ///
 /// # Errors
 ///
-/// Fails if the text is not a public key.
+/// Fails if the text is not a public key, or is a throw-away key that this process has not signed with.
 pub fn parse(content: impl AsRef<[u8]>) -> Result<Vec<u8>, PublicKeyError> {
     let lines = pem_lines(content.as_ref());
     if lines.contains("PRIVATE KEY-----") {
@@ -58,6 +63,9 @@ pub fn parse(content: impl AsRef<[u8]>) -> Result<Vec<u8>, PublicKeyError> {
     }
     match pem::parse(lines.as_bytes()) {
         Ok(block) if block.tag() == "PUBLIC KEY" => Ok(block.into_contents()),
+        Ok(block) if block.tag() == throwaway::LABEL => Some(block.into_contents())
+            .filter(|der| throwaway::is_in_use(der))
+            .ok_or(PublicKeyError::Throwaway),
         Ok(_) | Err(_) => Err(PublicKeyError::NotPem),
     }
 }

@@ -1,7 +1,7 @@
 //! Signs a registration token, quorum tokens or authentication data offline. The kind is detected from the file's
 //! contents.
 
-use std::path::Path;
+use std::path;
 use std::{fmt, fs};
 
 use super::approval::{ApprovalError, ApprovalFile, Approver, MAX_APPROVALS, MAX_FILE};
@@ -187,7 +187,7 @@ impl SigningJob {
     fn approval_with(&self, out: &str) -> Result<Option<(&str, String)>, SignError> {
         let Some((path, approver)) = &self.approval else { return Ok(None) };
         let approver = Approver { file: out.to_owned(), ..approver.clone() };
-        if !Path::new(path).exists() {
+        if !files::exists(path) {
             let file = ApprovalFile { token_file: self.file.clone(), approvers: vec![approver] };
             return Ok(Some((path, file.to_text())));
         }
@@ -218,11 +218,12 @@ fn is_authdata(content: &[u8]) -> bool {
         || serde_json::from_str::<serde_json::Map<_, _>>(&text).is_ok_and(|map| !map.is_empty())
 }
 
-fn is_same_file(one: &str, other: &str) -> bool {
+pub(super) fn is_same_file(one: &str, other: &str) -> bool {
     match (fs::canonicalize(one), fs::canonicalize(other)) {
         (Ok(one), Ok(other)) => one == other,
         (Ok(_), Err(_)) | (Err(_), Ok(_)) => false,
-        (Err(_), Err(_)) => one == other,
+        // Neither exists yet, or both are in a scratch directory.
+        (Err(_), Err(_)) => path::absolute(one).ok() == path::absolute(other).ok(),
     }
 }
 
@@ -240,7 +241,8 @@ impl fmt::Display for SigningInput {
     }
 }
 
-fn describe(token: &Token) -> String {
+/// Returns the line that tells an officer what a token is for.
+pub(super) fn describe(token: &Token) -> String {
     let about = &token.about;
     let number = about.service.number();
     let name = about.service.name();

@@ -15,6 +15,8 @@ pub(crate) enum Directive<'a> {
     Setup(&'a str),
     /// `file public.pem`
     File(&'a str),
+    /// `sign --officer officer1 authdata`
+    Sign(&'a str),
     /// `clone 2`
     Clone(u32),
     /// `tool key_mgmt_util`, `tool key_mgmt_util on clone`
@@ -22,13 +24,14 @@ pub(crate) enum Directive<'a> {
 }
 
 /// The keyword and the syntax of each directive.
-const FORMS: [(&str, &str); 7] = [
+const FORMS: [(&str, &str); 8] = [
     ("server", "server N FAULT; `hsmd fault --help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),
     ("setup", "setup COMMAND"),
     ("cluster", "cluster N [hsm1.medium | hsm2m.medium FIPS | hsm2m.medium NON_FIPS]"),
     ("clone", "clone N"),
     ("file", "file PATH"),
+    ("sign", "sign --officer NAME | --key FILE [OPTIONS] FILE"),
     ("tool", "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]"),
 ];
 
@@ -65,6 +68,7 @@ impl<'a> Directive<'a> {
             ["setup", _, ..] => Self::Setup(text.trim_start().strip_prefix("setup")?.trim()),
             ["cluster", nodes, kind @ ..] => Self::Cluster(nodes.parse().ok()?, TypeArguments::parse(kind)?),
             ["file", _, ..] => Self::File(text.trim_start().strip_prefix("file")?.trim()),
+            ["sign", _, ..] => Self::Sign(text),
             ["clone", nodes] => Self::Clone(nodes.parse().ok()?),
             ["tool", name] => Self::Tool(Tool::named(name)?, None),
             ["tool", name, "on", "original"] => Self::Tool(Tool::named(name)?, Some(Site::Original)),

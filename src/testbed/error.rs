@@ -42,6 +42,8 @@ pub enum TestbedError {
     ServerMode,
     #[error("the set-up command failed:\n{0}")]
     SetupFailed(String),
+    #[error(transparent)]
+    Sign(Box<dyn std::error::Error + Send + Sync>),
     #[error("{0}: {1}")]
     In(String, Box<Self>),
 }

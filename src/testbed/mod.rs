@@ -9,6 +9,7 @@ mod piped;
 mod programs;
 mod session;
 mod setup;
+mod sign;
 mod start;
 
 use std::cell::{Cell, OnceCell, RefCell};
@@ -118,6 +119,7 @@ impl Testbed {
             }
             Directive::Setup(line) => self.set_up_line(line),
             Directive::Fault(fault) => self.inject(&fault),
+            Directive::Sign(line) => self.sign(line).map(drop),
         }
     }
 

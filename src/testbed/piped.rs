@@ -163,9 +163,15 @@ impl Listener {
                 console::report(&format!("FAULT ON PURPOSE: {fault}"));
                 Ok(None)
             }
-            Directive::Fault(_) | Directive::File(_) | Directive::Cluster(..) | Directive::Setup(_) => {
-                self.testbed.run_directive(text).map(|()| None)
+            Directive::Sign(line) if self.driver == Driver::Person => {
+                console::report(self.testbed.sign(line)?.trim_end());
+                Ok(None)
             }
+            Directive::Fault(_)
+            | Directive::File(_)
+            | Directive::Cluster(..)
+            | Directive::Setup(_)
+            | Directive::Sign(_) => self.testbed.run_directive(text).map(|()| None),
         }
     }
 

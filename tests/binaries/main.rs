@@ -42,6 +42,7 @@ mod quorum_and_mfa;
 mod rejected_keys;
 mod replication;
 mod script;
+mod sign_directive;
 mod signatures;
 mod startup;
 mod storage_failures;

@@ -35,7 +35,7 @@ const LAYERS: &[Layer] = &[
     Layer { name: "kmu", uses: "command common console sanitize outcome session signing" },
     Layer { name: "cli", uses: "common console sanitize outcome signing successor waiting" },
     Layer { name: "shell", uses: "cli cmu command console sanitize kmu outcome successor" },
-    Layer { name: "testbed", uses: "cli cmu console dev kmu outcome shell" },
+    Layer { name: "testbed", uses: "cli cmu console dev kmu outcome shell signing" },
     Layer { name: "transcript", uses: "cli cmu command console kmu outcome shell testbed" },
     Layer {
         name: "translate",
@@ -43,7 +43,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "programs",
-        uses: "arguments cli cmu command command_log configure console dev generate kmu outcome plural shell signing testbed transcript translate",
+        uses: "arguments cli cmu command command_log configure console dev generate kmu outcome plural sanitize shell signing testbed transcript translate",
     },
     Layer { name: "bin", uses: "configure programs" },
 ];

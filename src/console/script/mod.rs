@@ -289,7 +289,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn answer(&mut self, prompt: &str) -> Input<String> {
         // Redact the answer, because the line may have been meant as a command with a password.
-        self.read_input(prompt, |_| true, self.redact)
+        self.read_input(prompt, |line| !starts_with_hash(line), self.redact)
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {

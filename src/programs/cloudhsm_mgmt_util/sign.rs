@@ -1,23 +1,25 @@
 //! The `sign` subcommand, which signs offline without openssl.
 
 use clap::Args;
+use clap::error::ErrorKind;
 use client::interrupt::Interrupt;
 use protocol::Secret;
-use protocol::user::UserType;
 
 use super::text;
 use crate::command::CompletionData;
 use crate::console::{self, Input};
-use crate::signing::approval::Approver;
+use crate::sanitize::printed;
 use crate::signing::private_key::{PrivateKey, PrivateKeyError, PrivateKeyPem};
-use crate::signing::public_key;
-use crate::signing::sign::SigningJob;
+use crate::signing::request::SignOptions;
 
-/// Sign a registration token, a token from getToken, or authentication data, without a connection
+/// Sign a registration token, a quorum token or authentication data of any of the tools, without a connection
 ///
 /// The kind of FILE is detected from its contents. A token's signature is written to a file beside it. For
-/// authentication data, the signatures and the public key are written into the file itself. openssl produces the same
-/// signatures.
+/// authentication data, the signatures and the public key are written into the file itself. The token files of
+/// cloudhsm-cli also hold their own signatures. openssl produces the same signatures.
+///
+/// On a test cluster, a script or a transcript signs with the directive `#! sign`, which has these options. It also takes
+/// `--officer NAME` in place of --key, for a throw-away key.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct SignArguments {
@@ -25,29 +27,8 @@ pub(super) struct SignArguments {
     #[arg(long, value_name = "FILE")]
     key: String,
 
-    /// The signature file [default: FILE.sig, with --approval FILE.NAME.sig]
-    #[arg(long, value_name = "FILE")]
-    out: Option<String>,
-
-    /// Add the signature to this approval file, which is created if it does not exist
-    #[arg(long, value_name = "FILE", requires = "approver")]
-    approval: Option<String>,
-
-    /// The name of the approving user
-    #[arg(long, value_name = "NAME", requires = "approval")]
-    approver: Option<String>,
-
-    /// The approver's type: CO or CU
-    #[arg(long = "type", value_name = "TYPE", default_value = "CO", requires = "approver", value_parser = approver_type)]
-    user_type: UserType,
-
-    /// Also write the public key to this file, in PEM
-    #[arg(long, value_name = "FILE")]
-    public_key: Option<String>,
-
-    /// The file to sign
-    #[arg(value_name = "FILE")]
-    file: String,
+    #[command(flatten)]
+    options: SignOptions,
 }
 
 const EXAMPLES: &str = "\
@@ -55,6 +36,7 @@ Examples:
   cloudhsm_mgmt_util sign --key o1.key --public-key o1.pub o1.token
   cloudhsm_mgmt_util sign --key o2.key --approval a.txt --approver o2 t
   cloudhsm_mgmt_util sign --key o1.key authdata
+  cloudhsm_mgmt_util sign --key o2.key --approver o2 token.json
 
 Exit codes:
   0  signed
@@ -64,22 +46,15 @@ Exit codes:
 impl SignArguments {
     /// Signs the file, and prints what was signed and where the signature is.
     pub(super) fn run(self) -> Result<(), String> {
-        let approver = |name| Approver { user_type: self.user_type, name, file: String::new() };
-        let approval = self.approval.zip(self.approver.map(approver));
-        let job = SigningJob { file: self.file, out: self.out, approval };
-        if let Some(path) = &self.public_key {
-            public_key::must_be_free(path).map_err(|reason| format!("cannot write {path}: {reason}"))?;
-        }
-        let input = job.read().map_err(text)?;
+        let request = match self.options.read() {
+            Err(error) if error.is_usage() => {
+                clap::Error::raw(ErrorKind::MissingRequiredArgument, format!("{error}\n")).exit()
+            }
+            request => request.map_err(text)?,
+        };
         // Show what will be signed before prompting, because entering the passphrase is the consent to sign it.
-        super::print(&input.to_string());
-        let key = open(&self.key)?;
-        super::print(&job.sign(&input, &key).map_err(text)?);
-        if let Some(path) = &self.public_key {
-            let pem = key.public_pem().map_err(text)?;
-            public_key::write(path, &pem).map_err(|reason| format!("cannot write {path}: {reason}"))?;
-            super::print(&format!("Public key written to {path}\n"));
-        }
+        super::print(&printed(&request.to_string()));
+        super::print(&request.sign(&open(&self.key)?).map_err(text)?);
         Ok(())
     }
 }
@@ -98,13 +73,5 @@ fn prompt_for_passphrase(path: &str) -> Result<Secret, String> {
     match console.secret(&format!("Enter pass phrase for {path}:")) {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted | Input::Ended => Err(format!("{path}: no pass phrase")),
-    }
-}
-
-fn approver_type(word: &str) -> Result<UserType, String> {
-    match word {
-        "CO" => Ok(UserType::Co),
-        "CU" => Ok(UserType::Cu),
-        _ => Err("expected CO or CU".to_owned()),
     }
 }

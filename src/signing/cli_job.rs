@@ -1,0 +1,139 @@
+//! Signs the token files of `cloudhsm-cli`, which hold their own signatures.
+
+use std::fmt;
+
+use data_encoding::BASE64;
+use serde_json::Value;
+
+use super::approval::Approver;
+use super::cli_file::{self, Approval, CliFileError, DigestFile, QuorumFile, RegistrationFile};
+use super::private_key::{PrivateKey, PrivateKeyError};
+use super::sign::describe;
+use protocol::quorum::{MAX_REGISTRATION_TOKEN, Token};
+use protocol::user::UserType;
+
+/// A file that has been read and checked, and the path of its signed version.
+pub(super) struct CliJob {
+    content: Content,
+    out: String,
+}
+
+enum Content {
+    Digests(DigestFile),
+    Registration(RegistrationFile),
+    Quorum(QuorumFile, Approver),
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CliJobError {
+    #[error(transparent)]
+    File(#[from] CliFileError),
+    #[error(transparent)]
+    Key(#[from] PrivateKeyError),
+    #[error("{0}: a quorum token needs --approver NAME")]
+    NoApprover(String),
+    #[error("{0}: has nothing to sign")]
+    Empty(String),
+    #[error("{0}: approval_data is not a registration token")]
+    NotRegistration(String),
+}
+
+impl CliJob {
+    pub(super) fn read(path: &str, out: &str, approver: Option<Approver>) -> Result<Self, CliJobError> {
+        let json: Value = cli_file::load(path)?;
+        let content = match json.pointer("/tokens/0") {
+            None if json.get("tokens").is_some() => return Err(CliJobError::Empty(path.to_owned())),
+            None => {
+                let approver = approver.ok_or_else(|| CliJobError::NoApprover(path.to_owned()))?;
+                Content::Quorum(read_quorum(path, out)?, approver)
+            }
+            Some(first) if first.get("approval_data").is_some() => {
+                Content::Registration(read_registration(path)?)
+            }
+            Some(_) => {
+                let file = DigestFile::load(path)?;
+                file.tokens.iter().try_for_each(|value| value.digest().map(drop))?;
+                Content::Digests(file)
+            }
+        };
+        cli_file::must_be_free(out)?;
+        Ok(Self { content, out: out.to_owned() })
+    }
+
+    pub(super) fn is_approval(&self) -> bool {
+        matches!(self.content, Content::Quorum(..))
+    }
+
+    /// Writes the signed file, and returns a line that says so.
+    pub(super) fn sign(self, key: &PrivateKey) -> Result<String, CliJobError> {
+        let Self { content, out } = self;
+        match content {
+            Content::Digests(mut file) => {
+                for value in &mut file.tokens {
+                    value.signed = BASE64.encode(&key.sign_digest(value.digest()?)?);
+                }
+                cli_file::save(&out, &file)?;
+            }
+            Content::Registration(mut file) => {
+                for value in &mut file.tokens {
+                    value.signed = BASE64.encode(&key.sign(&value.checked_data()?)?);
+                }
+                cli_file::save(&out, &file)?;
+            }
+            Content::Quorum(mut file, Approver { user_type, name: username, .. }) => {
+                let role = if user_type == UserType::Cu { "crypto-user" } else { "admin" };
+                let signature = BASE64.encode(&key.sign(&file.checked_data()?)?);
+                file.signatures.retain(|earlier| {
+                    !(earlier.username.eq_ignore_ascii_case(&username)
+                        && earlier.role.eq_ignore_ascii_case(role))
+                });
+                file.signatures.push(Approval { username, role: role.to_owned(), signature });
+                cli_file::save(&out, &file)?;
+                return Ok(format!("Approval written to {out}\n"));
+            }
+        }
+        Ok(format!("Signature written to {out}\n"))
+    }
+}
+
+/// Reads a quorum file, with the signatures that `out` has already collected for the same token.
+fn read_quorum(path: &str, out: &str) -> Result<QuorumFile, CliFileError> {
+    let mut file = QuorumFile::load(path)?;
+    file.checked_data()?;
+    let collected = QuorumFile::load(out).ok().filter(|collected| collected.token == file.token);
+    for approval in collected.into_iter().flat_map(|collected| collected.signatures) {
+        file.signatures.retain(|own| (&own.username, &own.role) != (&approval.username, &approval.role));
+        file.signatures.push(approval);
+    }
+    Ok(file)
+}
+
+fn read_registration(path: &str) -> Result<RegistrationFile, CliJobError> {
+    let file: RegistrationFile = cli_file::load(path)?;
+    for value in &file.tokens {
+        let data = value.checked_data()?;
+        // Otherwise an officer could be made to approve an operation while seeming to register.
+        if Token::begins(&data) || data.len() > MAX_REGISTRATION_TOKEN {
+            return Err(CliJobError::NotRegistration(path.to_owned()));
+        }
+    }
+    Ok(file)
+}
+
+impl fmt::Display for CliJob {
+    /// Describes what the officer is about to sign, one item per line.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.content {
+            Content::Digests(_) => writeln!(f, "MFA token of cloudhsm-cli"),
+            Content::Registration(_) => writeln!(f, "Registration token of cloudhsm-cli"),
+            Content::Quorum(file, _) => match Token::parse_file(&file.tokens().unwrap_or_default()) {
+                Ok(tokens) => tokens.iter().try_for_each(|token| f.write_str(&describe(token))),
+                // AWS's HSMs have another token format.
+                Err(_) => {
+                    let service = file.service.as_deref().unwrap_or("not stated");
+                    writeln!(f, "Token in an unknown format; its service, according to the file: {service:?}")
+                }
+            },
+        }
+    }
+}

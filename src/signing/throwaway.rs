@@ -1,0 +1,84 @@
+//! The throw-away keys of officers on test clusters.
+//!
+//! On any other cluster, such a key could lock a quorum for good. That is an easy mistake: a rehearsal leaves the public
+//! key and its signed registration token behind, under the very names that the runbook uses. So the public key has a PEM
+//! label of its own, which other programs reject, and which this one accepts only if it has signed with that key. It signs
+//! only on a test cluster, and no run of a program mixes test clusters with others.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use aws_lc_rs::encoding::{AsDer, Pkcs8V1Der};
+use aws_lc_rs::rsa::{KeyPair, KeySize};
+use pem::Pem;
+use tempfile::NamedTempFile;
+
+use super::private_key::{PrivateKey, PrivateKeyError, PrivateKeyPem};
+use files::os_error_text;
+
+/// The PEM label of a throw-away key's public half.
+pub(super) const LABEL: &str = "THROWAWAY PUBLIC KEY";
+
+/// The directory of the keys, inside that of a cluster.
+const DIRECTORY: &str = "officers";
+
+/// The keys that this process has used, by their file, or by their name if the cluster has no directory. Such clusters
+/// share their keys, because generating one is slow.
+static KEYS: Mutex<BTreeMap<PathBuf, Arc<PrivateKey>>> = Mutex::new(BTreeMap::new());
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ThrowawayError {
+    #[error(transparent)]
+    Key(#[from] PrivateKeyError),
+    #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
+    File(PathBuf, io::Error),
+}
+
+/// Returns an officer's key, which is generated on first use. A cluster with a directory keeps it there, so that it
+/// lasts as long as the quorum that depends on it. `name` must be a valid user name.
+pub(crate) fn key(name: &str, cluster: Option<&Path>) -> Result<Arc<PrivateKey>, ThrowawayError> {
+    let directory = cluster.map(|cluster| cluster.join(DIRECTORY));
+    let path = directory.clone().unwrap_or_default().join(format!("{}.key", name.to_ascii_lowercase()));
+    let mut keys = KEYS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(key) = keys.get(&path) {
+        return Ok(Arc::clone(key));
+    }
+    let pem = match &directory {
+        Some(directory) => stored(directory, &path)?,
+        None => generate()?,
+    };
+    let key = Arc::new(PrivateKeyPem::parse(pem.as_bytes())?.open(None)?.labelled(LABEL));
+    keys.insert(path, Arc::clone(&key));
+    Ok(key)
+}
+
+/// Returns whether this process has the throw-away key with this public half.
+pub(super) fn is_in_use(public_der: &[u8]) -> bool {
+    let keys = KEYS.lock().unwrap_or_else(PoisonError::into_inner);
+    keys.values().any(|key| key.public_der().is_ok_and(|der| der == public_der))
+}
+
+fn stored(directory: &Path, path: &Path) -> Result<String, ThrowawayError> {
+    let failed = |error| ThrowawayError::File(path.to_owned(), error);
+    if !path.exists() {
+        fs::create_dir_all(directory).map_err(failed)?;
+        let mut file = NamedTempFile::new_in(directory).map_err(failed)?;
+        file.write_all(generate()?.as_bytes()).and_then(|()| file.as_file().sync_all()).map_err(failed)?;
+        // Another program on this cluster may have been faster. Then its key counts.
+        if let Err(lost) = file.persist_noclobber(path)
+            && lost.error.kind() != io::ErrorKind::AlreadyExists
+        {
+            return Err(failed(lost.error));
+        }
+    }
+    fs::read_to_string(path).map_err(failed)
+}
+
+fn generate() -> Result<String, PrivateKeyError> {
+    let pair = KeyPair::generate(KeySize::Rsa2048).map_err(|_| PrivateKeyError::Unusable)?;
+    let pkcs8 = AsDer::<Pkcs8V1Der<'_>>::as_der(&pair).map_err(|_| PrivateKeyError::Unusable)?;
+    Ok(pem::encode(&Pem::new("PRIVATE KEY", pkcs8.as_ref())))
+}
