@@ -29,6 +29,7 @@ mod record;
 mod repair;
 mod report;
 mod rules;
+mod run;
 mod second_factor;
 mod session;
 mod steps;

@@ -1,22 +1,18 @@
 //! The session in which commands run: the cluster, the console, and the servers in scope.
 
-use std::borrow::Cow;
 use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
-use super::advice::advice;
 use super::commands::enable_e2e::limited_lines;
-use super::failure_summary::summarize_failure;
 use super::key_source::KeySource;
-use super::password::{FdOffsets, PASSWORD};
-use super::{COMMANDS, Command, Outcome, Stop, Tally};
-use crate::command::{CompletionData, PROMPTED, UsageError};
+use super::password::FdOffsets;
+use super::{Stop, Tally};
+use crate::command::CompletionData;
 use crate::common::IssuedToken;
 use crate::console::{Console, Input};
-use crate::outcome::ErrorKind;
 use crate::session::SessionCore;
 use client::cluster::{Cluster, Dial, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult};
 use client::interrupt::Interrupt;
@@ -210,53 +206,6 @@ impl<'a> Session<'a> {
         self.interrupt.clear();
         self.tally.clear();
         self.remark = None;
-    }
-
-    /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
-    pub fn run(&mut self, command: &Command, arguments: &str) -> Outcome {
-        let name = command.name;
-        let arguments = &*self.with_password_prompt(command, arguments);
-        let stop = match COMMANDS.read(command, arguments) {
-            Ok(action) => action.run(self).err(),
-            Err(usage) => {
-                self.console.print(&format!("{name} failed: {usage}\nSyntax: {}\n", command.syntax()));
-                self.fail(ErrorKind::Usage, &format!("{name} failed: {usage}"));
-                return Outcome::Failed;
-            }
-        };
-        let Some(stop) = stop else { return Outcome::Done };
-        self.console.print(&stop.text(name));
-        let outcome = self.tally.refine(stop.outcome(), &self.scope());
-        for line in summarize_failure(name, &stop, outcome, &self.tally) {
-            self.fail(ErrorKind::Execution, &line);
-        }
-        if matches!(stop, Stop::Unchanged) {
-            self.console.hint(NOTHING_CHANGED);
-        }
-        if let Some(advice) = advice(self, command, arguments) {
-            self.console.hint(&advice);
-        }
-        if let Some(remark) = self.remark.take() {
-            self.console.hint(&remark);
-        }
-        outcome
-    }
-
-    /// Explains how to leave limited commands mode, if the session has started in it.
-    pub fn hint_at_limited_mode(&mut self) {
-        if let Some(advice) = super::advice::for_limited_server(self) {
-            self.console.hint(&advice);
-        }
-    }
-
-    /// Appends `-hpswd` to the arguments if only the password is missing and a person is typing.
-    fn with_password_prompt<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
-        match COMMANDS.read(command, arguments) {
-            Err(UsageError::Missing(what)) if what == PASSWORD.what && self.console.has_person() => {
-                format!("{arguments} {PROMPTED}").into()
-            }
-            Ok(_) | Err(_) => arguments.into(),
-        }
     }
 
     /// Reconnects to those of these servers that have lost their connection, and prints who has to log in again.
