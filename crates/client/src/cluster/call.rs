@@ -69,7 +69,9 @@ impl Cluster {
         number: usize,
         request: &PreparedRequest<O>,
     ) -> CallFuture {
-        self.call_reserving::<O, K>(number, request, None)
+        // HSMs do not count a retaken reservation, and an unordered request has nothing to reserve.
+        let reservation = (self.is_uncounted && !request.is_ordered).then_some(Reservation::Retake);
+        self.call_reserving::<O, K>(number, request, reservation)
     }
 
     pub(super) fn call_reserving<O: Operation, K: RoundKind<O>>(

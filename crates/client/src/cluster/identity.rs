@@ -57,6 +57,14 @@ impl Cluster {
     }
 }
 
+impl Server {
+    /// Returns whether both servers have proved to belong to different clusters, such as a cluster and its clone.
+    #[must_use]
+    pub fn is_foreign_to(&self, other: &Self) -> bool {
+        self.identity().zip(other.identity()).is_some_and(|(own, other)| own.matches(other) == Some(false))
+    }
+}
+
 impl OpenOutcome {
     /// Turns a connection that leads outside the pinned cluster into a failure.
     pub(super) fn within(mut self, pinned: Option<&ClusterIdentity>) -> Self {

@@ -114,6 +114,8 @@ pub struct Cluster {
     pub(crate) approved: Vec<Vec<u8>>,
     /// The only cluster that new connections may lead to.
     pub(crate) pinned: Option<ClusterIdentity>,
+    /// Whether the current requests are [uncounted](Self::uncounted).
+    is_uncounted: bool,
 }
 
 /// The outcome of reconnecting to a server.
@@ -147,6 +149,7 @@ impl Cluster {
             was_logged_out: false,
             approved: Vec::new(),
             pinned: None,
+            is_uncounted: false,
         }
     }
 
@@ -337,6 +340,15 @@ impl Cluster {
             }
         }
         Ok(read)
+    }
+
+    /// Runs `work`, whose reads and logins do not count toward an injected fault's `after N`. This is for requests that
+    /// depend on who is watching, such as those for a warning: N must denote the same request with and without them.
+    pub async fn uncounted<T>(&mut self, work: impl AsyncFnOnce(&mut Self) -> T) -> T {
+        let previous = std::mem::replace(&mut self.is_uncounted, true);
+        let result = work(self).await;
+        self.is_uncounted = previous;
+        result
     }
 
     /// Replaces the interrupt that cancels calls, and returns the previous one.

@@ -52,7 +52,11 @@ impl Cluster {
 
     /// Repeats the kept login on a server. `None` if there is none, or if it has ended. A refused login is never tried
     /// again, because the HSM counts wrong passwords.
-    pub(super) async fn resume_login(&mut self, number: usize) -> ServerResult<Option<LoggedInUser>> {
+    ///
+    /// # Errors
+    ///
+    /// If the server does not respond.
+    pub async fn resume_login(&mut self, number: usize) -> ServerResult<Option<LoggedInUser>> {
         self.check_other_logins(number).await;
         let Some(kept) = self.kept_logins.get(&number) else { return Ok(None) };
         match self.repeat_login(number, kept.login.clone(), kept.began).await {
