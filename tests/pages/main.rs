@@ -23,7 +23,8 @@ use page::Page;
 /// The lines that are not run, each with the reason.
 const NOT_RUN: &[(&str, &str)] = &[
     ("cargo build --release", "cargo has built the programs under test"),
-    ("export PATH=\"$PWD/target/release:$PATH\"", "the programs under test are in the path already"),
+    ("cargo build", "cargo has built the programs under test"),
+    ("export PATH=\"$PWD/target/debug:$PATH\"", "the programs under test are in the path already"),
     ("export PATH=\"/opt/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
     ("tests/run", "runs this test"),
     (".ci/run", "runs this test"),

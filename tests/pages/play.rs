@@ -95,7 +95,7 @@ impl Sandbox {
         localized = localized.replace("/tmp/", &format!("{}/", self.home));
         localized = localized.replace("/opt/cloudhsm/bin/", "").replace(ETC, &format!("{}{ETC}", self.home));
         localized = localized.replace("/opt/cloudhsm/lib/libcloudhsm_pkcs11.so", &library());
-        localized.replace("$PWD/target/release/libcloudhsm_pkcs11.so", &library())
+        localized.replace("$PWD/target/debug/libcloudhsm_pkcs11.so", &library())
     }
 
     /// Rewrites output back to the documented networks and paths.

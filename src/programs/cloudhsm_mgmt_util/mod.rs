@@ -146,9 +146,15 @@ fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
     }
 }
 
+/// Returns the definition of the command line, from which its documentation is generated.
+#[must_use]
+pub fn command() -> clap::Command {
+    Arguments::command()
+}
+
 fn print_artifact(artifact: Artifact) -> Result<(), String> {
-    let content = generate(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())
-        .map_err(text)?;
+    let content =
+        generate(command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt()).map_err(text)?;
     console::write_stdout(&content).map_err(text)
 }
 
