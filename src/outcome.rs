@@ -127,7 +127,9 @@ impl CommandResult {
     /// Records a random value as it is printed, possibly on several lines.
     pub(crate) fn random(&mut self, name: &'static str, text: &str) {
         let text = text.trim();
-        let text = text.strip_prefix("0x").unwrap_or(text);
+        // Base64 may begin with 0x, too.
+        let is_hexadecimal = |digits: &&str| digits.chars().all(|it| it.is_ascii_hexdigit() || it == '\n');
+        let text = text.strip_prefix("0x").filter(is_hexadecimal).unwrap_or(text);
         if !text.is_empty() {
             self.unstable.push(Unstable::Random { name, text: text.to_owned() });
         }

@@ -16,6 +16,7 @@ mod earlier_wording;
 mod journal;
 pub(crate) mod line;
 mod mask;
+mod numbered;
 mod on_cluster;
 mod part;
 mod password;

@@ -1,11 +1,17 @@
 //! The wildcards of an expected line: `[..]` matches any text, `[=name]` the same text everywhere, and `[\]` no text.
+//! A [numbered](super::numbered) name has further conditions.
 
 use std::collections::HashMap;
+
+use super::numbered::{self, Numbered};
 
 /// Matches no text. It keeps output that looks like a comment, a prompt or a wildcard from being read as one.
 pub(super) const ESCAPE: &str = "[\\]";
 
 pub(super) const ANY: &str = "[..]";
+
+/// The number of places at which a wildcard may end. The limit keeps matching linear.
+const MAX_SPLITS: usize = 100;
 
 /// The value of each name, which is bound by the first line that uses the name.
 #[derive(Default)]
@@ -13,6 +19,7 @@ pub(super) struct Bindings {
     values: HashMap<String, String>,
     /// The names in the order of their binding.
     order: Vec<String>,
+    numbered: Numbered,
 }
 
 enum Token<'a> {
@@ -33,7 +40,7 @@ impl Bindings {
         let has_succeeded = work(self);
         if !has_succeeded {
             for name in self.order.split_off(before) {
-                self.values.remove(&name);
+                self.values.remove(&name).iter().for_each(|value| self.numbered.remove(&name, value));
             }
         }
         has_succeeded
@@ -52,20 +59,35 @@ impl Bindings {
                 tokens = rest;
                 continue;
             }
-            let known: Vec<&str> = rest.iter().map_while(|token| self.known(token)).collect();
-            tokens = rest.get(known.len()..)?;
-            let following = known.concat();
-            let (value, after) = match tokens {
-                [] => (line.strip_suffix(&following)?, ""),
-                _ => line.split_once(&following)?,
-            };
+            let following;
+            (following, tokens) = self.known_text(rest);
+            // A wildcard also takes the text that the next one may not have.
+            let suits_next = |after: &str| self.suits(tokens, after);
+            let (value, after) = splits(line, &following, tokens)
+                .find(|(value, after)| first.may_be(value) && suits_next(after))?;
             if let Token::Named(name) = first {
+                self.numbered.insert(name, value).then_some(())?;
                 self.values.insert((*name).to_owned(), value.to_owned());
                 self.order.push((*name).to_owned());
             }
             line = after;
         }
         line.is_empty().then_some(())
+    }
+
+    /// Returns whether the line can begin with a value for the first of these tokens.
+    fn suits(&self, tokens: &[Token<'_>], line: &str) -> bool {
+        let Some((first, rest)) = tokens.split_first().filter(|(first, _)| first.has_form()) else {
+            return true;
+        };
+        let (following, rest) = self.known_text(rest);
+        splits(line, &following, rest).any(|(value, _)| first.may_be(value))
+    }
+
+    /// Returns the text of the tokens before the next open wildcard, and the tokens from there on.
+    fn known_text<'t, 'a>(&self, tokens: &'t [Token<'a>]) -> (String, &'t [Token<'a>]) {
+        let known: Vec<&str> = tokens.iter().map_while(|token| self.known(token)).collect();
+        (known.concat(), tokens.get(known.len()..).unwrap_or_default())
     }
 
     fn known<'a>(&'a self, token: &Token<'a>) -> Option<&'a str> {
@@ -75,6 +97,33 @@ impl Bindings {
             Token::Named(name) => self.values.get(*name).map(String::as_str),
         }
     }
+}
+
+impl Token<'_> {
+    fn has_form(&self) -> bool {
+        matches!(self, Self::Named(name) if numbered::is_numbered(name))
+    }
+
+    fn may_be(&self, value: &str) -> bool {
+        match self {
+            Self::Text(_) | Self::Any => true,
+            Self::Named(name) => numbered::has_form(name, value),
+        }
+    }
+}
+
+/// Returns the ways to split a line into a wildcard's value, the text that follows it, and the rest for the `later` tokens.
+/// The shortest value comes first.
+fn splits<'l>(
+    line: &'l str,
+    following: &str,
+    later: &[Token<'_>],
+) -> impl Iterator<Item = (&'l str, &'l str)> {
+    let last = line.strip_suffix(following).filter(|_| later.is_empty()).map(|value| (value, ""));
+    let limit = if later.is_empty() { 0 } else { MAX_SPLITS };
+    let inner = line.match_indices(following).take(limit);
+    last.into_iter()
+        .chain(inner.filter_map(|(at, text)| Some((line.get(..at)?, line.get(at + text.len()..)?))))
 }
 
 /// Returns the pattern that matches exactly this text.

@@ -3,6 +3,7 @@
 mod earlier_wording;
 mod generated;
 mod golden;
+mod names;
 mod pipes;
 mod scenarios;
 
