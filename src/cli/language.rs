@@ -4,11 +4,10 @@ use std::rc::Rc;
 
 use clap::{CommandFactory, ValueHint};
 
-use super::line::{Line, read};
+use super::grammar::accepts;
+use super::line::Line;
+use super::redact::{Word, redact, without_secrets, words};
 use crate::console::{Completion, Language};
-
-/// The options whose value is a password.
-const SECRET: [&str; 2] = ["--password", "--change-password"];
 
 /// Returns the terminal's hooks for this tool.
 #[must_use]
@@ -17,81 +16,10 @@ pub fn language() -> Language {
         redact,
         is_answer: |_| false,
         recall: without_secrets,
-        is_kept: |line| read(line).is_ok() && redact(line) == line && !line.contains(char::is_control),
+        is_kept: |line| accepts(line) && redact(line) == line && !line.contains(char::is_control),
         complete: Rc::new(complete),
         hint: |_| None,
     }
-}
-
-/// A word of a line, with its quotation marks, and the blanks after it.
-struct Word<'a> {
-    text: &'a str,
-    blanks: &'a str,
-}
-
-fn words(line: &str) -> Vec<Word<'_>> {
-    let mut words = Vec::new();
-    let mut rest = line;
-    while !rest.is_empty() {
-        let mut quote = None;
-        let mut is_escaped = false;
-        let is_end = |character: char| {
-            if std::mem::take(&mut is_escaped) {
-                return false;
-            }
-            match (quote, character) {
-                (Some(open), _) if open == character => quote = None,
-                (None, '"' | '\'') => quote = Some(character),
-                (None | Some('"'), '\\') => is_escaped = true,
-                _ => {}
-            }
-            quote.is_none() && character.is_ascii_whitespace()
-        };
-        let (text, after) = rest.split_at(rest.find(is_end).unwrap_or(rest.len()));
-        let next = after.find(|character: char| !character.is_ascii_whitespace()).unwrap_or(after.len());
-        let (blanks, next) = after.split_at(next);
-        words.push(Word { text, blanks });
-        rest = next;
-    }
-    words
-}
-
-/// Returns how many characters of a word are shown, which depends on the word before it.
-fn shown(word: &str, before: Option<&str>) -> usize {
-    if before.is_some_and(|before| SECRET.contains(&before)) {
-        return 0;
-    }
-    let option = SECRET
-        .into_iter()
-        .find(|option| word.strip_prefix(option).is_some_and(|value| value.starts_with('=')));
-    option.map_or(usize::MAX, |option| option.len().saturating_add(1))
-}
-
-/// Replaces passwords with asterisks.
-fn redact(line: &str) -> String {
-    let mut redacted = String::with_capacity(line.len());
-    let mut before = None;
-    for Word { text, blanks } in words(line) {
-        let shown = shown(text, before);
-        redacted
-            .extend(text.chars().enumerate().map(|(at, character)| if at < shown { character } else { '*' }));
-        redacted.push_str(blanks);
-        before = Some(text);
-    }
-    redacted
-}
-
-/// Removes the passwords from a line for the history. A recalled command then prompts for them.
-fn without_secrets(line: &str) -> String {
-    let (mut kept, mut before): (Vec<&str>, _) = (Vec::new(), None);
-    for Word { text, .. } in words(line) {
-        let is_secret = shown(text, before) != usize::MAX;
-        before = Some(text);
-        if !is_secret && !SECRET.contains(&text) {
-            kept.push(text);
-        }
-    }
-    kept.join(" ")
 }
 
 /// Returns the words that may follow, from clap's definition of the commands.
@@ -127,27 +55,7 @@ fn complete(line: &str) -> Completion {
 
 #[cfg(test)]
 mod tests {
-    use super::{complete, redact, without_secrets};
-
-    #[test]
-    fn passwords_are_redacted_while_typed_and_left_out_of_the_history() {
-        for (line, hidden, back) in [
-            (
-                "login --password secret --role admin",
-                "login --password ****** --role admin",
-                "login --role admin",
-            ),
-            ("login --password=a\"b c\" --x", "login --password=****** --x", "login --x"),
-            ("user list  --verbose", "user list  --verbose", "user list --verbose"),
-            ("a --change-password 'x y' b", "a --change-password ***** b", "a b"),
-        ] {
-            assert_eq!(redact(line), hidden);
-            assert_eq!(without_secrets(line), back);
-            for (end, _) in line.char_indices() {
-                assert!(hidden.starts_with(&redact(&line[..end])), "{}", &line[..end]);
-            }
-        }
-    }
+    use super::complete;
 
     #[test]
     fn tab_offers_what_may_follow() {

@@ -3,7 +3,8 @@
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Parser, Subcommand};
 
-use super::Command;
+use super::redact::without_quoted_secrets;
+use super::{Command, grammar};
 use crate::outcome::{self, CommandError};
 use crate::successor::{Successor, successor};
 
@@ -53,11 +54,11 @@ pub(crate) struct LineError {
 }
 
 impl LineError {
-    /// Returns the reason in one line, without clap's usage and tips.
-    pub(crate) fn summary(&self) -> CommandError {
+    /// Returns the reason in one line, without clap's usage and tips, and without the password of `line`.
+    pub(crate) fn summary(&self, line: &str) -> CommandError {
         let reason: Vec<&str> =
             self.text.lines().map(str::trim).take_while(|line| !line.is_empty()).collect();
-        CommandError { kind: self.kind, message: reason.join(" ") }
+        CommandError { kind: self.kind, message: without_quoted_secrets(&reason.join(" "), line) }
     }
 }
 
@@ -66,6 +67,10 @@ pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
     let usage =
         |text: String| LineError { is_help: false, text, successor: None, kind: outcome::ErrorKind::Usage };
     let words = shlex::split(line).ok_or_else(|| usage("error: a quotation mark is missing\n".to_owned()))?;
+    if let Some(parsed) = grammar::parse(&words) {
+        return Ok(parsed);
+    }
+    // A new grammar words the error, because clap's usage text depends on the lines that it has parsed.
     Line::try_parse_from(words).map_err(|error| {
         let is_unknown = error.kind() == ErrorKind::InvalidSubcommand;
         LineError {
@@ -75,11 +80,6 @@ pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
             text: with_successor(error).to_string(),
         }
     })
-}
-
-/// Returns whether a command begins with this word. Unlike [`parse`], it takes no time.
-pub(crate) fn is_command(word: &str) -> bool {
-    <LineCommand as Subcommand>::has_subcommand(word) || word == "exit"
 }
 
 /// Returns whether the line is a `login` whose password `CLOUDHSM_PIN` has.

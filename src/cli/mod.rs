@@ -9,6 +9,7 @@
 mod approval;
 mod cluster;
 mod crypto;
+mod grammar;
 mod key;
 mod language;
 mod line;
@@ -16,6 +17,7 @@ mod login;
 mod mtls;
 mod password;
 mod quorum;
+mod redact;
 mod response;
 mod session;
 mod token_file;
@@ -24,9 +26,11 @@ mod user;
 use clap::Subcommand;
 
 pub use crate::deprecated::cli::*;
+pub(crate) use grammar::{accepts, is_command};
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};
-pub(crate) use line::{is_command, is_login_by_pin, parse};
+pub(crate) use line::{is_login_by_pin, parse};
+pub(crate) use redact::redact;
 pub use response::{CliError, CliResult, text};
 pub use session::{Account, ClusterConfig, Session};
 

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::data::data;
 use super::{COMMANDS, Outcome, Row, Session};
+use crate::console::entered;
 use client::cluster::{Server, ServerError};
 
 impl Session<'_> {
@@ -19,7 +20,7 @@ impl Session<'_> {
         let contacts_hsms = COMMANDS.find(command).is_ok_and(|command| command.permission.is_some());
         // A command that contacts HSMs has a row for each server, even if it stopped before sending anything.
         let servers = if contacts_hsms || !self.tally.is_empty() { self.rows() } else { Vec::new() };
-        let line = COMMANDS.redact(line);
+        let line = entered(|line| COMMANDS.redact(line), line);
         let extra = self.tally.take_extra();
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);

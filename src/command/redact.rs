@@ -1,13 +1,18 @@
 //! Keeps passwords out of the echo, the session's history and the history file.
 
 use super::redactor::Redactor;
-use super::{Argument, Command, Kind, Layout, PROMPTED, ParsedArgs, Table, split};
+use super::{Argument, Command, Kind, Layout, LookupError, PROMPTED, ParsedArgs, Table, split};
+use crate::console::known_words;
+use protocol::user::UserType;
 
 impl<A: ?Sized> Table<A> {
     /// Replaces each character that may belong to a password with `*`, even if the line is invalid.
     ///
     /// The result has as many characters as the line, and its beginning does not change when more is typed, so a
     /// terminal can echo as the user types. A prefix of a hidden word that could still become a flag is shown.
+    ///
+    /// A line that ends in a newline is complete. If it is invalid and resembles a command with a password, only its
+    /// known words are shown.
     #[must_use]
     pub fn redact(&self, line: &str) -> String {
         let mut redacted = String::with_capacity(line.len());
@@ -20,7 +25,34 @@ impl<A: ?Sized> Table<A> {
             );
             redacted.push_str(word.get(text.len()..).unwrap_or_default());
         }
-        redacted
+        if !line.ends_with('\n') || !self.resembles_secret(line) || self.accepts(line) {
+            return redacted;
+        }
+        known_words(&redacted, |word| self.knows(word))
+    }
+
+    /// Returns whether the line begins with the name of a command with a password, perhaps misspelt.
+    fn resembles_secret(&self, line: &str) -> bool {
+        let name = line.trim_start().split(|it: char| !it.is_ascii_alphabetic()).next().unwrap_or_default();
+        let nearest = match self.find(name) {
+            Ok(command) => return command.secret().is_some(),
+            Err(LookupError::Nothing { nearest, .. }) => nearest,
+            Err(LookupError::Ambiguous { .. }) => None,
+        };
+        let mut names = self.iter().filter(|command| command.secret().is_some()).map(|command| command.name);
+        names.any(|known| nearest == Some(known) || name.starts_with(known))
+    }
+
+    fn accepts(&self, line: &str) -> bool {
+        let (word, arguments) = split(line).unwrap_or_default();
+        self.find(word).is_ok_and(|command| self.read(command, arguments).is_ok())
+    }
+
+    /// Returns whether a word is a user type, or a flag without its dashes.
+    fn knows(&self, word: &str) -> bool {
+        let arguments = self.iter().flat_map(|command| command.arguments).flat_map(Argument::choices);
+        let mut flags = arguments.filter_map(|argument| argument.flag).chain(["-h", "--help"]);
+        UserType::parse(word) != UserType::Unknown || flags.any(|flag| flag.trim_start_matches('-') == word)
     }
 
     /// Returns the line's history entry, in which `-hpswd` replaces the password. If the entry kept the `*` characters,

@@ -32,7 +32,23 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
     }
 
     /// Consumes the next word, and returns how many of its characters may be shown.
+    ///
+    /// A non-breaking space does not separate words for a command, but its author thought that it did.
     pub(super) fn shown(&mut self, word: &str) -> usize {
+        let mut shown = 0;
+        let mut is_hidden = false;
+        for piece in word.split_inclusive(char::is_whitespace) {
+            let part = piece.trim_end();
+            let count = self.shown_part(part);
+            if !is_hidden {
+                is_hidden = count < part.chars().count();
+                shown += if is_hidden { count } else { piece.chars().count() };
+            }
+        }
+        shown
+    }
+
+    fn shown_part(&mut self, word: &str) -> usize {
         let all = word.chars().count();
         match &mut self.state {
             _ if word.is_empty() => 0,
@@ -42,7 +58,7 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
             }
             RedactorState::Comment(Some(arguments)) if is_first_argument(self.table.layout, word) => {
                 self.state = RedactorState::Secret(Walk::new(self.table.layout, arguments));
-                self.shown(word)
+                self.shown_part(word)
             }
             RedactorState::Comment(_) => {
                 self.state = self.in_comment(word);

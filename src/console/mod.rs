@@ -11,6 +11,7 @@ mod line;
 mod no_echo;
 mod pager;
 mod pump;
+mod redaction;
 mod script;
 mod signals;
 mod split;
@@ -27,6 +28,7 @@ pub use complete::{Candidate, Complete, Completion};
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
+pub(crate) use redaction::{entered, is_password_flag, known_words};
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
 pub use signals::{exit_by_signal, not_ignored};
@@ -307,7 +309,7 @@ const NOT_TEXT: &str = "Line ignored: not valid UTF-8\n";
 /// Replaces each character of a secret in a line by `*`.
 ///
 /// The result has as many characters as the line, and its beginning does not change when more is typed. This lets a
-/// terminal echo one character at a time.
+/// terminal echo one character at a time. Only a newline may hide more, because it shows whether the line is valid.
 pub type Redact = fn(&str) -> String;
 
 /// The option that makes a command prompt for its password. In a script, the password is the next line.

@@ -5,6 +5,7 @@ use super::commands::help::{list, page};
 use super::failure_summary::summarize_failure;
 use super::{COMMANDS, Session};
 use crate::command::{UsageError, split};
+use crate::console::entered;
 use crate::outcome::{ErrorKind, Outcome};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
@@ -14,7 +15,7 @@ pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
         && let Some((word, arguments)) = split(line)
         && let Ok(command) = COMMANDS.find(word)
     {
-        let line = format!("Command:  {}", COMMANDS.redact(line));
+        let line = format!("Command:  {}", entered(|line| COMMANDS.redact(line), line));
         let ids = COMMANDS.user_ids(command, arguments);
         session.log_command(command.name, &line, outcome, (0, &ids));
     }

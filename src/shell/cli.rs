@@ -49,7 +49,7 @@ impl Shell for Session<'_> {
                 if is_shown {
                     self.console.print(&error.text);
                 }
-                let summary = error.summary();
+                let summary = error.summary(&line);
                 self.console.blame(&summary.message);
                 self.result.error = Some(summary);
                 if let Some(tip) = error.successor.filter(|_| !is_shown) {

@@ -4,7 +4,7 @@ use super::Shell;
 use super::misplaced::{self, Prompt};
 use crate::cmu::{COMMANDS, Session};
 use crate::command::split;
-use crate::console::{Console, Input};
+use crate::console::{Console, Input, entered};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 
 impl Shell for Session<'_> {
@@ -34,14 +34,14 @@ impl Shell for Session<'_> {
                 let server = self.pinned.unwrap_or_default();
                 let outcome = self.run(command, arguments);
                 if self.log.is_on() {
-                    let line = prompt + &COMMANDS.redact(line);
+                    let line = prompt + &redacted(line);
                     let ids = COMMANDS.user_ids(command, arguments);
                     self.log_command(command.name, &line, outcome, (server, &ids));
                 }
                 (command.name, outcome)
             }
             Err(unknown) => {
-                self.console.print(&format!("{unknown}\n"));
+                self.console.print(&format!("{unknown}\n").replacen(word, &redacted(word), 1));
                 self.fail(ErrorKind::UnknownCommand, &unknown.without_word());
                 if let Some(advice) = misplaced::advice(word, Prompt::Console)
                     .or_else(|| misplaced::from_cli(line, Prompt::Console))
@@ -67,4 +67,8 @@ impl Shell for Session<'_> {
         self.console.print("disconnecting from servers, please wait...\n");
         self.wait(async |cluster, _| cluster.close().await);
     }
+}
+
+fn redacted(line: &str) -> String {
+    entered(|line| COMMANDS.redact(line), line)
 }

@@ -2,19 +2,31 @@
 
 use super::Tool;
 use crate::command::is_like_secret;
+use crate::console::{entered, is_password_flag};
 use protocol::user::UserType;
 
 /// Returns the line with a `*` for each character that stands where some tool has a password. Other text, such as output,
 /// stays readable, which a tool's own redaction does not promise.
 pub(crate) fn masked(line: &str) -> String {
-    let line = Tool::Cli.redact()(line);
+    let shown = without_arguments(&without_variables(&Tool::Cli.redact()(line)));
+    let mut shown = shown.chars();
+    let restore = |piece: &str| {
+        let shown: String = shown.by_ref().take(piece.chars().count()).collect();
+        if is_placeholder(piece.trim_end()) { piece.to_owned() } else { shown }
+    };
+    line.split_inclusive(char::is_whitespace).map(restore).collect()
+}
+
+fn without_arguments(line: &str) -> String {
     let mut shown = String::with_capacity(line.len());
-    let mut rest = line.as_str();
+    let mut rest = line;
     let mut before = "";
     while let Some(piece) = rest.split_inclusive(char::is_whitespace).next() {
         let word = piece.trim_end();
         if UserType::parse(word) != UserType::Unknown && is_like_secret(before) {
-            let arguments = Tool::Console.redact()(&format!("{LOGIN}{rest}"));
+            let (redact, line) = (Tool::Console.redact(), format!("{LOGIN}{rest}"));
+            let is_named = WITH_PASSWORD.iter().any(|name| before.ends_with(name));
+            let arguments = if is_named { entered(redact, &line) } else { redact(&line) };
             return shown + arguments.strip_prefix(LOGIN).unwrap_or_default();
         }
         let visible = match word.split_once('=') {
@@ -30,10 +42,49 @@ pub(crate) fn masked(line: &str) -> String {
     shown
 }
 
-/// All console commands that take a password begin with the same arguments as this one.
+/// The console's commands that take a password. They all begin with the same arguments as [`LOGIN`].
+const WITH_PASSWORD: [&str; 3] = ["loginHSM", "createUser", "changePswd"];
+
 const LOGIN: &str = "loginHSM ";
 
-fn is_password_flag(word: &str) -> bool {
-    word == "-p"
-        || word.starts_with('-') && word.len() < 16 && strsim::damerau_levenshtein(word, "--password") <= 2
+/// Masks the values of assignments such as `CLOUDHSM_PIN=alice:secret`.
+fn without_variables(line: &str) -> String {
+    let mut shown = String::with_capacity(line.len());
+    let mut rest = line;
+    while let Some((before, after)) = rest.split_once('=') {
+        shown.extend([before, "="]);
+        rest = after;
+        if names_secret(before) {
+            let value = after.trim_start();
+            let end = match value.chars().next() {
+                Some(quote @ ('"' | '\'')) => value.match_indices(quote).nth(1).map(|(at, _)| at + 1),
+                Some(_) | None => value.find(|it: char| it.is_ascii_whitespace()),
+            };
+            let (secret, following) = value.split_at(end.unwrap_or(value.len()));
+            shown
+                .extend([after.strip_suffix(value).unwrap_or_default(), &"*".repeat(secret.chars().count())]);
+            rest = following;
+        }
+    }
+    shown + rest
+}
+
+/// Returns whether the text ends with the name of a variable for a password.
+fn names_secret(text: &str) -> bool {
+    let mut words = text.trim_end().rsplit(|it: char| !it.is_ascii_alphanumeric());
+    let last = words.next().unwrap_or_default();
+    ["pin", "password", "passwd", "pswd", "pass", "pw"].iter().any(|name| last.eq_ignore_ascii_case(name))
+}
+
+/// Returns whether help has this word in place of a password: `<password>`, `[--password=<PASSWORD>]`, `password,`.
+fn is_placeholder(word: &str) -> bool {
+    let value = word.split_once('=').map_or(word, |(_, value)| value);
+    let name = value
+        .strip_prefix('<')
+        .and_then(|it| it.trim_end_matches([']', '\'', '`', ',', '.']).strip_suffix('>'));
+    let is_name = |name: &str| {
+        name.to_lowercase().ends_with("password")
+            && name.chars().all(|it| it.is_ascii_alphabetic() || "_-<>:".contains(it))
+    };
+    word == "password," || name.is_some_and(is_name)
 }

@@ -61,7 +61,10 @@ impl Tool {
     /// Returns whether the line is a command of this tool, with valid arguments.
     #[must_use]
     pub fn accepts(self, line: &str) -> bool {
-        self.validate(line).is_ok()
+        match self {
+            Self::Console | Self::Keys => self.validate(line).is_ok(),
+            Self::Cli => cli::accepts(line),
+        }
     }
 
     /// Fails with the tool's own reason if the line is not one of its commands, with valid arguments.
@@ -69,7 +72,7 @@ impl Tool {
         match self {
             Self::Console => validate(cmu::COMMANDS, line),
             Self::Keys => validate(kmu::COMMANDS, line),
-            Self::Cli => cli::parse(line).map(drop).map_err(|error| error.summary()),
+            Self::Cli => cli::parse(line).map(drop).map_err(|error| error.summary(line)),
         }
     }
 
@@ -87,7 +90,7 @@ impl Tool {
         match self {
             Self::Console => |line| cmu::COMMANDS.redact(line),
             Self::Keys => |line| kmu::COMMANDS.redact(line),
-            Self::Cli => cli::language().redact,
+            Self::Cli => cli::redact,
         }
     }
 
@@ -99,7 +102,7 @@ impl Tool {
     }
 }
 
-/// The number of lines that [`Tool::of`] examines. A script can have a million, and clap takes a millisecond for each.
+/// The number of lines that [`Tool::of`] examines. A script can have a million.
 const SAMPLE: usize = 100;
 
 fn validate<A: ?Sized>(table: &Table<A>, line: &str) -> Result<(), CommandError> {

@@ -1,6 +1,7 @@
 //! The lines of scripts and transcripts that begin with `#!`.
 
 use super::{Site, TestbedError};
+use crate::console::entered;
 use crate::dev::TypeArguments;
 use crate::shell::{Tool, masked};
 use hsmd::faults::FaultSpec;
@@ -83,7 +84,7 @@ impl<'a> Directive<'a> {
         match Directive::parse(text) {
             Ok(Directive::Setup(command)) => {
                 let tool = Tool::intended(command).unwrap_or(Tool::Console);
-                format!("#! setup {}", masked(&tool.redact()(command)))
+                format!("#! setup {}", masked(&entered(tool.redact(), command)))
             }
             Ok(_) => line.to_owned(),
             Err(_) => {

@@ -1,5 +1,6 @@
 //! The kinds of lines in a transcript.
 
+use crate::console::entered;
 use crate::shell::Tool;
 use crate::testbed::Directive;
 pub(super) use crate::testbed::directive;
@@ -89,7 +90,7 @@ pub(crate) fn is_password_prompt(prompt: &str) -> bool {
 /// Returns the line without its password.
 pub(super) fn redacted(line: &str) -> String {
     match (command(line), answer(line)) {
-        (Some((prompt, typed)), _) => format!("{prompt}{}", tool_of(prompt).redact()(typed)),
+        (Some((prompt, typed)), _) => format!("{prompt}{}", entered(tool_of(prompt).redact(), typed)),
         (None, Some((prompt, _))) if is_password_prompt(prompt) => prompt.to_owned(),
         (None, _) => Directive::redacted(line),
     }

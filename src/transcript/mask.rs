@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::line::{answer, is_password_prompt, redacted};
+use super::line::{answer, command, is_password_prompt, redacted, tool_of};
 use crate::shell::masked;
 
 /// The mask has a fixed length, so that it does not reveal the password's.
@@ -17,25 +17,30 @@ pub(super) struct Mask(HashSet<String>);
 impl Mask {
     pub(super) fn of(transcript: &str) -> Self {
         let mut passwords = HashSet::new();
+        let mut public = HashSet::new();
+        let mut suspects = Vec::new();
         for line in transcript.lines() {
             let hidden = hidden(line);
-            let differing =
-                line.split_whitespace().zip(hidden.split_whitespace()).filter(|(word, shown)| word != shown);
-            let typed =
-                answer(line).filter(|(prompt, _)| is_password_prompt(prompt)).map(|(_, typed)| typed.trim());
-            let words = differing
-                .map(|(word, shown)| word.get(shown.find('*').unwrap_or(word.len())..).unwrap_or(word));
-            passwords.extend(words.chain(typed).map(|word| word.trim_matches(['"', '\'']).to_owned()));
+            let words = differing(line, &hidden);
+            let typed = answer(line).filter(|(prompt, _)| is_password_prompt(prompt));
+            passwords.extend(typed.into_iter().flat_map(|(_, typed)| typed.split(is_separator)));
+            let Some((prompt, typed)) = command(line.trim_start()) else {
+                passwords.extend(words);
+                continue;
+            };
+            passwords.extend(differing(typed, &tool_of(prompt).redact()(typed)));
+            public.extend(typed.split(is_separator).filter(|word| !words.contains(word)));
+            suspects.extend(words);
         }
+        // Any word of an invalid line may be its password, unless another command shows that it is a name.
+        passwords.extend(suspects.into_iter().filter(|word| !public.contains(word)));
         // The factory default is public, and also an ordinary word.
-        passwords.retain(|word| word.len() >= SHORTEST && word != "password");
-        Self(passwords)
+        passwords.retain(|word| word.len() >= SHORTEST && *word != "password");
+        Self(passwords.into_iter().map(str::to_owned).collect())
     }
 
     /// Returns a line without the file's passwords, and without whatever stands where a command has one.
     pub(super) fn line(&self, line: &str) -> String {
-        let is_separator =
-            |character: char| character.is_whitespace() || matches!(character, '"' | '\'' | '=');
         let mask = |piece: &str| {
             let word = piece.trim_end_matches(is_separator);
             // Stars that the line already had, such as a banner's frame, keep their length.
@@ -49,9 +54,29 @@ impl Mask {
     }
 }
 
+fn is_separator(character: char) -> bool {
+    character.is_whitespace() || matches!(character, '"' | '\'' | '=')
+}
+
+/// Returns the words that masking has removed from a line, and the passwords within them: what follows `-p` in
+/// `-psecret`, and the colon in `alice:secret`.
+fn differing<'l>(line: &'l str, hidden: &str) -> Vec<&'l str> {
+    if line == hidden {
+        return Vec::new();
+    }
+    let shown: HashSet<&str> = hidden.split(is_separator).collect();
+    let words = line.split(is_separator).filter(|word| !shown.contains(word));
+    let within =
+        |word: &'l str| [Some(word), word.strip_prefix("-p"), word.split_once(':').map(|(_, it)| it)];
+    words.flat_map(within).flatten().collect()
+}
+
 fn hidden(line: &str) -> String {
-    let is_answer = answer(line).is_some();
-    let line = if is_answer { masked(line) } else { masked(&redacted(line)) };
+    let line = match line.split_at(line.len().saturating_sub(line.trim_start().len())) {
+        _ if answer(line).is_some() => masked(line),
+        (indent, text) if command(text).is_some() => indent.to_owned() + &masked(&redacted(text)),
+        _ => masked(&redacted(line)),
+    };
     // The prompt for a password may be indented, or follow other text.
     let prompt = ["nter password:", "new password:", "Confirm password:"].into_iter().find_map(|prompt| {
         let (before, typed) = line.split_once(prompt)?;

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use super::Stage;
 use super::journal::Journal;
 use super::line::{directive, is_command, is_comment, redacted};
-use crate::console::{Console, EchoedBy, Input, Script};
+use crate::console::{Console, EchoedBy, Input, Script, entered};
 use crate::shell::Tool;
 use crate::testbed::Directive;
 use protocol::Secret;
@@ -115,7 +115,7 @@ impl<'a> Recorder<'a> {
 /// Redacts an unplayed line, which may be a password unless it names a command.
 fn without_secrets(tool: Tool, line: &str) -> String {
     if tool.command(line).is_some() || tool.accepts(line) {
-        tool.redact()(line)
+        entered(tool.redact(), line)
     } else {
         "an answer to a prompt that did not appear".to_owned()
     }

@@ -4,6 +4,7 @@ mod earlier_wording;
 mod generated;
 mod golden;
 mod names;
+mod passwords;
 mod pipes;
 mod scenarios;
 

@@ -230,7 +230,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
         match if self.is_halted { RawLine::End } else { read } {
             RawLine::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {
-                    self.print(&format!("{}\n", redact(&line)));
+                    self.print(&format!("{}\n", super::entered(redact, &line)));
                 }
                 // A command must not run if its output cannot be written.
                 if self.lost { Input::Ended } else { Input::Given(line) }

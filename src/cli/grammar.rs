@@ -1,0 +1,46 @@
+//! The grammar of a session's lines. It is built once, because that takes ten times as long as parsing a line.
+
+use std::collections::HashSet;
+use std::sync::{LazyLock, Mutex, PoisonError};
+
+use clap::{Command, CommandFactory, FromArgMatches, Subcommand};
+
+use super::{Line, LineCommand};
+
+/// Parsing needs `&mut`: clap completes each subcommand when it is first used.
+static GRAMMAR: LazyLock<Mutex<Command>> = LazyLock::new(|| Mutex::new(Line::command()));
+
+/// Parses the words of a valid line.
+pub(super) fn parse(words: &[String]) -> Option<Line> {
+    let matches = GRAMMAR.lock().unwrap_or_else(PoisonError::into_inner).try_get_matches_from_mut(words);
+    Line::from_arg_matches_mut(&mut matches.ok()?).ok()
+}
+
+/// Returns whether the line is a command with valid arguments.
+pub(crate) fn accepts(line: &str) -> bool {
+    let first = line.split_ascii_whitespace().next().unwrap_or_default();
+    // Lines of the other tools should not cost a grammar.
+    let is_other = first.chars().all(|it| it.is_ascii_alphabetic()) && !is_command(first);
+    !is_other && shlex::split(line).and_then(|words| parse(&words)).is_some()
+}
+
+/// Returns whether a command begins with this word. Unlike [`parse`], it takes no time.
+pub(crate) fn is_command(word: &str) -> bool {
+    <LineCommand as Subcommand>::has_subcommand(word) || word == "exit"
+}
+
+/// Returns whether a word is the name of a command, that of an option without its dashes, or one of an option's choices.
+pub(super) fn knows(word: &str) -> bool {
+    static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| vocabulary(&Line::command()));
+    word == "help" || word == "h" || WORDS.contains(word)
+}
+
+fn vocabulary(command: &Command) -> HashSet<String> {
+    let mut words = HashSet::from([command.get_name().to_owned()]);
+    for argument in command.get_arguments() {
+        words.extend(argument.get_long().map(str::to_owned));
+        words.extend(argument.get_possible_values().iter().map(|value| value.get_name().to_owned()));
+    }
+    words.extend(command.get_subcommands().flat_map(vocabulary));
+    words
+}

@@ -1,0 +1,43 @@
+//! The parts of password redaction that all tools share.
+
+use super::Redact;
+
+/// The hyphen, and the dashes that word processors put in its place.
+const DASHES: [char; 9] =
+    ['-', '\u{2010}', '\u{2011}', '\u{2012}', '\u{2013}', '\u{2014}', '\u{2015}', '\u{2212}', '\u{ff0d}'];
+
+/// Redacts a line that is complete. Unlike one that is still being typed, it can be recognized as invalid.
+pub(crate) fn entered(redact: Redact, line: &str) -> String {
+    let mut redacted = redact(&format!("{line}\n"));
+    redacted.pop();
+    redacted
+}
+
+/// Returns an invalid line with `*` for each character of an unknown word, because its password may be anywhere. The
+/// letters that begin the line stay: they are the command's name, even if it is misspelt.
+pub(crate) fn known_words(line: &str, is_known: impl Fn(&str) -> bool) -> String {
+    let mut is_first = true;
+    let mut shown = String::with_capacity(line.len());
+    for piece in line.split_inclusive(char::is_whitespace) {
+        let (word, space) = piece.split_at(piece.trim_end().len());
+        let (name, value) = word.split_once('=').unwrap_or((word, ""));
+        let is_flag = is_password_flag(name) && !name.contains(|it: char| it.is_ascii_digit());
+        let mut hidden = if is_flag || is_known(name.trim_start_matches(DASHES)) { value } else { word };
+        if !word.is_empty() && std::mem::take(&mut is_first) {
+            hidden = hidden.trim_start_matches(|it: char| it.is_ascii_alphabetic());
+        }
+        let hidden = if hidden.contains(char::is_alphanumeric) { hidden } else { "" };
+        let stars = "*".repeat(hidden.chars().count());
+        shown.extend([word.strip_suffix(hidden).unwrap_or_default(), &stars, space]);
+    }
+    shown
+}
+
+/// Returns whether a word is meant as the flag before a password, whatever its dashes and spelling.
+pub(crate) fn is_password_flag(word: &str) -> bool {
+    let name = word.trim_start_matches(DASHES);
+    name != word
+        && (["p", "pw", "pwd", "pswd", "pass"].contains(&name)
+            || name.ends_with("-password")
+            || name.len() < 12 && strsim::damerau_levenshtein(&name.to_lowercase(), "password") <= 2)
+}
