@@ -82,7 +82,7 @@ pub mod service {
 pub(crate) mod cmu {
     /// The earlier name of [`Retention`](crate::cmu::Retention).
     #[deprecated = "use `Retention`"]
-    pub type Keeps = crate::cmu::Retention;
+    pub use crate::cmu::Retention as Keeps;
 
     /// The earlier name of [`successor_line`](crate::cmu::successor_line).
     #[deprecated = "use `successor_line`"]
@@ -106,11 +106,11 @@ pub(crate) mod command {
 
     /// The earlier name of [`UsageError`](crate::command::UsageError).
     #[deprecated = "use `UsageError`"]
-    pub type Usage = crate::command::UsageError;
+    pub use crate::command::UsageError as Usage;
 
     /// The earlier name of [`LookupError`](crate::command::LookupError).
     #[deprecated = "use `LookupError`"]
-    pub type Unknown = crate::command::LookupError;
+    pub use crate::command::LookupError as Unknown;
 
     /// The earlier name of [`CompletionData`](crate::command::CompletionData).
     #[deprecated = "use `CompletionData`"]
@@ -120,7 +120,7 @@ pub(crate) mod command {
 pub(crate) mod configure {
     /// The earlier name of [`ClusterSelector`](crate::configure::ClusterSelector).
     #[deprecated = "use `ClusterSelector`"]
-    pub type WhichCluster = crate::configure::ClusterSelector;
+    pub use crate::configure::ClusterSelector as WhichCluster;
 
     /// The earlier name of [`describe_config_error`](crate::configure::describe_config_error).
     #[deprecated = "use `describe_config_error`"]
@@ -182,19 +182,19 @@ pub(crate) mod kmu {
 pub(crate) mod approval {
     /// The earlier name of [`ApprovalError`](crate::signing::approval::ApprovalError).
     #[deprecated = "use `ApprovalError`"]
-    pub type NoApprovals = crate::signing::approval::ApprovalError;
+    pub use crate::signing::approval::ApprovalError as NoApprovals;
 }
 
 pub(crate) mod authdata {
     /// The earlier name of [`AuthDataError`](crate::signing::authdata::AuthDataError).
     #[deprecated = "use `AuthDataError`"]
-    pub type BadAuthData = crate::signing::authdata::AuthDataError;
+    pub use crate::signing::authdata::AuthDataError as BadAuthData;
 }
 
 pub(crate) mod private_key {
     /// The earlier name of [`PrivateKeyError`](crate::signing::private_key::PrivateKeyError).
     #[deprecated = "use `PrivateKeyError`"]
-    pub type NoKey = crate::signing::private_key::PrivateKeyError;
+    pub use crate::signing::private_key::PrivateKeyError as NoKey;
 
     /// The earlier name of [`PrivateKeyPem`](crate::signing::private_key::PrivateKeyPem).
     #[deprecated = "use `PrivateKeyPem`"]
@@ -204,39 +204,39 @@ pub(crate) mod private_key {
 pub(crate) mod public_key {
     /// The earlier name of [`PublicKeyError`](crate::signing::public_key::PublicKeyError).
     #[deprecated = "use `PublicKeyError`"]
-    pub type NotAPublicKey = crate::signing::public_key::PublicKeyError;
+    pub use crate::signing::public_key::PublicKeyError as NotAPublicKey;
 }
 
 pub(crate) mod sign {
     /// The earlier name of [`SignError`](crate::signing::sign::SignError).
     #[deprecated = "use `SignError`"]
-    pub type NotSigned = crate::signing::sign::SignError;
+    pub use crate::signing::sign::SignError as NotSigned;
 
     /// The earlier name of [`SigningInput`](crate::signing::sign::SigningInput).
     #[deprecated = "use `SigningInput`"]
-    pub type ToSign = crate::signing::sign::SigningInput;
+    pub use crate::signing::sign::SigningInput as ToSign;
 }
 
 pub(crate) mod signature_file {
     /// The earlier name of [`SignatureFileError`](crate::signing::signature_file::SignatureFileError).
     #[deprecated = "use `SignatureFileError`"]
-    pub type NoSignature = crate::signing::signature_file::SignatureFileError;
+    pub use crate::signing::signature_file::SignatureFileError as NoSignature;
 }
 
 pub(crate) mod token_file {
     /// The earlier name of [`ReadTokensError`](crate::signing::token_file::ReadTokensError).
     #[deprecated = "use `ReadTokensError`"]
-    pub type NoTokens = crate::signing::token_file::ReadTokensError;
+    pub use crate::signing::token_file::ReadTokensError as NoTokens;
 
     /// The earlier name of [`WriteTokensError`](crate::signing::token_file::WriteTokensError).
     #[deprecated = "use `WriteTokensError`"]
-    pub type NoTokenFile = crate::signing::token_file::WriteTokensError;
+    pub use crate::signing::token_file::WriteTokensError as NoTokenFile;
 }
 
 pub(crate) mod translate {
     /// The earlier name of [`Rewrite`](crate::translate::Rewrite).
     #[deprecated = "use `Rewrite`"]
-    pub type New = crate::translate::Rewrite;
+    pub use crate::translate::Rewrite as New;
 }
 
 impl crate::command::CompletionData {
@@ -372,7 +372,7 @@ pub(crate) mod dev {
 pub(crate) mod shell {
     /// The earlier name of [`SessionStatus`](crate::shell::SessionStatus).
     #[deprecated = "use `SessionStatus`"]
-    pub type Ended = crate::shell::SessionStatus;
+    pub use crate::shell::SessionStatus as Ended;
 }
 
 pub(crate) mod transcript {

@@ -18,9 +18,9 @@ pub(crate) mod cluster {
     use std::time::Duration;
 
     use crate::cluster::{
-        ChangeOutcome, CompletedCall, Dial, DiscoveryError, LoggedInUser, OpenOutcome, PendingServers,
-        PrepareError, PreparedChange, PreparedRequest, ReconnectOutcome, ServerError, ServerResult,
-        UnlistedMembers, authenticated_members, authenticated_members_of, authenticated_users,
+        ChangeOutcome, CompletedCall, Dial, DiscoveryError, LoggedInUser, PendingServers, PreparedChange,
+        PreparedRequest, ServerResult, UnlistedMembers, authenticated_members, authenticated_members_of,
+        authenticated_users,
     };
     use files::config::ServerConfig;
     use protocol::device::Member;
@@ -47,29 +47,29 @@ pub(crate) mod cluster {
     #[deprecated = "use `ServerResult`"]
     pub type Answer<R> = ServerResult<R>;
 
-    /// The earlier name of [`ServerError`].
+    /// The earlier name of [`ServerError`](crate::cluster::ServerError).
     #[deprecated = "use `ServerError`"]
-    pub type Failure = ServerError;
+    pub use crate::cluster::ServerError as Failure;
 
-    /// The earlier name of [`PrepareError`].
+    /// The earlier name of [`PrepareError`](crate::cluster::PrepareError).
     #[deprecated = "use `PrepareError`"]
-    pub type Unaskable = PrepareError;
+    pub use crate::cluster::PrepareError as Unaskable;
 
     /// The earlier name of [`DiscoveryError`].
     #[deprecated = "use `DiscoveryError`"]
-    pub type NoMembers = DiscoveryError;
+    pub use crate::cluster::DiscoveryError as NoMembers;
 
     /// The earlier name of [`CompletedCall`].
     #[deprecated = "use `CompletedCall`"]
     pub type Called<R> = CompletedCall<R>;
 
-    /// The earlier name of [`OpenOutcome`].
+    /// The earlier name of [`OpenOutcome`](crate::cluster::OpenOutcome).
     #[deprecated = "use `OpenOutcome`"]
-    pub type Opened = OpenOutcome;
+    pub use crate::cluster::OpenOutcome as Opened;
 
-    /// The earlier name of [`ReconnectOutcome`].
+    /// The earlier name of [`ReconnectOutcome`](crate::cluster::ReconnectOutcome).
     #[deprecated = "use `ReconnectOutcome`"]
-    pub type Reconnected = ReconnectOutcome;
+    pub use crate::cluster::ReconnectOutcome as Reconnected;
 
     /// The earlier name of [`ChangeOutcome`].
     #[deprecated = "use `ChangeOutcome`"]
@@ -130,14 +130,14 @@ pub mod ask {
 pub(crate) mod attestation {
     /// The earlier name of [`AttestationError`](crate::attestation::AttestationError).
     #[deprecated = "use `AttestationError`"]
-    pub type Unproved = crate::attestation::AttestationError;
+    pub use crate::attestation::AttestationError as Unproved;
 }
 
 /// The names that [`crate::copying`] re-exports.
 pub(crate) mod copying {
     /// The earlier name of [`CopyError`](crate::copying::CopyError).
     #[deprecated = "use `CopyError`"]
-    pub type NotCopied = crate::copying::CopyError;
+    pub use crate::copying::CopyError as NotCopied;
 }
 
 /// The names that [`crate::keys`] re-exports.
@@ -147,15 +147,15 @@ pub(crate) mod keys {
 
     /// The earlier name of [`CreateError`](crate::keys::CreateError).
     #[deprecated = "use `CreateError`"]
-    pub type NotCreated = crate::keys::CreateError;
+    pub use crate::keys::CreateError as NotCreated;
 
     /// The earlier name of [`DeleteError`](crate::keys::DeleteError).
     #[deprecated = "use `DeleteError`"]
-    pub type NotDeleted = crate::keys::DeleteError;
+    pub use crate::keys::DeleteError as NotDeleted;
 
     /// The earlier name of [`Placement`](crate::keys::Placement).
     #[deprecated = "use `Placement`"]
-    pub type Reach = crate::keys::Placement;
+    pub use crate::keys::Placement as Reach;
 }
 
 /// The names that [`crate::login`] re-exports.
@@ -166,33 +166,33 @@ pub(crate) mod login {
 
     /// The earlier name of [`LoginError`](crate::login::LoginError).
     #[deprecated = "use `LoginError`"]
-    pub type NotLoggedIn = crate::login::LoginError;
+    pub use crate::login::LoginError as NotLoggedIn;
 }
 
 /// The names that [`crate::tokens`] re-exports.
 pub(crate) mod tokens {
     /// The earlier name of [`TokenError`](crate::tokens::TokenError).
     #[deprecated = "use `TokenError`"]
-    pub type NoToken = crate::tokens::TokenError;
+    pub use crate::tokens::TokenError as NoToken;
 }
 
 /// The names that [`crate::transport`] re-exports.
 pub(crate) mod transport {
     /// The earlier name of [`ExportError`](crate::transport::ExportError).
     #[deprecated = "use `ExportError`"]
-    pub type NotExported = crate::transport::ExportError;
+    pub use crate::transport::ExportError as NotExported;
 
     /// The earlier name of [`UnwrapValueError`](crate::transport::UnwrapValueError).
     #[deprecated = "use `UnwrapValueError`"]
-    pub type NotUnwrapped = crate::transport::UnwrapValueError;
+    pub use crate::transport::UnwrapValueError as NotUnwrapped;
 
     /// The earlier name of [`WrapValueError`](crate::transport::WrapValueError).
     #[deprecated = "use `WrapValueError`"]
-    pub type NotWrapped = crate::transport::WrapValueError;
+    pub use crate::transport::WrapValueError as NotWrapped;
 
     /// The earlier name of [`PlaintextSide`](crate::transport::PlaintextSide).
     #[deprecated = "use `PlaintextSide`"]
-    pub type PlainHalf<'a> = crate::transport::PlaintextSide<'a>;
+    pub use crate::transport::PlaintextSide as PlainHalf;
 }
 
 impl Cluster {

@@ -40,7 +40,7 @@ pub(crate) mod key_wrap {
 
     /// The earlier name of [`KeyWrapError`](crate::key_wrap::KeyWrapError).
     #[deprecated = "use `KeyWrapError`"]
-    pub type NotWrapped = crate::key_wrap::KeyWrapError;
+    pub use crate::key_wrap::KeyWrapError as NotWrapped;
 }
 
 pub(crate) mod sealing {

@@ -9,15 +9,15 @@ use crate::{
 
 /// The earlier name of [`WorkOutput`](crate::WorkOutput).
 #[deprecated = "use `WorkOutput`"]
-pub type Worked = crate::WorkOutput;
+pub use crate::WorkOutput as Worked;
 
 /// The earlier name of [`ComputationOutput`](crate::ComputationOutput).
 #[deprecated = "use `ComputationOutput`"]
-pub type Computed = crate::ComputationOutput;
+pub use crate::ComputationOutput as Computed;
 
 /// The earlier name of [`CopiedObject`](crate::CopiedObject).
 #[deprecated = "use `CopiedObject`"]
-pub type Copied = crate::CopiedObject;
+pub use crate::CopiedObject as Copied;
 
 /// The earlier name of [`IdempotencyCache`](crate::IdempotencyCache).
 #[deprecated = "use `IdempotencyCache`"]
@@ -41,15 +41,15 @@ pub type Offered<K> = OfferedKey<K>;
 
 /// The earlier name of [`LostObject`](crate::LostObject).
 #[deprecated = "use `LostObject`"]
-pub type Lost = crate::LostObject;
+pub use crate::LostObject as Lost;
 
 /// The earlier name of [`StoredFormatError`](crate::StoredFormatError).
 #[deprecated = "use `StoredFormatError`"]
-pub type NotRead = crate::StoredFormatError;
+pub use crate::StoredFormatError as NotRead;
 
 /// The earlier name of [`ChainError`](crate::audit::ChainError).
 #[deprecated = "use `ChainError`"]
-pub type Broken = crate::audit::ChainError;
+pub use crate::audit::ChainError as Broken;
 
 /// The earlier name of [`FingerprintCache`](crate::FingerprintCache).
 #[deprecated = "use `FingerprintCache`"]
@@ -69,7 +69,7 @@ pub type State = crate::KeyState;
 
 /// The earlier name of [`VersionOrder`](crate::VersionOrder).
 #[deprecated = "use `VersionOrder`"]
-pub type Order = crate::VersionOrder;
+pub use crate::VersionOrder as Order;
 
 impl Hsm {
     /// The earlier name of [`replicate_keys`](Self::replicate_keys).

@@ -29,7 +29,7 @@ pub use replication::{Changes, Figures, tombstones};
 
 /// The earlier name of [`VerifyError`](crate::cryptography::signing::VerifyError).
 #[deprecated = "use `VerifyError`"]
-pub type NotVerified = crate::cryptography::signing::VerifyError;
+pub use crate::cryptography::signing::VerifyError as NotVerified;
 
 /// The earlier name of [`InvalidKeyError`](crate::cryptography::keys::InvalidKeyError).
 #[deprecated = "use `InvalidKeyError`"]
@@ -73,7 +73,7 @@ pub const CryptoFailed: CryptoError = CryptoError;
 
 /// The earlier name of [`PruneError`](crate::storage::store::audit::PruneError).
 #[deprecated = "use `PruneError`"]
-pub type NotPruned = crate::storage::store::audit::PruneError;
+pub use crate::storage::store::audit::PruneError as NotPruned;
 
 /// The earlier name of [`ZeroizeTarget`](crate::provisioning::zeroize::ZeroizeTarget).
 #[deprecated = "use `ZeroizeTarget`"]
@@ -89,7 +89,7 @@ pub type Signed = crate::provisioning::initialize::SignedCertificates;
 
 /// The earlier name of [`CaChoice`](crate::provisioning::pki::CaChoice).
 #[deprecated = "use `CaChoice`"]
-pub type Vouching = crate::provisioning::pki::CaChoice;
+pub use crate::provisioning::pki::CaChoice as Vouching;
 
 /// The earlier name of [`MembershipChange`](crate::provisioning::roster::MembershipChange).
 #[deprecated = "use `MembershipChange`"]
@@ -101,7 +101,7 @@ pub type Direction = FaultSpec;
 
 /// The earlier name of [`FaultKind`].
 #[deprecated = "use `FaultKind`"]
-pub type What = FaultKind;
+pub use crate::faults::FaultKind as What;
 
 /// The earlier name of [`ParseFaultError`](crate::faults::ParseFaultError).
 #[deprecated = "use `ParseFaultError`"]
@@ -109,11 +109,11 @@ pub type NoDirection = crate::faults::ParseFaultError;
 
 /// The earlier name of [`ConnectionFault`].
 #[deprecated = "use `ConnectionFault`"]
-pub type Door = ConnectionFault;
+pub use crate::faults::ConnectionFault as Door;
 
 /// The earlier name of [`InjectError`].
 #[deprecated = "use `InjectError`"]
-pub type DirectError = InjectError;
+pub use crate::faults::InjectError as DirectError;
 
 /// The earlier name of [`FileLimitError`](crate::process::FileLimitError).
 #[deprecated = "use `FileLimitError`"]
@@ -125,7 +125,7 @@ pub type Strangers = UnauthenticatedConnections;
 
 /// The earlier name of [`ControlRequest`](crate::serving::control::ControlRequest).
 #[deprecated = "use `ControlRequest`"]
-pub type Ask = crate::serving::control::ControlRequest;
+pub use crate::serving::control::ControlRequest as Ask;
 
 /// The earlier name of [`ProbeReport`].
 #[deprecated = "use `ProbeReport`"]
@@ -171,7 +171,7 @@ pub mod folder {
 
     /// The earlier name of [`DirectoryError`].
     #[deprecated = "use `DirectoryError`"]
-    pub type FolderError = DirectoryError;
+    pub use crate::storage::directory::DirectoryError as FolderError;
 
     /// The earlier name of [`hsm_directories`].
     #[deprecated = "use `hsm_directories`"]
@@ -190,7 +190,7 @@ pub mod piece {
 
     /// The earlier name of [`SegmentError`].
     #[deprecated = "use `SegmentError`"]
-    pub type PieceError = SegmentError;
+    pub use crate::auditing::segment::SegmentError as PieceError;
 }
 
 /// The earlier name of `fault_request`.
@@ -199,7 +199,7 @@ pub mod order {
 
     /// The earlier name of [`FaultRequest`].
     #[deprecated = "use `FaultRequest`"]
-    pub type Order = FaultRequest;
+    pub use crate::serving::fault_request::FaultRequest as Order;
 }
 
 pub(crate) mod control {

@@ -2,8 +2,8 @@
 
 /// The earlier name of [`KeyFileError`](crate::KeyFileError).
 #[deprecated = "use `KeyFileError`"]
-pub type NoKey = crate::KeyFileError;
+pub use crate::KeyFileError as NoKey;
 
 /// The earlier name of [`UnsupportedKeyError`](crate::UnsupportedKeyError).
 #[deprecated = "use `UnsupportedKeyError`"]
-pub type Flaw = crate::UnsupportedKeyError;
+pub use crate::UnsupportedKeyError as Flaw;

@@ -6,7 +6,7 @@ use crate::metrics::page::{Waiting, health_problems};
 
 /// The earlier name of [`WaitError`](crate::ready::WaitError).
 #[deprecated = "use `WaitError`"]
-pub type NotReady = crate::ready::WaitError;
+pub use crate::ready::WaitError as NotReady;
 
 /// The earlier name of [`health_problems`].
 #[deprecated = "use `health_problems`"]

@@ -9,7 +9,6 @@ use files::os_error_text;
 use hsmd::serving::socket;
 use hsmd::storage::directory::{DirectoryError, hsm_directories};
 
-#[expect(deprecated, reason = "keeps the earlier paths")]
 pub use crate::deprecated::NotReady;
 
 /// An error waiting for HSMs to start.

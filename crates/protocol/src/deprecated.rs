@@ -15,7 +15,7 @@ pub const NotACertificate: crate::certificate::InvalidCertificateError =
 
 /// The earlier name of [`TokenFileError`](crate::quorum::TokenFileError).
 #[deprecated = "use `TokenFileError`"]
-pub type NotTokens = crate::quorum::TokenFileError;
+pub use crate::quorum::TokenFileError as NotTokens;
 
 /// The earlier name of [`TokenInfo`](crate::quorum::TokenInfo).
 #[deprecated = "use `TokenInfo`"]
@@ -23,7 +23,7 @@ pub type TokenAbout = crate::quorum::TokenInfo;
 
 /// The earlier name of [`WrappedFileError`](crate::wrapped_file::WrappedFileError).
 #[deprecated = "use `WrappedFileError`"]
-pub type NotAWrappedFile = crate::wrapped_file::WrappedFileError;
+pub use crate::wrapped_file::WrappedFileError as NotAWrappedFile;
 
 /// The earlier name of [`TagLengthError`](crate::wrapping::TagLengthError).
 #[deprecated = "use `TagLengthError`"]
@@ -56,19 +56,19 @@ pub type KeyPrints = crate::compare::KeyFingerprints;
 
 /// The earlier name of [`HandleChoice`](crate::masked::HandleChoice).
 #[deprecated = "use `HandleChoice`"]
-pub type Place = crate::masked::HandleChoice;
+pub use crate::masked::HandleChoice as Place;
 
 /// The earlier name of [`OnConflict`](crate::masked::OnConflict).
 #[deprecated = "use `OnConflict`"]
-pub type Existing = crate::masked::OnConflict;
+pub use crate::masked::OnConflict as Existing;
 
 /// The earlier name of [`InsertOutcome`](crate::masked::InsertOutcome).
 #[deprecated = "use `InsertOutcome`"]
-pub type Inserted<I> = crate::masked::InsertOutcome<I>;
+pub use crate::masked::InsertOutcome as Inserted;
 
 /// The earlier name of [`KeyRelation`](crate::key::KeyRelation).
 #[deprecated = "use `KeyRelation`"]
-pub type Hold = crate::key::KeyRelation;
+pub use crate::key::KeyRelation as Hold;
 
 /// The earlier name of [`SealedBytes`](crate::wrap::SealedBytes).
 #[deprecated = "use `SealedBytes`"]

@@ -7,7 +7,6 @@ use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
 use super::user::UserId;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{Existing, Inserted, Place};
 
 /// An encrypted, authenticated copy, readable by HSMs of one clone family only.

@@ -10,7 +10,6 @@ use super::flags::Flags;
 use super::key::{KeyClass, KeyType};
 use super::wrapping::WrapMechanism;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::NotAWrappedFile;
 
 /// The contents of a wrapped key's file.

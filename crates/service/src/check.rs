@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use crate::http::{exchange, reason};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::Unhealthy;
 
 /// A failed health check.

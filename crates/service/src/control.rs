@@ -13,7 +13,6 @@ use super::model::names::{BackupId, ClusterId};
 use files::os_error_text;
 use hsmd::serving::socket::{self, Socket, encode};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::NotBackedUp;
 
 /// A request on the control socket.

@@ -2,11 +2,11 @@
 
 /// The earlier name of [`HealthCheckError`](crate::check::HealthCheckError).
 #[deprecated = "use `HealthCheckError`"]
-pub type Unhealthy = crate::check::HealthCheckError;
+pub use crate::check::HealthCheckError as Unhealthy;
 
 /// The earlier name of [`OnDemandBackupError`](crate::control::OnDemandBackupError).
 #[deprecated = "use `OnDemandBackupError`"]
-pub type NotBackedUp = crate::control::OnDemandBackupError;
+pub use crate::control::OnDemandBackupError as NotBackedUp;
 
 /// The earlier name of [`ClusterLookup`](crate::describe::ClusterLookup).
 #[deprecated = "use `ClusterLookup`"]
@@ -14,7 +14,7 @@ pub type Asked = crate::describe::ClusterLookup;
 
 /// The earlier name of [`DescribeError`](crate::describe::DescribeError).
 #[deprecated = "use `DescribeError`"]
-pub type NotDescribed = crate::describe::DescribeError;
+pub use crate::describe::DescribeError as NotDescribed;
 
 /// The earlier name of [`BackupInput`](crate::model::backup::BackupInput).
 #[deprecated = "use `BackupInput`"]
@@ -22,7 +22,7 @@ pub type WhichBackup = crate::model::backup::BackupInput;
 
 /// The earlier name of [`DecodeError`](crate::model::decode::DecodeError).
 #[deprecated = "use `DecodeError`"]
-pub type Undecodable = crate::model::decode::DecodeError;
+pub use crate::model::decode::DecodeError as Undecodable;
 
 /// The earlier name of [`PolicyInput`](crate::model::policy::PolicyInput).
 #[deprecated = "use `PolicyInput`"]
@@ -36,7 +36,7 @@ pub type Nothing = crate::model::tag::EmptyOutput;
 pub mod failure {
     /// The earlier name of [`ApiError`](crate::error::ApiError).
     #[deprecated = "use `ApiError`"]
-    pub type Failure = crate::error::ApiError;
+    pub use crate::error::ApiError as Failure;
 }
 
 /// The earlier name of [`api`](crate::api).
@@ -53,7 +53,7 @@ pub mod front {
 
         /// The earlier name of [`AccessPolicy`](crate::api::auth::AccessPolicy).
         #[deprecated = "use `AccessPolicy`"]
-        pub type Entry = crate::api::auth::AccessPolicy;
+        pub use crate::api::auth::AccessPolicy as Entry;
 
         /// The earlier name of [`Authenticator`](crate::api::auth::Authenticator).
         #[deprecated = "use `Authenticator`"]

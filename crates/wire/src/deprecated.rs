@@ -18,11 +18,11 @@ pub const Garbage: crate::frame::MessageError = crate::frame::MessageError;
 
 /// The earlier name of [`TrustError`](crate::certificate::TrustError).
 #[deprecated = "use `TrustError`"]
-pub type Distrust = crate::certificate::TrustError;
+pub use crate::certificate::TrustError as Distrust;
 
 /// The earlier name of [`IdentityError`](crate::verifier::IdentityError).
 #[deprecated = "use `IdentityError`"]
-pub type Unusable = crate::verifier::IdentityError;
+pub use crate::verifier::IdentityError as Unusable;
 
 /// The earlier name of [`TimeoutError`](crate::TimeoutError).
 #[deprecated = "use `TimeoutError`"]

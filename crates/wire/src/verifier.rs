@@ -20,7 +20,6 @@ use super::anchor::Anchor;
 use super::certificate::{self, TrustError};
 use super::identity::TlsIdentity;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::Unusable;
 
 /// The servers that a client accepts.

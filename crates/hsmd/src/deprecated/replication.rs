@@ -10,7 +10,7 @@ use protocol::Refusal;
 
 /// The earlier name of [`WriteState`](crate::engine::status::WriteState).
 #[deprecated = "use `WriteState`"]
-pub type Changes = crate::engine::status::WriteState;
+pub use crate::engine::status::WriteState as Changes;
 
 /// The earlier name of [`ReplicationStats`].
 #[deprecated = "use `ReplicationStats`"]

@@ -2,7 +2,6 @@
 
 use hsm::{Event, Totals};
 
-#[expect(deprecated, reason = "the earlier name")]
 pub use crate::deprecated::Changes;
 
 /// An HSM's status at one moment.

@@ -17,7 +17,6 @@ use time::{Duration, OffsetDateTime};
 use hsm::Identity;
 use wire::certificate::SUBJECT;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::Vouching;
 
 /// The cluster's key and the certificates for it, all in PEM.

@@ -6,7 +6,6 @@ use serde_path_to_error::{Path, Segment};
 
 use crate::error::ApiError;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::Undecodable;
 
 /// An invalid input, or the error of the operation that received it.

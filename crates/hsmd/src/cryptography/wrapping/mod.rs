@@ -8,7 +8,6 @@ use zeroize::Zeroizing;
 use super::keys::{self, PlaintextKey};
 use crypto::key_wrap::{self, UnsuitableKeyError};
 pub use crypto::key_wrap::{KeyUnwrapError, KeyWrapError};
-#[expect(deprecated, reason = "keeps the earlier paths")]
 pub use crypto::key_wrap::{NotUnwrapped, NotWrapped};
 use protocol::key::{KeyClass, KeyType};
 use protocol::wrap::WrappedBytes;

@@ -9,7 +9,6 @@ use super::{Store, StoreError, failed};
 use hsm::audit::{AuditHead, AuditRecord};
 use hsm::{CountedRecord, Event, KeyRecord};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::NotPruned;
 
 /// A table with one row, number 0, that holds the head of the pruned prefix.
