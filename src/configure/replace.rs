@@ -1,14 +1,12 @@
 //! Replaces a file atomically, and keeps a backup beside it.
 
-use std::fs::{self, File, Metadata, Permissions};
-use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use tempfile::NamedTempFile;
-
 use super::ConfigTemplate;
-use files::{AccessError, ReadError, Text, limit, os_error_text, unreadable};
+use files::{AccessError, ReadError, Readers, StagedFile, Text, limit, os_error_text, unreadable};
 
 /// An error in reading or replacing a file.
 #[derive(Debug, thiserror::Error)]
@@ -35,18 +33,8 @@ fn creation_command(path: &Path, template: ConfigTemplate) -> String {
 /// A file in its current state.
 pub(super) struct ConfigFile {
     path: PathBuf,
-    /// The path with symbolic links resolved. The links are kept, and their target is replaced.
-    target: PathBuf,
     text: String,
-    /// The existing file, or `None` if there is none yet.
-    existing: Option<Existing>,
-}
-
-/// The contents and metadata of the file that is being replaced.
-struct Existing {
-    /// The exact bytes, for the backup.
-    content: Vec<u8>,
-    metadata: Metadata,
+    exists: bool,
 }
 
 /// The kind of change, which selects the announcement.
@@ -62,19 +50,14 @@ pub(super) enum ChangeKind {
     Whole,
 }
 
-/// A file's new contents, staged in the same directory.
+/// A file's new contents, ready to replace the old.
 pub struct Replacement {
     path: PathBuf,
-    target: PathBuf,
+    is_new: bool,
     change: ChangeKind,
-    staged: Option<Staged>,
+    staged: Option<StagedFile>,
     /// The servers that the replacement removes from the file.
     pub(super) removed: Vec<String>,
-}
-
-struct Staged {
-    new: NamedTempFile,
-    backup: Option<NamedTempFile>,
 }
 
 /// The mode of a new file, which has no secrets and is needed by every user of the machine.
@@ -83,7 +66,7 @@ const MODE: u32 = 0o644;
 impl ConfigFile {
     pub(super) fn open(path: PathBuf, template: ConfigTemplate) -> Result<Self, ReplaceError> {
         let file = Self::open_or_create(path, "")?;
-        if file.existing.is_none() {
+        if !file.exists {
             return Err(ReplaceError::Missing(file.path, template));
         }
         Ok(file)
@@ -91,19 +74,15 @@ impl ConfigFile {
 
     /// Opens a file. If it does not exist, its text is `initial`, and the replacement will create it.
     pub(super) fn open_or_create(path: PathBuf, initial: &str) -> Result<Self, ReplaceError> {
-        let read = || -> Result<_, AccessError> {
-            let target = fs::canonicalize(&path)?;
-            Ok((files::read_or_pipe(&target, limit::CONFIG)?, fs::metadata(&target)?, target))
-        };
-        match read() {
-            Ok((content, metadata, target)) => {
+        match files::read_or_pipe(&path, limit::CONFIG) {
+            Ok(content) => {
                 // A UTF-8 byte order mark is preserved. Other encodings are converted to UTF-8.
                 let mark = if content.starts_with("\u{feff}".as_bytes()) { "\u{feff}" } else { "" };
                 let text = format!("{mark}{}", &*Text::decode(&content).map_err(unreadable(&path))?);
-                Ok(Self { path, target, text, existing: Some(Existing { content, metadata }) })
+                Ok(Self { path, text, exists: true })
             }
             Err(AccessError::System(error)) if error.kind() == io::ErrorKind::NotFound => {
-                Ok(Self { target: path.clone(), path, text: initial.to_owned(), existing: None })
+                Ok(Self { path, text: initial.to_owned(), exists: false })
             }
             Err(error) => Err(unreadable(&path)(error).into()),
         }
@@ -119,38 +98,15 @@ impl ConfigFile {
 
     /// Stages the new text, unless the file already has it.
     pub(super) fn replace_with(self, text: &str, change: ChangeKind) -> Result<Replacement, ReplaceError> {
-        let is_unchanged = self.existing.is_some() && text == self.text;
+        let is_unchanged = self.exists && text == self.text;
         let staged = if is_unchanged { None } else { Some(self.stage(text)?) };
-        Ok(Replacement { path: self.path, target: self.target, change, staged, removed: Vec::new() })
+        Ok(Replacement { path: self.path, is_new: !self.exists, change, staged, removed: Vec::new() })
     }
 
-    fn stage(&self, text: &str) -> Result<Staged, ReplaceError> {
-        let write = || -> io::Result<_> {
-            fs::create_dir_all(parent_directory(&self.target))?;
-            let new = self.write_beside(text.as_bytes())?;
-            let backup = self.existing.as_ref().map(|existing| self.write_beside(&existing.content));
-            Ok(Staged { new, backup: backup.transpose()? })
-        };
-        write().map_err(|error| ReplaceError::Unwritable(self.path.clone(), error))
-    }
-
-    /// Writes a temporary file with this file's owner and mode.
-    fn write_beside(&self, bytes: &[u8]) -> io::Result<NamedTempFile> {
-        // Use the same directory, because a rename is atomic only within one file system.
-        let mut file = NamedTempFile::new_in(parent_directory(&self.target))?;
-        file.write_all(bytes)?;
-        let mut permissions = Permissions::from_mode(MODE);
-        if let Some(Existing { metadata, .. }) = &self.existing {
-            // Only root can change the owner. Anyone else ends up owning the new file.
-            let _ = fchown(file.as_file(), Some(metadata.uid()), Some(metadata.gid()));
-            permissions = metadata.permissions();
-        }
-        // Set the mode last, because a change of owner clears mode bits. Until now the file is 0600, whatever the
-        // umask.
-        file.as_file().set_permissions(permissions)?;
-        // Sync before the rename, so that a power failure cannot leave an empty file under the final name.
-        file.as_file().sync_all()?;
-        Ok(file)
+    fn stage(&self, text: &str) -> Result<StagedFile, ReplaceError> {
+        fs::create_dir_all(parent_directory(&self.path))
+            .and_then(|()| StagedFile::new(&self.path, text.as_bytes(), Readers::Everybody))
+            .map_err(|error| ReplaceError::Unwritable(self.path.clone(), error))
     }
 }
 
@@ -167,44 +123,44 @@ impl Replacement {
         }
     }
 
-    /// Replaces the file, unless it is unchanged. Returns a warning if servers were removed.
+    /// Replaces the file, unless it is unchanged. Returns a warning if servers were removed, or if there is no backup.
     ///
     /// # Errors
     ///
-    /// Fails if the directory cannot be written.
+    /// Fails if the file cannot be written.
     pub fn commit(self) -> Result<Option<String>, ReplaceError> {
-        let Self { path, target, staged, removed, .. } = self;
-        let Some(Staged { new, backup }) = staged else { return Ok(None) };
-        let replace = || -> io::Result<_> {
-            // Save the backup first, so that the old contents exist at all times.
-            let copy = backup.map(|backup| save_backup(backup, &target)).transpose()?;
-            new.persist(&target)?;
-            // The renames are durable only once the directory has been synced.
-            File::open(parent_directory(&target))?.sync_all().map(|()| copy)
+        let Self { path, is_new, staged, removed, .. } = self;
+        let Some(staged) = staged else { return Ok(None) };
+        let unwritable = |error| ReplaceError::Unwritable(path.clone(), error);
+        if is_new {
+            let created =
+                staged.commit().and_then(|()| fs::set_permissions(&path, Permissions::from_mode(MODE)));
+            return created.map(|()| None).map_err(unwritable);
+        }
+        // Save the backup first, so that the old contents exist at all times. With a single name, running `-a` and then
+        // `-m` would lose the original.
+        let backup = match staged.back_up(|file, number| file.with_added_extension(format!("bak{number}"))) {
+            Ok(backup) => Some(backup),
+            Err(error) if is_read_only(&error) => None,
+            Err(error) => return Err(unwritable(error)),
         };
-        let copy = replace().map_err(|error| ReplaceError::Unwritable(path.clone(), error))?;
+        staged.commit().map_err(unwritable)?;
         let path = path.display();
-        let removed = removed.join(", ");
-        let warning = |copy: PathBuf| {
-            format!("removed from {path}: {removed}; the previous file is kept as {}", copy.display())
-        };
-        Ok(copy.filter(|_| !removed.is_empty()).map(warning))
+        let removed = (!removed.is_empty()).then(|| format!("removed from {path}: {}; ", removed.join(", ")));
+        Ok(match backup {
+            Some(backup) => {
+                removed.map(|removed| format!("{removed}the previous file is kept as {}", backup.display()))
+            }
+            None => Some(format!(
+                "{}{path} has no backup, because its directory cannot be written",
+                removed.unwrap_or_default()
+            )),
+        })
     }
 }
 
-/// Saves the backup under the first free name of `<file>.bak`, `<file>.bak2` and so on. With a single name, running
-/// `-a` and then `-m` would lose the original.
-fn save_backup(mut backup: NamedTempFile, path: &Path) -> io::Result<PathBuf> {
-    for count in 1_u32.. {
-        let mut name = path.as_os_str().to_owned();
-        name.push(if count == 1 { ".bak".to_owned() } else { format!(".bak{count}") });
-        match backup.persist_noclobber(&name) {
-            Ok(_) => return Ok(name.into()),
-            Err(error) if error.error.kind() == io::ErrorKind::AlreadyExists => backup = error.file,
-            Err(error) => return Err(error.error),
-        }
-    }
-    Err(io::ErrorKind::AlreadyExists.into())
+fn is_read_only(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem)
 }
 
 fn parent_directory(path: &Path) -> &Path {

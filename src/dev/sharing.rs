@@ -16,16 +16,12 @@ const SOCKETS: &str = "dev.json";
 
 /// Publishes the addresses of the HSMs.
 pub(super) fn write_sockets(directory: &Path, sockets: &[SocketAddr]) -> io::Result<()> {
-    let written = tempfile::NamedTempFile::new_in(directory)?;
-    serde_json::to_writer(&written, sockets)?;
-    // The rename is atomic, so no reader sees a partial file. The file keeps the mode 0600 of a temporary file.
-    written.persist(directory.join(SOCKETS)).map_err(|error| error.error)?;
-    Ok(())
+    files::replace(directory.join(SOCKETS), &serde_json::to_vec(sockets)?, files::Readers::Owner)
 }
 
 /// Returns the published addresses. They are stale if the program that wrote them was killed.
 pub(super) fn read_sockets(directory: &Path) -> Vec<SocketAddr> {
-    let sockets = files::read(directory.join(SOCKETS), files::limit::CONFIG).ok();
+    let sockets = files::read_regular(directory.join(SOCKETS), files::limit::CONFIG).ok();
     sockets.and_then(|sockets| serde_json::from_slice(&sockets).ok()).unwrap_or_default()
 }
 

@@ -4,29 +4,37 @@
 
 pub mod config;
 mod deprecated;
+mod json;
 pub mod limit;
 mod line;
-mod pem_lines;
+mod pem;
+mod pipe;
+mod replace;
 mod scratch;
 mod space;
 mod stream;
 mod text;
+mod warning;
 
-use std::fs::{self, File, OpenOptions, Permissions};
-use std::io::{self, IsTerminal, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::fs::{self, File};
+use std::io::{self, IsTerminal, Read};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, OFlags, access};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
+pub use json::json_error;
 pub use line::read_line;
-pub use pem_lines::pem_lines;
+pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
+pub use pipe::reserve_for_script;
+pub use replace::{StagedFile, replace};
 pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 pub use stream::Utf8Reader;
-pub use text::{Text, read_text, read_text_or_pipe};
+pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
+pub use warning::{line_break_note, report_warnings_with, warn_of_line_break};
 
 #[expect(deprecated, reason = "keeps the earlier paths")]
 pub use deprecated::{InUtf8, NotWritten, Unreadable, UnreadableFile, without_number};
@@ -59,7 +67,7 @@ pub enum AccessError {
     /// The operating system reported an error.
     #[error("{}", os_error_text(.0))]
     System(#[from] io::Error),
-    /// The path is a directory, a device or a pipe.
+    /// The path is a directory or a device, or a pipe where a regular file is needed.
     #[error("not a file")]
     NotAFile,
     /// The path is a symbolic link that another user could have created or redirected.
@@ -96,12 +104,26 @@ pub enum OverwriteError {
     System(#[from] AccessError),
 }
 
-/// Reads a regular file of at most `limit` bytes.
+/// Reads a file or a pipe that a command names, of at most `limit` bytes.
+///
+/// # Errors
+///
+/// Fails if the path is unreadable, is a directory or a device, is too large, or [carries the script](reserve_for_script).
+pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
+    let path = path.as_ref();
+    if fs::metadata(path).is_ok_and(|file| pipe::is_pipe(&file)) {
+        return pipe::read(path, limit);
+    }
+    read_regular(path, limit)
+}
+
+/// Reads a regular file of at most `limit` bytes. This never blocks, so it suits a daemon's files, and those that are
+/// read more than once.
 ///
 /// # Errors
 ///
 /// Fails if the path is unreadable, is not a regular file, or is too large.
-pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
+pub fn read_regular(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
     // Check before opening: opening a pipe blocks until it has a writer.
     if !fs::metadata(scratch::to_read(path.as_ref()))?.is_file() {
         return Err(AccessError::NotAFile);
@@ -109,7 +131,7 @@ pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> 
     read_or_pipe(path, limit)
 }
 
-/// Reads a file, a pipe or a device of at most `limit` bytes. Unlike [`read`], this may block.
+/// Reads a file, a pipe or a device of at most `limit` bytes.
 ///
 /// # Errors
 ///
@@ -143,7 +165,7 @@ pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, AccessErr
 ///
 /// Returns the operating system's error.
 pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
-    File::open(scratch::to_read(path.as_ref()))
+    pipe::open(&scratch::to_read(path.as_ref()), OFlags::empty())
 }
 
 /// Returns whether a path, such as `/dev/stdin`, refers to standard input while that is not a terminal.
@@ -162,7 +184,7 @@ pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, AccessErr
     if is_standard_output(Path::new(path)) {
         return Ok(None);
     }
-    let path = &resolve_own_links(&scratch::to_replace(Path::new(path))?)?;
+    let path = &resolve_own_links(&scratch::to_replace(Path::new(path)))?;
     match fs::symlink_metadata(path) {
         Ok(metadata) if metadata.is_file() => {
             access(path, Access::WRITE_OK).map_err(io::Error::from)?;
@@ -255,35 +277,22 @@ fn is_protected(directory: &fs::Metadata) -> bool {
     is_owned_by_user(directory) && (directory.mode() & others == 0 || directory.mode() & 0o1000 != 0)
 }
 
-/// Creates or overwrites a file. Symbolic links are followed only if this user controls them.
+/// Creates or [replaces](replace()) a file that a command names. Symbolic links are followed only if this user controls
+/// them.
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be written.
+/// Fails if the file cannot be written. It then has its old content.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
-    let mode = match readers {
-        Readers::Everybody => 0o644,
-        Readers::Owner => 0o600,
-    };
-    let mut options = OpenOptions::new();
-    options.write(true).create(true).truncate(true).mode(mode);
-    let mut path = scratch::to_write(path.as_ref())?;
-    if !is_standard_output(&path) {
-        path = resolve_own_links(&path)?;
-        // The path was just resolved, so a link that appears there now was planted by somebody else.
-        options.custom_flags(i32::try_from(OFlags::NOFOLLOW.bits()).map_err(io::Error::other)?);
-    }
-    match options.open(path) {
-        Ok(mut file) => {
-            if readers == Readers::Owner {
-                // The mode passed to `open` does not apply to an existing file.
-                file.set_permissions(Permissions::from_mode(mode))?;
-            }
-            Ok(file.write_all(content)?)
-        }
-        Err(error) if error.raw_os_error() == Some(Errno::LOOP.raw_os_error()) => Err(AccessError::Link),
-        Err(error) => Err(error.into()),
-    }
+    let path = scratch::to_write(path.as_ref());
+    let target = if is_standard_output(&path) { path.clone() } else { resolve_own_links(&path)? };
+    replace::check_writable(&target)?;
+    let staged = StagedFile::at(target, content, readers)?;
+    scratch::keep_if_valuable(&path, &staged, readers)?;
+    staged.commit().map_err(|error| match Errno::from_io_error(&error) {
+        Some(Errno::LOOP) => AccessError::Link,
+        _ => error.into(),
+    })
 }
 
 /// Checks that writing to a path destroys nothing: it is absent, empty, or has a size that `is_of_kind` accepts.

@@ -1,6 +1,5 @@
 //! Reads single lines, such as passwords, from files and pipes.
 
-use std::fs::File;
 use std::io::{IsTerminal, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 
@@ -19,7 +18,7 @@ const MAX_LINE: usize = 1024;
 ///
 /// Fails if the line is missing, empty, too long or not text, or if the path is a terminal.
 pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
-    let mut file = File::open(path)?;
+    let mut file = super::open(path)?;
     if file.is_terminal() {
         return Err(AccessError::Terminal);
     }

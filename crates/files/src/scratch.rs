@@ -1,23 +1,30 @@
 //! Protects the user's files from commands that run on a temporary cluster.
 
 use std::cell::RefCell;
-use std::fs::{self, Metadata};
+use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::{self, Path, PathBuf};
 
 use rustix::fs::{Access, access};
+use zeroize::Zeroizing;
 
-use crate::{is_standard_output, parent_directory};
+use crate::warning::warn;
+use crate::{
+    Readers, StagedFile, is_standard_output, limit, os_error_text, parent_directory, pem_lines, read_regular,
+};
 
 thread_local! {
-    static PROTECTION: RefCell<Protection> = const { RefCell::new(Protection(Rule::None)) };
+    static PROTECTION: RefCell<Protection> = const { RefCell::new(Protection::of(Rule::None)) };
 }
 
 /// A policy for the files that a thread [writes](crate::write()). By default, files are written where they are named.
 #[derive(Clone, Debug, Default)]
-pub struct Protection(Rule);
+pub struct Protection {
+    rule: Rule,
+    /// Where a relative path is read if the working directory does not have it.
+    fallback: Option<PathBuf>,
+}
 
 #[derive(Clone, Debug, Default)]
 enum Rule {
@@ -27,30 +34,37 @@ enum Rule {
     Scratch(PathBuf),
     /// Every file goes into this directory, but a write that would fail without it still fails.
     Overlay(PathBuf),
-    /// A file that has not changed since this time is not replaced.
-    KeepOlder((i64, i64)),
+    /// A file that may hold a key is kept under another name.
+    KeepKeys,
 }
 
 /// While `work` runs, whatever this thread [writes](crate::write()) goes into `directory`, whichever path it names, and
 /// is read back from there. Other files are read where they are.
 pub fn with_scratch<T>(directory: &Path, work: impl FnOnce() -> T) -> T {
-    Protection(Rule::Scratch(directory.to_owned())).apply(work)
+    Protection::of(Rule::Scratch(directory.to_owned())).apply(work)
 }
 
 impl Protection {
+    const fn of(rule: Rule) -> Self {
+        Self { rule, fallback: None }
+    }
+
     /// Returns a policy like [`with_scratch`], under which commands still report errors such as a missing directory.
     #[must_use]
     pub fn overlay(directory: &Path) -> Self {
-        Self(Rule::Overlay(directory.to_owned()))
+        Self::of(Rule::Overlay(directory.to_owned()))
     }
 
-    /// Returns a policy that refuses to replace files older than `new`.
-    ///
-    /// # Errors
-    ///
-    /// If the new file cannot be found.
-    pub fn of_files_before(new: &Path) -> io::Result<Self> {
-        Ok(Self(Rule::KeepOlder(changed(&fs::metadata(new)?))))
+    /// Returns a policy that keeps a file under another name if it is a private key in PEM, or if a secret replaces it.
+    #[must_use]
+    pub fn keeping_keys() -> Self {
+        Self::of(Rule::KeepKeys)
+    }
+
+    /// Also reads a relative path from `directory`, if neither the scratch directory nor the working directory has it.
+    #[must_use]
+    pub fn also_reading_from(self, directory: &Path) -> Self {
+        Self { fallback: Some(directory.to_owned()), ..self }
     }
 
     /// Returns the protection of this thread, for use in another.
@@ -62,10 +76,11 @@ impl Protection {
 
     /// Runs `work` under this policy. Only a scratch directory overrides a policy that the thread already has.
     pub fn apply<T>(&self, work: impl FnOnce() -> T) -> T {
-        if matches!(self.0, Rule::None | Rule::KeepOlder(_)) && !matches!(Self::current().0, Rule::None) {
-            return work();
-        }
-        let before = PROTECTION.replace(self.clone());
+        let current = Self::current();
+        let is_weaker =
+            matches!(self.rule, Rule::None | Rule::KeepKeys) && !matches!(current.rule, Rule::None);
+        let rule = if is_weaker { current.rule } else { self.rule.clone() };
+        let before = PROTECTION.replace(Self { rule, fallback: self.fallback.clone().or(current.fallback) });
         let done = work();
         PROTECTION.set(before);
         done
@@ -73,24 +88,28 @@ impl Protection {
 }
 
 /// Returns where a file is written.
-pub(crate) fn to_write(path: &Path) -> io::Result<PathBuf> {
-    match Protection::current().0 {
-        Rule::Scratch(directory) => Ok(stand_in(&directory, path)),
-        Rule::Overlay(directory) if is_writable_file(path) => Ok(stand_in(&directory, path)),
-        Rule::KeepOlder(start) if is_older(path, start) => Err(io::Error::other(
-            "exists, and a throw-away cluster replaces no file; remove it, or keep the cluster with --dev-dir",
-        )),
-        Rule::None | Rule::Overlay(_) | Rule::KeepOlder(_) => Ok(path.to_owned()),
+pub(crate) fn to_write(path: &Path) -> PathBuf {
+    match Protection::current().rule {
+        Rule::Scratch(directory) => stand_in(&directory, path),
+        Rule::Overlay(directory) if is_writable_file(path) => stand_in(&directory, path),
+        Rule::None | Rule::Overlay(_) | Rule::KeepKeys => path.to_owned(),
     }
 }
 
 /// Returns the file that a write would seem to replace.
-pub(crate) fn to_replace(path: &Path) -> io::Result<PathBuf> {
-    if matches!(Protection::current().0, Rule::Overlay(_)) { Ok(to_read(path)) } else { to_write(path) }
+pub(crate) fn to_replace(path: &Path) -> PathBuf {
+    if matches!(Protection::current().rule, Rule::Overlay(_)) { as_written(path) } else { to_write(path) }
 }
 
 pub(crate) fn to_read(path: &Path) -> PathBuf {
-    let (Rule::Scratch(directory) | Rule::Overlay(directory)) = Protection::current().0 else {
+    let own = as_written(path);
+    let fallback = Protection::current().fallback.map(|directory| directory.join(path));
+    fallback.filter(|fallback| !own.exists() && fallback.exists()).unwrap_or(own)
+}
+
+/// Returns the file's stand-in, if one has been written.
+fn as_written(path: &Path) -> PathBuf {
+    let (Rule::Scratch(directory) | Rule::Overlay(directory)) = Protection::current().rule else {
         return path.to_owned();
     };
     Some(stand_in(&directory, path)).filter(|written| written.exists()).unwrap_or_else(|| path.to_owned())
@@ -111,13 +130,30 @@ fn is_writable_file(path: &Path) -> bool {
     }
 }
 
-/// Returns whether a file predates `start`. An empty file, such as `mktemp` creates, may be replaced.
-fn is_older(path: &Path, start: (i64, i64)) -> bool {
-    let is_kept = |there: Metadata| there.is_file() && there.len() > 0 && changed(&there) <= start;
-    !is_standard_output(path) && fs::metadata(path).is_ok_and(is_kept)
+/// Keeps the file that is about to be replaced, if the policy values it, and says so.
+pub(crate) fn keep_if_valuable(path: &Path, new: &StagedFile, readers: Readers) -> io::Result<()> {
+    // An empty file, such as `mktemp` creates, has nothing to lose.
+    let has_content = || fs::metadata(path).is_ok_and(|old| old.is_file() && old.len() > 0);
+    let is_at_risk =
+        matches!(Protection::current().rule, Rule::KeepKeys) && !is_standard_output(path) && has_content();
+    if !is_at_risk || (readers == Readers::Everybody && !is_private_key(path)) {
+        return Ok(());
+    }
+    let kept = new.back_up(backup_name).map_err(|error| {
+        io::Error::other(format!("the old file may be a key, and cannot be kept: {}", os_error_text(&error)))
+    })?;
+    warn(&format!("{}: the old file may be a key, so it was renamed to {}", path.display(), kept.display()));
+    Ok(())
 }
 
-/// Returns the status change time, which programs cannot set, unlike the modification time.
-fn changed(file: &Metadata) -> (i64, i64) {
-    (file.ctime(), file.ctime_nsec())
+fn is_private_key(path: &Path) -> bool {
+    let content = read_regular(path, limit::CONFIG).map(Zeroizing::new);
+    content.is_ok_and(|content| pem_lines(&content).contains("PRIVATE KEY-"))
+}
+
+/// Keeps the extension, so that patterns such as those of `.gitignore` still match.
+fn backup_name(path: &Path, number: &str) -> PathBuf {
+    let mut name = path.file_stem().unwrap_or_default().to_owned();
+    name.push(format!("-old{number}"));
+    path.with_file_name(name).with_added_extension(path.extension().unwrap_or_default())
 }

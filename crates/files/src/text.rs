@@ -11,7 +11,7 @@ use std::path::Path;
 
 use zeroize::Zeroizing;
 
-use super::{AccessError, is_comment, read, read_or_pipe};
+use super::{AccessError, is_comment, read, read_or_pipe, read_regular};
 
 /// Decoded text without byte order marks or NUL characters. It may hold a secret, so it is zeroized on drop.
 pub struct Text {
@@ -25,7 +25,7 @@ pub struct Text {
 /// The byte order mark.
 const MARK: char = '\u{feff}';
 
-/// Reads and decodes a regular file of at most `limit` bytes.
+/// Reads and decodes a file or a pipe that a command names, of at most `limit` bytes.
 ///
 /// # Errors
 ///
@@ -34,7 +34,16 @@ pub fn read_text(path: impl AsRef<Path>, limit: u64) -> Result<Text, AccessError
     Text::decode(&Zeroizing::new(read(path, limit)?))
 }
 
-/// Reads and decodes a file or a pipe of at most `limit` bytes.
+/// Reads and decodes a regular file of at most `limit` bytes.
+///
+/// # Errors
+///
+/// Fails like [`read_regular`], or if the file is not text.
+pub fn read_regular_text(path: impl AsRef<Path>, limit: u64) -> Result<Text, AccessError> {
+    Text::decode(&Zeroizing::new(read_regular(path, limit)?))
+}
+
+/// Reads and decodes a file, a pipe or a device of at most `limit` bytes.
 ///
 /// # Errors
 ///

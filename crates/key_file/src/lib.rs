@@ -10,10 +10,11 @@ pub mod key_reference;
 mod pem_text;
 mod unsupported;
 
+use std::path::Path;
+
 use crypto::oid::{DSA, EC, RSA};
 use der::asn1::{ContextSpecific, Null, OctetStringRef, UintRef};
 use der::{AnyRef, Decode, Encode, Reader, SliceReader, Tag, TagNumber, Tagged};
-use pem::Pem;
 use pkcs1::{RsaPrivateKeyRef, RsaPublicKeyRef};
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::SubjectPublicKeyInfoRef;
@@ -22,7 +23,7 @@ use zeroize::Zeroizing;
 
 use encoding::{pkcs8, spki};
 use fake_pem::Reference;
-use files::{AccessError, pem_lines, read};
+use files::{AccessError, DamagedPem, first_pem_block, read};
 use protocol::key::{KeyHandle, KeyType};
 
 pub use deprecated::*;
@@ -71,6 +72,15 @@ impl From<der::Error> for KeyFileError {
     }
 }
 
+impl From<DamagedPem> for KeyFileError {
+    fn from(_: DamagedPem) -> Self {
+        Self::BadPem
+    }
+}
+
+/// What warnings call a file whose path is not known.
+const UNNAMED: &str = "key file";
+
 /// The size limit for a key file, in bytes.
 const MAX_FILE: u64 = 64 * 1024;
 
@@ -80,7 +90,7 @@ const MAX_FILE: u64 = 64 * 1024;
 ///
 /// Fails if the file cannot be read, or as [`parse_private_key`] does.
 pub fn private_key(path: &str) -> Result<PrivateKeyFile, KeyFileError> {
-    parse_private_key(&Zeroizing::new(read(path, MAX_FILE)?))
+    parse_pkcs8(path, &Zeroizing::new(read(path, MAX_FILE)?)).map(key_or_handle)
 }
 
 /// Reads a fake PEM file. Returns `None` if the file has a real private key.
@@ -89,7 +99,7 @@ pub fn private_key(path: &str) -> Result<PrivateKeyFile, KeyFileError> {
 ///
 /// Fails as [`private_key`] does.
 pub fn reference(path: &str) -> Result<Option<Reference>, KeyFileError> {
-    Ok(parse_pkcs8(&Zeroizing::new(read(path, MAX_FILE)?))?.1)
+    Ok(parse_pkcs8(path, &Zeroizing::new(read(path, MAX_FILE)?))?.1)
 }
 
 /// Reads a file with a public key, and returns its SubjectPublicKeyInfo.
@@ -98,7 +108,7 @@ pub fn reference(path: &str) -> Result<Option<Reference>, KeyFileError> {
 ///
 /// Fails if the file cannot be read, or as [`parse_public_key`] does.
 pub fn public_key(path: &str) -> Result<Vec<u8>, KeyFileError> {
-    parse_public_key(&read(path, MAX_FILE)?)
+    parse_spki(path, &read(path, MAX_FILE)?)
 }
 
 /// Parses a private key or a key handle from a file's content.
@@ -107,15 +117,17 @@ pub fn public_key(path: &str) -> Result<Vec<u8>, KeyFileError> {
 ///
 /// Fails if the text has no private key, or if the key is encrypted.
 pub fn parse_private_key(text: &[u8]) -> Result<PrivateKeyFile, KeyFileError> {
-    Ok(match parse_pkcs8(text)? {
-        (_, Some(reference)) => PrivateKeyFile::Handle(reference.handle),
-        (key, None) => PrivateKeyFile::Real(key),
-    })
+    parse_pkcs8(UNNAMED, text).map(key_or_handle)
+}
+
+fn key_or_handle((key, reference): (PrivateKey, Option<Reference>)) -> PrivateKeyFile {
+    reference.map_or(PrivateKeyFile::Real(key), |reference| PrivateKeyFile::Handle(reference.handle))
 }
 
 /// Converts a file's key to PKCS #8, and also returns the reference if the key is one.
-fn parse_pkcs8(text: &[u8]) -> Result<(PrivateKey, Option<Reference>), KeyFileError> {
-    let block = block(text, "PRIVATE KEY")?.ok_or(KeyFileError::NotPrivate)?;
+fn parse_pkcs8(path: &str, text: &[u8]) -> Result<(PrivateKey, Option<Reference>), KeyFileError> {
+    let block = first_pem_block(Path::new(path), text, |label| label.ends_with("PRIVATE KEY"))?
+        .ok_or(KeyFileError::NotPrivate)?;
     if block.tag() == "ENCRYPTED PRIVATE KEY" || block.headers().get("Proc-Type").is_some() {
         return Err(KeyFileError::Encrypted);
     }
@@ -152,7 +164,12 @@ fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, KeyFileError> {
 ///
 /// Fails if the text has no public key.
 pub fn parse_public_key(text: &[u8]) -> Result<Vec<u8>, KeyFileError> {
-    let block = block(text, "PUBLIC KEY")?.ok_or(KeyFileError::NotPublic)?;
+    parse_spki(UNNAMED, text)
+}
+
+fn parse_spki(path: &str, text: &[u8]) -> Result<Vec<u8>, KeyFileError> {
+    let block = first_pem_block(Path::new(path), text, |label| label.ends_with("PUBLIC KEY"))?
+        .ok_or(KeyFileError::NotPublic)?;
     let der = block.contents();
     match block.tag() {
         "PUBLIC KEY" => Ok(SubjectPublicKeyInfoRef::from_der(der)?.to_der()?),
@@ -173,12 +190,6 @@ pub fn type_of_public(spki: &[u8]) -> Option<KeyType> {
         DSA => Some(KeyType::Dsa),
         _ => None,
     }
-}
-
-/// Returns the first PEM block of this kind. Parameters or certificates may precede it.
-fn block(text: &[u8], kind: &str) -> Result<Option<Pem>, KeyFileError> {
-    let blocks = pem::parse_many(pem_lines(text).as_bytes()).map_err(|_| KeyFileError::BadPem)?;
-    Ok(blocks.into_iter().find(|block| block.tag().ends_with(kind)))
 }
 
 /// Converts SEC 1, where the curve is part of the key, to PKCS #8, where it is an algorithm parameter.

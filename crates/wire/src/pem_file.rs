@@ -2,12 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use rustls_pki_types::pem::PemObject;
+use der::{AnyRef, Decode, Reader, SliceReader, Tagged};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
 use super::certificate::TrustError;
-use files::{self, ReadError, limit, pem_lines, unreadable};
+use files::{self, DamagedPem, ReadError, first_pem_block, limit, pem_blocks, pem_lines, unreadable};
 
 /// An error from loading a certificate or key.
 #[derive(Debug, thiserror::Error)]
@@ -28,6 +28,8 @@ pub enum PemError {
     /// The key is encrypted. HSMs and scripts start unattended, so they cannot prompt for a pass phrase.
     #[error("{}: the private key is encrypted; store it without a pass phrase", .0.display())]
     EncryptedKey(PathBuf),
+    #[error("{path}: {1}", path = .0.display())]
+    Damaged(PathBuf, DamagedPem),
 }
 
 /// Loads all certificates in a file.
@@ -36,7 +38,7 @@ pub enum PemError {
 ///
 /// Fails if the file has no certificate.
 pub fn load_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    chain(path, &files::read(path, limit::CONFIG).map_err(unreadable(path))?)
+    chain(path, &files::read_regular(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
 /// Loads the only certificate in a file.
@@ -45,19 +47,41 @@ pub fn load_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError>
 ///
 /// Fails unless the file has exactly one certificate.
 pub fn load_only(path: &Path) -> Result<CertificateDer<'static>, PemError> {
-    only(path, &files::read(path, limit::CONFIG).map_err(unreadable(path))?)
+    only(path, &files::read_regular(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
 /// Like [`load_chain`], for content that was already read.
 ///
 /// # Errors
 ///
-/// Fails if there is no certificate.
+/// Fails if there is no certificate, or a damaged one.
 pub fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    match CertificateDer::pem_slice_iter(pem_lines(content).as_bytes()).collect::<Result<Vec<_>, _>>() {
-        Ok(chain) if !chain.is_empty() => Ok(chain),
-        Ok(_) | Err(_) => Err(PemError::NoCertificate(path.to_owned())),
+    let is_certificate =
+        |label: &str| matches!(label, "CERTIFICATE" | "X509 CERTIFICATE" | "TRUSTED CERTIFICATE");
+    let blocks = pem_blocks(path, content, is_certificate)
+        .map_err(|error| PemError::Damaged(path.to_owned(), error))?;
+    let certificates = blocks.iter().filter_map(|block| match block.tag() {
+        "TRUSTED CERTIFICATE" => unless_rejected(block.contents()).unwrap_or(Some(block.contents())),
+        _ => Some(block.contents()),
+    });
+    let chain: Vec<_> = certificates.map(|der| der.to_vec().into()).collect();
+    if chain.is_empty() { Err(PemError::NoCertificate(path.to_owned())) } else { Ok(chain) }
+}
+
+/// Separates a certificate from the trust settings that OpenSSL appends. Returns `None` if they list rejected uses, which is
+/// how a system's bundle marks a CA that must not be trusted.
+fn unless_rejected(der: &[u8]) -> der::Result<Option<&[u8]>> {
+    let mut reader = SliceReader::new(der)?;
+    let certificate = reader.tlv_bytes()?;
+    let settings = if reader.is_finished() { &[] } else { AnyRef::decode(&mut reader)?.value() };
+    let mut settings = SliceReader::new(settings)?;
+    while !settings.is_finished() {
+        let tag = AnyRef::decode(&mut settings)?.tag();
+        if tag.is_context_specific() && tag.number().value() == 0 {
+            return Ok(None);
+        }
     }
+    Ok(Some(certificate))
 }
 
 /// Like [`load_only`], for content that was already read.
@@ -78,12 +102,15 @@ pub fn only(path: &Path, content: &[u8]) -> Result<CertificateDer<'static>, PemE
 ///
 /// Fails if the file has no key, or an encrypted one.
 pub fn load_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
-    let text = pem_lines(&Zeroizing::new(files::read(path, limit::CONFIG).map_err(unreadable(path))?));
-    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| {
-        if text.contains("ENCRYPTED") {
-            PemError::EncryptedKey(path.to_owned())
-        } else {
-            PemError::NoKey(path.to_owned())
-        }
-    })
+    let content = Zeroizing::new(files::read_regular(path, limit::CONFIG).map_err(unreadable(path))?);
+    let is_key = |label: &str| matches!(label, "PRIVATE KEY" | "RSA PRIVATE KEY" | "EC PRIVATE KEY");
+    let block =
+        first_pem_block(path, &content, is_key).map_err(|error| PemError::Damaged(path.to_owned(), error))?;
+    match block.filter(|block| block.headers().get("Proc-Type").is_none()) {
+        Some(key) if key.tag() == "RSA PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs1(key.into_contents().into())),
+        Some(key) if key.tag() == "EC PRIVATE KEY" => Ok(PrivateKeyDer::Sec1(key.into_contents().into())),
+        Some(key) => Ok(PrivateKeyDer::Pkcs8(key.into_contents().into())),
+        None if pem_lines(&content).contains("ENCRYPTED") => Err(PemError::EncryptedKey(path.to_owned())),
+        None => Err(PemError::NoKey(path.to_owned())),
+    }
 }

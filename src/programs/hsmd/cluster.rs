@@ -1,16 +1,18 @@
 //! `hsmd cluster`: creates and initializes clusters, and changes their members.
 
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use hsmd::provisioning::client_files::{OtherBundle, write_bundle_over};
+use hsmd::provisioning::client_files::{BundleError, OtherBundle, write_bundle_over};
 use hsmd::provisioning::clone::clone_cluster_with;
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
 use hsmd::provisioning::pki::CaChoice;
 use hsmd::provisioning::roster::{self, NewMember};
 use hsmd::storage::settings::HashCost;
+
+use crate::console::report;
 
 use super::next::{self, Users};
 use super::{ignore_signals, print, read_backup, text};
@@ -58,7 +60,7 @@ pub(super) enum Command {
         /// Output directory
         #[arg(long)]
         out: PathBuf,
-        /// Replace the bundle of another cluster in the output directory
+        /// Replace another cluster's bundle without a warning
         #[arg(long)]
         force: bool,
     },
@@ -128,8 +130,7 @@ pub(super) fn run(command: Command) -> Result<(), String> {
         }
         Command::Bundle { dir, out, force } => {
             let other = if force { OtherBundle::Replace } else { OtherBundle::Keep };
-            write_bundle_over(&dir, &out, other).map_err(text)?;
-            print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
+            bundle(&dir, &out, other)
         }
         Command::Initialize { dir, signed_cert, trust_anchor, member } => {
             let signed = match (signed_cert, trust_anchor, member) {
@@ -155,6 +156,19 @@ pub(super) fn run(command: Command) -> Result<(), String> {
             next::print_removal_steps(&roster::remove(&dir, &name).map_err(text)?)
         }
     }
+}
+
+fn bundle(dir: &Path, out: &Path, other: OtherBundle) -> Result<(), String> {
+    match write_bundle_over(dir, out, other) {
+        Err(other @ BundleError::OtherCluster(_)) => {
+            write_bundle_over(dir, out, OtherBundle::Replace).map_err(text)?;
+            report(&format!(
+                "hsmd: warning: {other}; it was replaced, so its clients no longer reach that cluster"
+            ));
+        }
+        written => written.map_err(text)?,
+    }
+    print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
 }
 
 fn host(word: &str) -> Result<String, &'static str> {

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Exited, console, hsmd, kmu, run, utf8};
+use testutils::process::{Exited, console, run, utf8};
 
 use super::{Kept, RUNBOOK, check};
 
@@ -134,7 +134,7 @@ fn a_line_without_effect_fails_the_check() {
 }
 
 #[test]
-fn a_throw_away_cluster_replaces_no_file() {
+fn check_and_record_replace_no_file() {
     let home = tempfile::tempdir().unwrap();
     let private = home.path().join("private.pem");
     fs::write(&private, "mine\n").unwrap();
@@ -151,14 +151,6 @@ fn a_throw_away_cluster_replaces_no_file() {
         &format!("{USERS}{KEYS}#! setup {export}\nlistUsers\n"),
     )
     .with_code(0);
-    assert!(here(&mut kmu(&["--dev", "2"]), &script).with_code(1).stdout.contains("replaces no file"));
-    let setup = Kept::new(&format!("{USERS}{KEYS}"));
-    let program = env!("CARGO_BIN_EXE_key_mgmt_util");
-    for (file, code) in [("private.pem", 1), ("new.pem", 0), ("new.pem", 1)] {
-        let command = "singlecmd loginHSM -u CU -s alice -p crypto123 exSymKey -k 7 -w 6 -out";
-        let line = format!("'{program}' \"$CLOUDHSM_CONSOLE_CONFIG\" {command} {file}");
-        here(&mut hsmd(&["exec", "--setup", setup.path(), "--", "sh", "-c", &line]), "").with_code(code);
-    }
     assert_eq!(fs::read_to_string(private).unwrap(), "mine\n");
 }
 

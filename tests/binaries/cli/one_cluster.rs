@@ -81,7 +81,7 @@ fn another_cluster_that_takes_the_address_of_a_member_later_gets_no_request() {
 }
 
 #[test]
-fn a_bundle_replaces_that_of_another_cluster_only_by_force() {
+fn a_bundle_replaces_that_of_another_cluster_with_a_warning() {
     let cluster = Cluster::new(1);
     let out = cluster.path("bundle");
     let bundle = |cluster: &Cluster, options: &[&str]| {
@@ -93,13 +93,10 @@ fn a_bundle_replaces_that_of_another_cluster_only_by_force() {
     let content = || ["customerCA.crt", "cloudhsm-cli.cfg"].map(|name| fs::read(out.join(name)).unwrap());
     for (other, file) in [(Cluster::new(1), "customerCA.crt"), (clone_of(&cluster), "cloudhsm_mgmt_util.cfg")]
     {
-        bundle(&cluster, &["--force"]).with_code(0);
-        let before = content();
-        bundle(&cluster, &[]).with_code(0);
-        let error = bundle(&other, &[]).with_code(1).stderr;
-        assert!(error.contains(&format!("{file}: belongs to another cluster")), "{error}");
-        assert_eq!(content(), before);
-        bundle(&other, &["--force"]).with_code(0);
+        assert_eq!(bundle(&cluster, &["--force"]).with_code(0).stderr, "");
+        assert_eq!(bundle(&cluster, &[]).with_code(0).stderr, "");
+        let warning = bundle(&other, &[]).with_code(0).stderr;
+        assert!(warning.contains(&format!("{file}: belongs to another cluster")), "{warning}");
         let config: Value = serde_json::from_slice(&content()[1]).unwrap();
         assert_eq!(config["clusters"][0]["cluster"]["servers"][0]["hostname"], other.address(0));
     }

@@ -39,5 +39,4 @@ pub use pkcs11::{KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};
 pub use placeholder::PLACEHOLDER;
 pub use warning::{Warning, WarningKind};
 
-#[expect(deprecated, reason = "keeps the earlier paths")]
 pub use crate::deprecated::Oddity;

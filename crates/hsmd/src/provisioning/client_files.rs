@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::storage::directory::{
     CA, CONFIG, CSR, DirectoryError, PKCS11_CONFIG, hsm_directories, read_settings,
 };
-use crate::storage::private_files::{WriteError, replace, replace_json, write_json};
+use crate::storage::private_files::{WriteError, replace_shared, replace_shared_json, write_json};
 use files::config::{Config, Pkcs11Config, ServerConfig};
 use files::{os_error_text, unreadable};
 use protocol::device::Member;
@@ -25,7 +25,7 @@ pub enum BundleError {
     NotInitialized(PathBuf),
     #[error("{}: this directory holds an HSM's secrets; write the bundle to a different one", .0.display())]
     HoldsSecrets(PathBuf),
-    #[error("{}: belongs to another cluster; choose another directory, or replace the bundle with --force", .0.display())]
+    #[error("{}: belongs to another cluster", .0.display())]
     OtherCluster(PathBuf),
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -75,7 +75,7 @@ pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Resu
     if hsm_directories(out).is_ok() {
         return Err(BundleError::HoldsSecrets(out.to_owned()));
     }
-    let ca = files::read(hsm.join(CA), files::limit::CONFIG).map_err(unreadable(&hsm.join(CA)));
+    let ca = files::read_regular(hsm.join(CA), files::limit::CONFIG).map_err(unreadable(&hsm.join(CA)));
     let ca = ca.map_err(DirectoryError::from)?;
     let members = read_settings(&hsm)?.members;
     if let (OtherBundle::Keep, Some(file)) = (other, foreign_file(out, &hsm, &members)) {
@@ -84,12 +84,13 @@ pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Resu
     let (console, applications) = configs(&members, Path::new("."));
     let failed = |error| BundleError::Io(out.to_owned(), error);
     fs::create_dir_all(out).map_err(failed)?;
-    replace(&out.join(CA), &ca)?;
+    let names = [CA, CONFIG, CLIENT_CONFIG].into_iter().chain(SDK5_CONFIGS);
+    let new: Vec<_> = names.map(|name| out.join(name)).filter(|path| !path.exists()).collect();
+    replace_shared(&out.join(CA), &ca)?;
     // `key_mgmt_util` accepts the console's format under the name that it reads by default.
-    [CONFIG, CLIENT_CONFIG].iter().try_for_each(|name| replace_json(&out.join(name), &console))?;
-    SDK5_CONFIGS.iter().try_for_each(|name| replace_json(&out.join(name), &applications))?;
-    let publish = |name| fs::set_permissions(out.join(name), Permissions::from_mode(0o644));
-    [CA, CONFIG, CLIENT_CONFIG].into_iter().chain(SDK5_CONFIGS).try_for_each(publish).map_err(failed)
+    [CONFIG, CLIENT_CONFIG].iter().try_for_each(|name| replace_shared_json(&out.join(name), &console))?;
+    SDK5_CONFIGS.iter().try_for_each(|name| replace_shared_json(&out.join(name), &applications))?;
+    new.iter().try_for_each(|path| fs::set_permissions(path, Permissions::from_mode(0o644))).map_err(failed)
 }
 
 /// Returns the configurations of the console and of the PKCS #11 library, for a directory that also holds the

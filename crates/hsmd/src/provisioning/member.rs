@@ -82,7 +82,7 @@ pub fn set_members(directory: &Path, members: &[Member]) -> Result<(), MembersEr
 /// Fails if the file cannot be written.
 pub fn set_cluster_name(directory: &Path, name: &[u8]) -> Result<(), WriteError> {
     let path = directory.join(CLUSTER_NAME);
-    let existing = files::read(&path, files::limit::CONFIG);
+    let existing = files::read_regular(&path, files::limit::CONFIG);
     if existing.is_ok_and(|existing| existing == name) { Ok(()) } else { replace(&path, name) }
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use crate::storage::directory::{CONFIG, PKCS11_CONFIG};
-use crate::storage::private_files::{WriteError, replace_json};
+use crate::storage::private_files::{WriteError, replace_shared_json};
 use files::{ReadError, config, unreadable};
 use protocol::device::Member;
 use protocol::message::PORT;
@@ -37,12 +37,12 @@ pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> R
         if !path.exists() {
             continue;
         }
-        let text = files::read_text(&path, files::limit::CONFIG).map_err(unreadable(&path))?;
+        let text = files::read_regular_text(&path, files::limit::CONFIG).map_err(unreadable(&path))?;
         let invalid = |reason| EditError::Invalid(path.clone(), reason);
         let (mut config, _) = config::read::<Value>(&path, &text).map_err(invalid)?;
         let servers = config.pointer_mut(list).and_then(Value::as_array_mut);
         edit_servers(servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?, member, change);
-        replace_json(&path, &config)?;
+        replace_shared_json(&path, &config)?;
     }
     Ok(())
 }

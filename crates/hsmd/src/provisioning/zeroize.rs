@@ -110,7 +110,7 @@ fn request(key: &Path, certificate: &Path) -> Result<String, ZeroizeError> {
     let parsed = parse(&der).map_err(|error| PemError::Unusable(certificate.to_owned(), error))?;
     let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
     let unit = name.and_then(|name| name.strip_prefix(SUBJECT)?.split(':').next()).unwrap_or_default();
-    let key = files::read_text(key, files::limit::CONFIG).map_err(unreadable(key))?;
+    let key = files::read_regular_text(key, files::limit::CONFIG).map_err(unreadable(key))?;
     pki::request(&key, unit).map_err(|error| ZeroizeError::Csr(error.to_string()))
 }
 

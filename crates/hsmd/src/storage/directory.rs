@@ -143,10 +143,12 @@ pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, Director
 /// Reads which members were removed from a cluster's directory.
 pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, DirectoryError> {
     let path = cluster.join(REMOVED);
-    match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
+    match files::read_regular(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
         Err(error) if error.is_missing() => Ok(Removed::default()),
         json => {
-            serde_json::from_slice(&json?).map_err(|error| DirectoryError::Settings(path, error.to_string()))
+            let json = json?;
+            let message = |error| files::json_error(&String::from_utf8_lossy(&json), &error, &error);
+            serde_json::from_slice(&json).map_err(|error| DirectoryError::Settings(path, message(error)))
         }
     }
 }
@@ -161,7 +163,7 @@ pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, DirectoryError> {
 /// Fails if the file cannot be read.
 pub fn read_cluster_name(directory: &Path) -> Result<Vec<u8>, DirectoryError> {
     let path = directory.join(CLUSTER_NAME);
-    match files::read(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
+    match files::read_regular(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
         Err(error) if error.is_missing() => Ok(read_certificate(&directory.join(MANUFACTURER_ROOT))?.0),
         name => Ok(name?),
     }
@@ -209,7 +211,7 @@ impl HsmDirectory {
 fn open_vault(directory: &Path) -> Result<Vault, DirectoryError> {
     let read = |name| {
         let path = directory.join(name);
-        files::read(&path, files::limit::CONFIG).map(Zeroizing::new).map_err(unreadable(&path))
+        files::read_regular(&path, files::limit::CONFIG).map(Zeroizing::new).map_err(unreadable(&path))
     };
     let bad = |name| DirectoryError::BadKey(directory.join(name));
     let master = read(MASTER)?;
@@ -250,13 +252,15 @@ fn read_certificate(path: &Path) -> Result<Certificate, DirectoryError> {
 /// Fails if the file is missing, not a regular file, or invalid.
 pub fn read_settings(directory: &Path) -> Result<Settings, DirectoryError> {
     let path = directory.join(SETTINGS);
-    let text = files::read_text(&path, files::limit::CONFIG).map_err(unreadable(&path)).map_err(|error| {
-        if error.is_missing() {
-            DirectoryError::HalfMade(directory.to_owned(), SETTINGS.to_owned())
-        } else {
-            error.into()
-        }
-    })?;
+    let text = files::read_regular_text(&path, files::limit::CONFIG).map_err(unreadable(&path)).map_err(
+        |error| {
+            if error.is_missing() {
+                DirectoryError::HalfMade(directory.to_owned(), SETTINGS.to_owned())
+            } else {
+                error.into()
+            }
+        },
+    )?;
     Settings::read(&path, &text).map_err(|message| DirectoryError::Settings(path, message))
 }
 

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tempfile::NamedTempFile;
 
-use files::os_error_text;
+use files::{Readers, StagedFile, os_error_text};
 
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{make_folder, new_folder};
@@ -165,8 +165,21 @@ fn persist(file: NamedTempFile, path: &Path) -> Result<(), WriteError> {
 
 /// Creates or replaces a file atomically.
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
-    let replaced = temporary(path, bytes).and_then(|file| Ok(file.persist(path)?));
-    replaced.and_then(|_| sync(parent(path))).map_err(unwritable(path))
+    replace_for(Readers::Owner, path, bytes)
+}
+
+/// Like [`replace`], for a file without secrets. An existing one keeps its mode, because clients may be reading it.
+pub(crate) fn replace_shared(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
+    replace_for(if path.exists() { Readers::Everybody } else { Readers::Owner }, path, bytes)
+}
+
+/// Like [`replace_shared`], for a value in JSON.
+pub(crate) fn replace_shared_json(path: &Path, value: &impl Serialize) -> Result<(), WriteError> {
+    replace_shared(path, &json(value).map_err(unwritable(path))?)
+}
+
+fn replace_for(readers: Readers, path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
+    StagedFile::new(path, bytes, readers).and_then(StagedFile::commit).map_err(unwritable(path))
 }
 
 /// Removes a file, and syncs its directory.

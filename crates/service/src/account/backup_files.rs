@@ -17,7 +17,7 @@ pub(super) struct BackupFiles {
 impl BackupFiles {
     pub(super) fn read(backup: &Path) -> Result<Self, ApiError> {
         let read = |path: PathBuf| {
-            files::read(&path, files::limit::STATE)
+            files::read_regular(&path, files::limit::STATE)
                 .map_err(|error| ApiError::internal(format!("{}: {error}", path.display())))
         };
         Ok(Self { sealed: read(backup.to_owned())?, key: Zeroizing::new(read(key_file(backup))?) })

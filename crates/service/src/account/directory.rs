@@ -139,10 +139,10 @@ fn backup_file(backup: &BackupId) -> String {
 
 fn read(file: &Path) -> Result<State, OpenError> {
     let damaged = |error: String| OpenError::Damaged(file.to_owned(), error);
-    let text = files::read(file, files::limit::STATE);
+    let text = files::read_regular(file, files::limit::STATE);
     let text = text.map_err(|error| OpenError::Folder(file.to_owned(), io::Error::other(error)))?;
-    let value: serde_json::Value =
-        serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
+    let value: serde_json::Value = serde_json::from_slice(&text)
+        .map_err(|error| damaged(files::json_error(&String::from_utf8_lossy(&text), &error, &error)))?;
     let version = value.get("version").and_then(serde_json::Value::as_u64).unwrap_or_default();
     match u32::try_from(version) {
         Ok(version) if version > VERSION => Err(OpenError::Version(file.to_owned(), version)),

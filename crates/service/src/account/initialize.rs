@@ -90,8 +90,9 @@ fn check(directory: &Path, signed: SignedCertificates) -> Result<SignedCertifica
 
 fn mark_initialized(state: &mut State, id: &ClusterId, directory: &Path, now: u64) {
     if let Some(cluster) = state.clusters.get_mut(id) {
-        cluster.certificate =
-            files::read_text(directory.join(CERTIFICATE), files::limit::CONFIG).ok().map(String::from);
+        cluster.certificate = files::read_regular_text(directory.join(CERTIFICATE), files::limit::CONFIG)
+            .ok()
+            .map(String::from);
         cluster.phase = Phase::Initialized;
         cluster.step = (Step::Initialize, now);
     }

@@ -214,7 +214,7 @@ fn state_message(state: ClusterState) -> Option<&'static str> {
 }
 
 fn read(path: &Path) -> Option<String> {
-    files::read_text(path, files::limit::CONFIG).ok().map(String::from)
+    files::read_regular_text(path, files::limit::CONFIG).ok().map(String::from)
 }
 
 /// Parses a stored value, which is expected to match the service model's pattern.

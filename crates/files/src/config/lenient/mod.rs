@@ -15,6 +15,7 @@ use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use serde::de::DeserializeOwned;
 
 use super::warning::{Warning, WarningKind};
+use crate::json_error;
 
 pub use blank::blanked;
 
@@ -73,8 +74,11 @@ impl<'a> Lenient<'a> {
             unknown.insert(keys(&path));
         };
         let known = serde_ignored::Deserializer::new(&mut json, &mut ignored);
-        let parsed = serde_path_to_error::deserialize(known).map_err(|error| error.to_string())?;
-        json.end().map_err(|error| format!("{error}: nothing may follow the last closing bracket"))?;
+        let parsed = serde_path_to_error::deserialize(known)
+            .map_err(|error| json_error(&self.json, error.inner(), &error))?;
+        json.end().map_err(|error| {
+            json_error(&self.json, &error, &format!("{error}: nothing may follow the last closing bracket"))
+        })?;
         self.warn_about_misspellings(&unknown);
         Ok(parsed)
     }

@@ -15,7 +15,7 @@ use super::rejoin::{RejoinError, rejoin};
 use crate::storage::directory::{
     CA, CERTIFICATE, CSR, DirectoryError, HsmDirectory, ZEROIZED, hsm_directories,
 };
-use crate::storage::private_files::{WriteError, remove, replace};
+use crate::storage::private_files::{WriteError, remove, replace, replace_shared};
 use crate::storage::store::StoreError;
 use signed::{MAX_ANCHOR, anchor_pem};
 use wire::anchor::{Anchor, AnchorError};
@@ -96,7 +96,7 @@ pub fn initialize(dir: &Path, signed: &SignedCertificates) -> Result<(), Initial
         replace(&hsm.path.join(CERTIFICATE), owner.cluster.pem().as_bytes())?;
     }
     if let Some(directory) = ca_directory {
-        replace(&directory.join(CA), anchor_pem(&anchor).as_bytes())?;
+        replace_shared(&directory.join(CA), anchor_pem(&anchor).as_bytes())?;
     }
     // Remove the CSRs last: an HSM counts as initialized once its CSR is gone, and ignores the files above
     // until then.

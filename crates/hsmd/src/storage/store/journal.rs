@@ -60,7 +60,7 @@ impl Journal {
         if metadata.len() != SIZE {
             return Err(StoreError::Journal("it has the wrong length"));
         }
-        let bytes = files::read(path(store), SIZE).map_err(io::Error::other)?;
+        let bytes = files::read_regular(path(store), SIZE).map_err(io::Error::other)?;
         let mut rest = bytes.as_slice();
         while let Some((record, previous)) = Record::at(rest).zip(last.as_ref())
             && let Some((rows, after)) = record.rows().filter(|_| record.follows(previous))
