@@ -33,6 +33,7 @@ pub(super) fn new(session: &mut Session<'_>, given: Option<Secret>) -> Result<Se
             password
         }
     };
+    files::warn_of_line_break(password.expose());
     // HSMs also accept seven characters, and a colon, which `CLOUDHSM_PIN` could not carry.
     let is_long = (8..=32).contains(&password.expose().chars().count());
     if is_long && !password.expose().contains(':') {

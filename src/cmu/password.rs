@@ -86,6 +86,7 @@ impl Password {
     ) -> Result<Secret, Stop> {
         let Self::Prompted = self else {
             let secret = self.read(session)?;
+            files::warn_of_line_break(secret.expose());
             if let Some(remark) = whitespace_note(&secret) {
                 session.console.advise(&remark);
             }
@@ -139,7 +140,9 @@ fn read_password_line(
 
 /// Returns a note if the password ends in whitespace, which is invisible in a file but is not stripped.
 fn whitespace_note(secret: &Secret) -> Option<String> {
-    let ends_in_whitespace = secret.expose().ends_with(char::is_whitespace);
+    // A line break has a warning of its own.
+    let ends_in_whitespace =
+        secret.expose().ends_with(|last: char| last.is_whitespace() && !matches!(last, '\r' | '\n'));
     ends_in_whitespace.then(|| "The password ends with whitespace, which is part of the password.".to_owned())
 }
 

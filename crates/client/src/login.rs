@@ -17,7 +17,17 @@ pub use crate::deprecated::login::*;
 ///
 /// Fails if the login cannot be sent to any HSM.
 pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<ServerResults<()>, PrepareError> {
-    send_to_each(cluster, &cluster.server_numbers(), login).await
+    let password = login.password.clone();
+    let results = send_to_each(cluster, &cluster.server_numbers(), login).await?;
+    warn_if_refused(&password, &results);
+    Ok(results)
+}
+
+/// Warns of a line break at the end of a password that an HSM has refused.
+pub fn warn_if_refused(password: &Secret, results: &[(usize, ServerResult<()>)]) {
+    if results.iter().any(|(_, result)| matches!(result, Err(ServerError::Refused(_)))) {
+        files::warn_of_line_break(password.expose());
+    }
 }
 
 /// Ends the login on every HSM, which deletes the session's keys there.

@@ -46,6 +46,7 @@ impl Action for LoginHsm {
         let login = Login { user_type, name, password, second_factor };
         let success = success(session, COMMAND.name);
         let responses = send_to_all(session, login.clone())?;
+        client::login::warn_if_refused(&login.password, &responses);
         remember_login(session, &login, &responses);
         list(session, COMMAND.name, responses, |server, ()| success(server))
     }

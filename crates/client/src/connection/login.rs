@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{Connection, Coverage, ProbeEffort};
 use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError, WaitPolicy};
 use crate::dispatch::send_to_one;
-use crate::login::SharedLogin;
+use crate::login::{SharedLogin, warn_if_refused};
 use crate::tokens::{self, TokenError};
 use crate::{Error, Missed};
 use protocol::Refusal;
@@ -37,6 +37,7 @@ impl Connection {
                 .any(|(_, result)| matches!(result, Err(ServerError::Refused(refusal)) if is_final(refusal)))
         {
             self.log_out().await?;
+            warn_if_refused(&login.password, &results);
             return Err(self.missed(&results).refusal_or(Error::Unreachable));
         }
         for number in self.cluster.server_numbers().into_iter().filter(|number| !accepted.contains(number)) {
@@ -117,7 +118,8 @@ impl Connection {
             Cluster::new(vec![(*own.dial()).clone()], Limits::default(), self.cluster.interrupt().clone());
         other.pinned = own.identity().cloned();
         other.open(&[0], |_| (), |_, _| ()).await;
-        let result = send_to_one(&mut other, 0, login).await;
+        let result = send_to_one(&mut other, 0, login.clone()).await;
+        warn_if_refused(&login.password, &[(number, result.clone())]);
         if result.is_ok() {
             // Closing would end the login, too, but the HSM may notice that only after the caller's next change.
             let _ = send_to_one(&mut other, 0, Logout).await;
