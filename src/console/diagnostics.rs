@@ -2,7 +2,7 @@
 
 use std::env;
 use std::fmt::Display;
-use std::io::{Write, stderr};
+use std::io::Write;
 use std::process::ExitCode;
 
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -10,12 +10,13 @@ use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
+use super::stream::{Stream, lost_output};
 use crate::sanitize::printed;
 use files::config::Log;
 
 /// Starts logging to standard error, filtered by `RUST_LOG`.
 pub fn start_log() {
-    start(BoxMakeWriter::new(stderr), LevelFilter::ERROR);
+    start(BoxMakeWriter::new(|| Stream::Error), LevelFilter::ERROR);
 }
 
 /// Starts logging to the configured file at the configured level. Without a file, this is [`start_log`].
@@ -26,6 +27,7 @@ pub fn start_log_as(log: &Log) {
 }
 
 fn start(writer: BoxMakeWriter, default: LevelFilter) {
+    files::report_warnings_with(report);
     tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         .with_writer(writer)
@@ -53,7 +55,7 @@ pub fn log_filter(default: LevelFilter) -> Targets {
 /// Prints a line to standard error.
 pub fn report(line: &str) {
     // If standard error is closed, there is nowhere to report that.
-    let _ = writeln!(stderr(), "{}", printed(line));
+    let _ = Stream::Error.write_all(format!("{}\n", printed(line)).as_bytes());
 }
 
 /// Prints each warning to standard error, after the program's name.
@@ -63,12 +65,11 @@ pub fn warn(program: &str, warnings: &[impl Display]) {
     }
 }
 
-/// Converts the result of `main` to an exit code, and prints its error if it has one.
+/// Converts the result of `main` to an exit code, and prints its error if it has one. Lost output is an error too.
 #[must_use]
 pub fn exit(program: &str, result: Result<u8, (u8, String)>) -> ExitCode {
-    let code = result.unwrap_or_else(|(code, error)| {
-        report(&format!("{program}: {error}"));
-        code
-    });
-    ExitCode::from(code)
+    let (code, error) = result.map_or_else(|(code, error)| (code, Some(error)), |code| (code, None));
+    let loss = lost_output().filter(|loss| !error.as_ref().is_some_and(|error| error.contains(loss)));
+    error.as_deref().into_iter().chain(loss).for_each(|error| report(&format!("{program}: {error}")));
+    ExitCode::from(code.max(u8::from(loss.is_some())))
 }

@@ -15,6 +15,7 @@ mod redaction;
 mod script;
 mod signals;
 mod split;
+mod stream;
 mod terminal;
 mod tty;
 mod utf8;
@@ -33,6 +34,8 @@ pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
 pub use signals::{exit_by_signal, not_ignored};
 use split::SplitConsole;
+pub use stream::write_stdout;
+pub(crate) use stream::{Stream, exit_with_usage, standard_output};
 pub use terminal::{Terminal, TerminalMode, history_file};
 
 use client::interrupt::Interrupt;
@@ -189,6 +192,7 @@ impl Lines {
     /// Fails if the file cannot be opened, or is too large.
     pub fn of_file(path: &Path) -> io::Result<Self> {
         let file = files::open_within(path, files::limit::SCRIPT).map_err(io::Error::other)?;
+        files::reserve_for_script(path);
         Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
     }
 }
@@ -205,18 +209,6 @@ pub enum Output {
 #[must_use]
 pub fn is_at_terminal() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
-}
-
-/// Writes a program's entire output to standard output. A closed pipe is not an error.
-///
-/// # Errors
-///
-/// Fails if the output cannot be written for any other reason.
-pub fn write_stdout(bytes: &[u8]) -> io::Result<()> {
-    match io::stdout().write_all(bytes).and_then(|()| io::stdout().flush()) {
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        written => written,
-    }
 }
 
 /// Opens the console for this source and output format. Text sessions on standard input use [`open`]; all others are
@@ -240,16 +232,16 @@ pub fn open_for(
         (Lines::Stdin, Output::Json) => {
             let script = Script::new(io::stdin(), io::sink(), redact, EchoedBy::Console);
             let script = script.named(Origin::StandardInput).skipping(is_answer).with_signals(watch()?);
-            Ok(Box::new(JsonConsole::new(script, io::stdout())))
+            Ok(Box::new(JsonConsole::new(script, standard_output())))
         }
         (Lines::Named { name, lines }, Output::Text) => {
-            let script = Script::new(lines, io::stdout(), redact, EchoedBy::Console);
+            let script = Script::new(lines, standard_output(), redact, EchoedBy::Console);
             Ok(Box::new(script.named(Origin::Named(name)).skipping(is_answer).with_signals(watch()?)))
         }
         (Lines::Named { name, lines }, Output::Json) => {
             let script = Script::new(lines, io::sink(), redact, EchoedBy::Console);
             let script = script.named(Origin::Named(name)).skipping(is_answer).with_signals(watch()?);
-            Ok(Box::new(JsonConsole::new(script, io::stdout())))
+            Ok(Box::new(JsonConsole::new(script, standard_output())))
         }
     }
 }
@@ -268,7 +260,7 @@ pub fn open_split(
     let echo = if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console };
     let script = Script::new(io::stdin(), prompts, redact, echo).named(Origin::StandardInput);
     let script = script.with_signals(SignalWatch::start(interrupt.clone())?);
-    Ok(Box::new(SplitConsole::new(script, io::stdout())))
+    Ok(Box::new(SplitConsole::new(script, standard_output())))
 }
 
 /// Opens the console on standard input and output. If both are terminals, it is a [`Terminal`] that saves a person's
@@ -287,7 +279,7 @@ pub fn open(
         (true, false) => EchoedBy::Terminal,
         (false, _) => EchoedBy::Console,
     };
-    let script = Script::new(io::stdin().lock(), io::stdout(), language.redact, echo);
+    let script = Script::new(io::stdin().lock(), standard_output(), language.redact, echo);
     let script = script.named(Origin::StandardInput).skipping(language.is_answer);
     Ok(Box::new(script.with_signals(SignalWatch::start(interrupt.clone())?)))
 }

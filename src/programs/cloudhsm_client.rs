@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt::Display;
-use std::io::{self, Write, stdout};
+use std::io::{self};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -66,7 +66,7 @@ type ExitError = (u8, String);
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let arguments = Arguments::try_parse().unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
     console::start_log();
     let result = match arguments.generate {
         Some(artifact) => print_artifact(artifact).map_err(runtime_error),
@@ -184,8 +184,7 @@ impl StatusLog {
 }
 
 fn print(line: &str) -> io::Result<()> {
-    // Flush, because scripts watch the file that this is redirected to.
-    writeln!(stdout(), "{line}").and_then(|()| stdout().flush())
+    console::write_stdout(format!("{line}\n").as_bytes())
 }
 
 fn config_error(error: impl Display) -> ExitError {

@@ -103,7 +103,7 @@ const PROGRAM: &str = "configure";
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let arguments = Arguments::try_parse().unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
     console::start_log();
     let result = match (arguments.generate, arguments.template, arguments.update()) {
         (Some(artifact), _, _) => {

@@ -256,7 +256,8 @@ const PRESERVATION_NOTE: &str = "Other settings are preserved. The file is repla
 /// Runs the tool.
 pub fn main(component: Component) -> ExitCode {
     let tool = &Tool::of(component);
-    let matches = command(tool).get_matches();
+    let matches =
+        command(tool).try_get_matches().unwrap_or_else(|usage| console::exit_with_usage(tool.name, &usage));
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     console::start_log();
     let result = match arguments.generate {
@@ -290,7 +291,7 @@ fn apply(tool: &Tool, arguments: Arguments) -> Result<(), String> {
             console::write_stdout(replacement.announcement().as_bytes())
                 .map_err(|error| error.to_string())?;
         }
-        replacement.commit().map_err(|error| error.to_string())?;
+        console::warn(tool.name, replacement.commit().map_err(|error| error.to_string())?.as_slice());
     }
     Ok(())
 }

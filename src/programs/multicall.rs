@@ -11,27 +11,49 @@ use super::{
 };
 use crate::configure::Component;
 
+type Main = fn() -> ExitCode;
+
+const PROGRAMS: [(&str, Main); 11] = [
+    ("cloudhsm-cli", cloudhsm_cli::main),
+    ("cloudhsm_client", cloudhsm_client::main),
+    ("cloudhsm_mgmt_util", cloudhsm_mgmt_util::main),
+    ("configure", configure::main),
+    ("configure-cli", || configure_component::main(Component::Cli)),
+    ("configure-dyn", || configure_component::main(Component::OpensslEngine)),
+    ("configure-jce", || configure_component::main(Component::Jce)),
+    ("configure-openssl-provider", || configure_component::main(Component::OpensslProvider)),
+    ("configure-pkcs11", || configure_component::main(Component::Pkcs11)),
+    ("hsmd", hsmd::main),
+    ("key_mgmt_util", key_mgmt_util::main),
+];
+
 /// Runs the program that the first argument names, or else the one that the executable's file is named after, which
 /// also finds the target of a symbolic link. Any other name is `hsmd`.
 pub fn main() -> ExitCode {
-    let called = env::args_os().next().map(PathBuf::from);
-    let mut paths = called.into_iter().chain(env::current_exe());
-    paths.find_map(|path| program(path.file_name()?.to_str()?)).unwrap_or(hsmd::main)()
+    named_program().unwrap_or(hsmd::main)()
 }
 
-fn program(name: &str) -> Option<fn() -> ExitCode> {
-    Some(match name {
-        "cloudhsm-cli" => cloudhsm_cli::main,
-        "cloudhsm_client" => cloudhsm_client::main,
-        "cloudhsm_mgmt_util" => cloudhsm_mgmt_util::main,
-        "configure" => configure::main,
-        "configure-cli" => || configure_component::main(Component::Cli),
-        "configure-dyn" => || configure_component::main(Component::OpensslEngine),
-        "configure-jce" => || configure_component::main(Component::Jce),
-        "configure-openssl-provider" => || configure_component::main(Component::OpensslProvider),
-        "configure-pkcs11" => || configure_component::main(Component::Pkcs11),
-        "hsmd" => hsmd::main,
-        "key_mgmt_util" => key_mgmt_util::main,
-        _ => return None,
+/// Explains why `hsmd` is running, if that is only because the executable has no program's name.
+pub(super) fn unknown_name() -> Option<String> {
+    let name = names().next().filter(|_| named_program().is_none())?;
+    let programs = PROGRAMS.map(|(program, _)| program).join(", ");
+    Some(format!(
+        "{name} runs as hsmd, because this executable holds several programs and chooses one by its file name.\n\
+         To run another, give it a name that begins with that program's: {programs}\n"
+    ))
+}
+
+/// A name only has to begin with the program's, because a wrapper script moves the original to a name such as
+/// `cloudhsm_mgmt_util.real`.
+fn named_program() -> Option<Main> {
+    names().find_map(|name| {
+        let matches = PROGRAMS.into_iter().filter(|(program, _)| name.starts_with(program));
+        matches.max_by_key(|(program, _)| program.len()).map(|(_, main)| main)
     })
+}
+
+fn names() -> impl Iterator<Item = String> {
+    let called = env::args_os().next().map(PathBuf::from);
+    let paths = called.into_iter().chain(env::current_exe());
+    paths.filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned()))
 }

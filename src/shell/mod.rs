@@ -82,6 +82,9 @@ pub fn run_observed(
     on_error: OnError,
     mut observe: impl FnMut(Event),
 ) -> SessionStatus {
+    if shell.console().reads_standard_input() {
+        files::reserve_for_script("/dev/stdin");
+    }
     let mut status = SessionStatus::AllDone;
     while let Some(result) = next_result(shell) {
         let outcome = result.outcome;

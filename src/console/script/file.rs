@@ -14,7 +14,9 @@ const MAX_WARNINGS: usize = 10;
 ///
 /// Fails if the script cannot be read, is too large, or has a line that is not valid text.
 pub fn read_script(path: &Path) -> Result<Text, ReadError> {
-    read_text_or_pipe(path, limit::SCRIPT).map_err(unreadable(path))
+    let script = read_text_or_pipe(path, limit::SCRIPT).map_err(unreadable(path));
+    files::reserve_for_script(path);
+    script
 }
 
 /// Warns on standard error about the first few numbered lines that contain an [`UnusualSpace`].

@@ -11,7 +11,7 @@ mod rejections;
 mod service;
 
 use std::fmt::Display;
-use std::io::{Write, stderr, stdin};
+use std::io::{Write, stdin};
 use std::net::SocketAddr;
 use std::panic;
 use std::path::{Path, PathBuf};
@@ -38,7 +38,7 @@ use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-use crate::console;
+use crate::console::{self, Stream};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::plural::counted;
 
@@ -172,7 +172,7 @@ enum Command {
 }
 
 pub(super) fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let arguments = Arguments::try_parse().unwrap_or_else(|usage| exit_with_usage(&usage));
     // `exec` leaves the output to its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
     start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
@@ -214,7 +214,14 @@ fn dispatch(command: Command) -> Result<(), String> {
 }
 
 fn usage_error(kind: ErrorKind, reason: &str) -> ! {
-    Arguments::command().error(kind, reason).exit()
+    exit_with_usage(&Arguments::command().error(kind, reason))
+}
+
+fn exit_with_usage(usage: &clap::Error) -> ! {
+    if let Some(explanation) = super::multicall::unknown_name().filter(|_| usage.use_stderr()) {
+        console::report(&explanation);
+    }
+    console::exit_with_usage("hsmd", usage)
 }
 
 fn print_generated(artifact: Artifact) -> Result<(), String> {
@@ -229,7 +236,7 @@ fn start_log(format: LogFormat, level: LevelFilter) {
     let logged = console::log_filter(level);
     let log = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
-        .with_writer(stderr)
+        .with_writer(|| Stream::Error)
         .log_internal_errors(false);
     match format {
         LogFormat::Text => log.finish().with(logged).init(),
@@ -243,7 +250,7 @@ fn start_log(format: LogFormat, level: LevelFilter) {
 /// Reports why the program failed. If standard error is closed, the message is lost.
 fn report(error: &str, format: LogFormat) {
     match format {
-        LogFormat::Text => drop(writeln!(stderr(), "hsmd: {error}")),
+        LogFormat::Text => drop(writeln!(Stream::Error, "hsmd: {error}")),
         LogFormat::Json => tracing::error!(target: LOG_TARGET, "{error}"),
     }
 }
