@@ -1,6 +1,6 @@
 //! The throw-away keys of officers on test clusters.
 //!
-//! On any other cluster, such a key could lock a quorum for good. That is an easy mistake: a rehearsal leaves the public
+//! On any other cluster, such a key could lock a quorum for good. That is an easy mistake: a test run leaves the public
 //! key and its signed registration token behind, under the very names that the runbook uses. So the public key has a PEM
 //! label of its own, which other programs reject, and which this one accepts only if it has signed with that key. It signs
 //! only on a test cluster, and no run of a program mixes test clusters with others.
@@ -48,9 +48,9 @@ pub(crate) fn key(name: &str, cluster: Option<&Path>) -> Result<Arc<PrivateKey>,
     }
     let pem = match &directory {
         Some(directory) => stored(directory, &path)?,
-        None => generate()?,
+        None => PrivateKeyPem::parse(generate()?.as_bytes())?,
     };
-    let key = Arc::new(PrivateKeyPem::parse(pem.as_bytes())?.open(None)?.labelled(LABEL));
+    let key = Arc::new(pem.open(None)?.labelled(LABEL));
     keys.insert(path, Arc::clone(&key));
     Ok(key)
 }
@@ -61,7 +61,7 @@ pub(super) fn is_in_use(public_der: &[u8]) -> bool {
     keys.values().any(|key| key.public_der().is_ok_and(|der| der == public_der))
 }
 
-fn stored(directory: &Path, path: &Path) -> Result<String, ThrowawayError> {
+fn stored(directory: &Path, path: &Path) -> Result<PrivateKeyPem, ThrowawayError> {
     let failed = |error| ThrowawayError::File(path.to_owned(), error);
     if !path.exists() {
         fs::create_dir_all(directory).map_err(failed)?;
@@ -74,7 +74,7 @@ fn stored(directory: &Path, path: &Path) -> Result<String, ThrowawayError> {
             return Err(failed(lost.error));
         }
     }
-    fs::read_to_string(path).map_err(failed)
+    Ok(PrivateKeyPem::load(&path.to_string_lossy())?)
 }
 
 fn generate() -> Result<String, PrivateKeyError> {

@@ -133,10 +133,10 @@ y
 ";
 
 #[test]
-fn the_files_of_a_rehearsal_register_no_key_on_another_cluster() {
+fn the_files_of_a_test_run_register_no_key_on_another_cluster() {
     let home = home();
-    let rehearsal = format!("#! setup listUsers\nloginHSM CO admin password1\n{REGISTER}");
-    run_in(home.path(), console(&["--dev", "1"]), &rehearsal).with_code(0);
+    let test_run = format!("#! setup listUsers\nloginHSM CO admin password1\n{REGISTER}");
+    run_in(home.path(), console(&["--dev", "1"]), &test_run).with_code(0);
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let config = cluster.path("cloudhsm_mgmt_util.cfg");
@@ -191,7 +191,8 @@ fn sign_shows_what_a_file_of_cloudhsm_cli_approves_and_refuses_a_misleading_one(
         let output = run_in(home.path(), console(&arguments), "").with_code(code);
         output.stdout + &output.stderr
     };
-    let (token, registration) = (read("token.json"), read("admin.json"));
+    let token = read("token.json");
+    let registration = read("admin.json");
     let approver = ["--approver", "bob", "--type", "CU"];
     assert!(sign(&token, &approver, 0).contains("for admin: service 3[USER_MGMT]"));
     assert_eq!(read("file")["signatures"][0]["role"], "crypto-user");
