@@ -20,6 +20,7 @@ fn a_development_cluster_injects_and_announces_faults() {
         assert_eq!(output.code, Some(code), "{fault}: {} {}", output.stdout, output.stderr);
         let written = output.stdout + &output.stderr;
         assert!(written.contains(printed), "{fault}: {written}");
+        assert!(!written.contains("never fired"), "{fault}: {written}");
         assert!(written.contains(&format!("FAULT ON PURPOSE: {fault}\n")), "{fault}: {written}");
     }
 }
@@ -126,7 +127,10 @@ fn every_fault_has_its_effect(start: &str) {
         let output =
             run_tool(start, &console(&[]), "--timeout 2", &format!("{directives}listUsers\nlistUsers\n"));
         assert!(output.stdout.contains(effect), "{faults}: {}{}", output.stdout, output.stderr);
-        assert!(!output.stderr.contains("ignored"), "{faults}: {}", output.stderr);
+        // A server that trickles prints what a healthy one does.
+        for warning in ["ignored", "never fired"] {
+            assert!(!output.stderr.contains(warning), "{faults}: {}", output.stderr);
+        }
     }
 }
 
@@ -183,6 +187,35 @@ fn hsmd_fault_accepts_the_same_faults_as_the_option() {
     cluster.play("listUsers\n").with_code(3);
     inject("server 1 is back");
     cluster.play("listUsers\n").with_code(0);
+}
+
+#[test]
+fn hsmd_fault_tells_whether_a_fault_has_fired() {
+    let cluster = Cluster::activated(2);
+    let directory = cluster.path("");
+    let trickles = "server 1 trickles after 1";
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&directory), "--fault", trickles]));
+    daemon.wait_for_log("ready");
+    let fault = |words: &[&str]| run(hsmd(&["fault", "--dir", utf8(&directory)]).args(words), "");
+    let has_not_fired = |spec, reason| {
+        let error = fault(&["--fired", spec]).with_code(1).stderr;
+        assert!(error.contains(reason), "{spec}: {error}");
+    };
+    has_not_fired(trickles, "never fired: server 1 trickles after 1");
+    cluster.play("listUsers\nlistUsers\n").with_code(0);
+    fault(&["--fired", trickles]).with_code(0);
+    has_not_fired("server 0 trickles after 1", "not injected");
+    has_not_fired("server 1 is down", "takes effect at once");
+    // Only the latest injection counts, and a fault that was cleared has not fired.
+    fault(&[trickles]).with_code(0);
+    fault(&["server 1 is back"]).with_code(0);
+    cluster.play("listUsers\nlistUsers\n").with_code(0);
+    has_not_fired(trickles, "never fired");
+    let anywhere = "server all trickles after 1";
+    fault(&[anywhere]).with_code(0);
+    has_not_fired(anywhere, "never fired");
+    cluster.play("server 1\nlistUsers\nlistUsers\n").with_code(0);
+    fault(&["--fired", anywhere]).with_code(0);
 }
 
 #[test]

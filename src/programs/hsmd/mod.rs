@@ -121,7 +121,7 @@ enum Command {
     /// Run a program, such as a test suite, against a temporary cluster
     #[command(after_help = exec::VARIABLES)]
     Exec(exec::Exec),
-    /// Inject a fault into a running HSM, or clear the fault
+    /// Inject a fault into a running HSM, clear it, or check that it has fired
     #[command(after_help = fault::FAULTS)]
     Fault(fault::FaultArguments),
     /// Write an encrypted backup of one HSM, running or stopped
@@ -205,7 +205,7 @@ fn dispatch(command: Command) -> Result<(), String> {
         Command::Wait { dir, timeout } => ready::wait(&dir, Duration::from_secs(timeout)).map_err(text),
         Command::Service(service) => service::run(service),
         Command::Exec(exec) => exec::exec(exec),
-        Command::Fault(fault) => fault::inject(fault),
+        Command::Fault(fault) => fault::run(fault),
         Command::Audit { command: Some(command), .. } => audit::run(command),
         Command::Audit { command: None, dir, json } => audit::print_log(&dir.unwrap_or_default(), json),
         Command::Unlock { dir, user_type, name } => unlock(&dir, &user_type, name),

@@ -73,6 +73,18 @@ pub fn inject(servers: &[Injector], fault: &FaultSpec, id: Option<FaultId>) -> R
     Ok(chosen.len())
 }
 
+/// Returns whether a fault that [counts requests](super::FaultKind::counts_requests) has fired since it was
+/// last injected. If it is for all servers, one is enough.
+///
+/// # Errors
+///
+/// Fails if a server does not exist, does not respond, or has not had this fault.
+pub fn has_fired(servers: &[Injector], fault: &FaultSpec) -> Result<bool, InjectError> {
+    select(servers, fault)?.iter().try_fold(false, |has_fired, server| {
+        Ok(has_fired || !server.send(FaultRequest::Fired(fault.to_string()))?.is_empty())
+    })
+}
+
 /// Returns the servers that a fault applies to.
 pub(crate) fn select<'a, T>(servers: &'a [T], fault: &FaultSpec) -> Result<&'a [T], InjectError> {
     let Some(number) = fault.server else { return Ok(servers) };

@@ -15,6 +15,6 @@ pub(crate) mod spec;
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{DirectError, Directed, Direction, Door, NoDirection, StartError, What, obey};
 pub use fault::{ConnectionFault, Fault, FaultId};
-pub use injector::{CLONE_DIRECTORY, CLUSTER_VARIABLE, InjectError, Injector, inject};
+pub use injector::{CLONE_DIRECTORY, CLUSTER_VARIABLE, InjectError, Injector, has_fired, inject};
 pub use relay::{Relay, RelayError};
 pub use spec::{FaultKind, FaultSpec, ParseFaultError};

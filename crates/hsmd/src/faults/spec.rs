@@ -49,6 +49,12 @@ pub enum FaultKind {
 pub struct ParseFaultError(String);
 
 impl FaultKind {
+    /// Returns whether the fault waits for a number of requests, and so may never fire.
+    #[must_use]
+    pub fn counts_requests(&self) -> bool {
+        matches!(self, Self::Fault(..) | Self::Condition(Condition::Busy(Some(1..))))
+    }
+
     /// Returns the condition that the HSM is in afterwards, if the fault sets one.
     #[must_use]
     pub fn condition(&self) -> Option<Condition> {

@@ -16,6 +16,8 @@ pub enum FaultRequest {
     Inject(String, Option<FaultId>),
     /// Only reports the faults that have not fired.
     Report,
+    /// Asks about the fault with this specification. The response lists it if it has fired.
+    Fired(String),
 }
 
 pub(crate) const STOPPED: &str = "the HSM has stopped";
@@ -24,8 +26,13 @@ pub(crate) const STOPPED: &str = "the HSM has stopped";
 pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result<Vec<FaultId>, String> {
     let hsm = hsm.upgrade().ok_or(STOPPED)?;
     let gate = &hsm.gate;
+    if let FaultRequest::Fired(spec) = &request {
+        return gate.fired(spec).map(Vec::from_iter).map_err(|error| error.to_string());
+    }
     if let FaultRequest::Inject(spec, id) = request {
-        match spec.parse::<FaultSpec>().map_err(|error| error.to_string())?.what {
+        let fault = spec.parse::<FaultSpec>().map_err(|error| error.to_string())?.what;
+        let id = if fault.counts_requests() { gate.remember(spec, id) } else { id };
+        match fault {
             FaultKind::Condition(condition) => gate.set_condition(condition, id).await,
             FaultKind::Door(fault) => {
                 gate.set_connection_fault(fault, id).await.map_err(|error| error.to_string())?;

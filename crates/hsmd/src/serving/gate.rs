@@ -3,6 +3,7 @@
 //! Listeners, connections and requests consult the gate. Only the HSM's owner changes it, and a restart
 //! clears it.
 
+use std::collections::BTreeMap;
 use std::mem;
 use std::time::Duration;
 
@@ -48,6 +49,10 @@ struct Watched {
     connection_fault: Option<FaultId>,
     scheduled: Option<FaultId>,
     busy: Option<FaultId>,
+    /// The latest injection of each fault that counts requests, by its specification.
+    counted: BTreeMap<String, FaultId>,
+    /// The number of such injections.
+    injections: u64,
 }
 
 /// One connection's registration with the gate.
@@ -70,6 +75,11 @@ pub(super) struct AddressGuard {
 #[derive(Debug, thiserror::Error)]
 #[error("the HSM cannot listen on its address again")]
 pub(crate) struct ListenError;
+
+/// The error for a question about a fault that the HSM has not had.
+#[derive(Debug, thiserror::Error)]
+#[error("not injected in these words since the HSM started")]
+pub(super) struct NotInjected;
 
 /// How long a listener may take to close or reopen. This is less than the timeout of the control socket.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(8);
@@ -141,6 +151,24 @@ impl Gate {
 
     pub(crate) fn unfired(&self) -> Vec<FaultId> {
         self.state.borrow().watched.unfired.clone()
+    }
+
+    /// Remembers the id under which a fault that counts requests is watched. One without an id gets one.
+    pub(super) fn remember(&self, spec: String, id: Option<FaultId>) -> Option<FaultId> {
+        let mut id = id;
+        self.state.send_modify(|State { watched, .. }| {
+            watched.injections += 1;
+            // The ids that clients choose begin with a process id, and are far below these.
+            watched.counted.insert(spec, *id.get_or_insert(FaultId(u64::MAX - watched.injections)));
+        });
+        id
+    }
+
+    /// Returns the id of a remembered fault if it has fired since it was last injected.
+    pub(super) fn fired(&self, spec: &str) -> Result<Option<FaultId>, NotInjected> {
+        let watched = &self.state.borrow().watched;
+        let id = watched.counted.get(spec).ok_or(NotInjected)?;
+        Ok(Some(*id).filter(|id| !watched.unfired.contains(id)))
     }
 
     fn begin_hang_up(&self) -> TaskTracker {
