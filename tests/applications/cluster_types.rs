@@ -124,7 +124,7 @@ fn the_type_is_shown_by_every_tool_and_survives_backup_and_restart() {
         fails cloudhsm-cli --dev-dir a --hsm-type hsm1.medium cluster hsm-info
         fails cloudhsm_mgmt_util --dev --hsm-type hsm1.medium --mode NON_FIPS
         fails hsmd exec --hsm-type hsm2m.medium true
-        key_mgmt_util --dev 1 --hsm-type hsm1.medium singlecmd getPartitionInfo | grep -q 3300",
+        key_mgmt_util --dev 1 --hsm-type hsm1.medium singlecmd getPartitionInfo | grep 3300",
     );
     assert_eq!(output.stdout.matches("0 [non-FIPS mode with single factor authentication]").count(), 3);
     assert_eq!(output.stdout.matches("LS2").count(), 3);

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use testutils::process::{Exited, run};
 
-/// Runs a script in an empty directory, with the programs in `PATH`. Any failed command fails the test; `fails COMMAND`
-/// expects a failure.
+/// Runs a script in an empty directory, with the programs in `PATH`. Any failed command fails the test, also in a
+/// pipeline; `fails COMMAND` expects a failure.
 #[track_caller]
 pub(crate) fn shell(script: &str) -> Exited {
     run_script("", script)
@@ -26,8 +26,17 @@ fn run_script(wrapper: &str, script: &str) -> Exited {
     let prelude = r#"fails() { if "$@"; then return 1; fi; }; trap 'echo "failed: $BASH_COMMAND" >&2' ERR
         trap 'kill $(jobs -p) 2>/dev/null || :' EXIT"#;
     let mut bash = Command::new("bash");
-    bash.args(["-c", &format!("exec {wrapper} bash -euc \"$0\""), &format!("{prelude}\n{script}")]);
+    bash.args([
+        "-c",
+        &format!("exec {wrapper} bash -euo pipefail -c \"$0\""),
+        &format!("{prelude}\n{script}"),
+    ]);
     bash.env("PATH", format!("{}:{}:/usr/sbin", programs.display(), env::var("PATH").unwrap()));
     bash.env("PROJECT", env!("CARGO_MANIFEST_DIR")).env("LIBRARY", crate::library());
     run(bash.current_dir(home.path()), "").with_code(0)
+}
+
+#[test]
+fn a_failure_early_in_a_pipeline_fails_the_script() {
+    shell("if false | true; then exit 1; fi");
 }
