@@ -13,16 +13,18 @@ type Module = Vec<String>;
 fn there_are_no_import_cycles() {
     for crate_root in ["src", "crates"].into_iter().flat_map(roots) {
         let mut rest = imports(&crate_root);
-        // Repeatedly remove the files that import none of the remaining ones. Only cycles and their users are left.
+        // Repeatedly remove the files that import none of the remaining ones, or that none of them imports.
         loop {
             let remaining: BTreeSet<Module> = rest.keys().cloned().collect();
             let before = rest.len();
-            rest.retain(|_, imported| !imported.is_disjoint(&remaining));
+            let used: BTreeSet<Module> = rest.values().flatten().cloned().collect();
+            rest.retain(|module, imported| used.contains(module) && !imported.is_disjoint(&remaining));
             if rest.len() == before {
                 break;
             }
         }
-        assert!(rest.is_empty(), "{crate_root}: {rest:#?}");
+        let files: Vec<String> = rest.keys().map(|module| module.join("::")).collect();
+        assert!(files.is_empty(), "{crate_root}: {files:?}");
     }
 }
 
@@ -41,8 +43,15 @@ fn imports(root: &str) -> BTreeMap<Module, BTreeSet<Module>> {
     // A module re-exports its old names from this file, which refers back to the new ones.
     files.retain(|(path, _)| !path.ends_with("src/deprecated.rs"));
     let modules: BTreeSet<Module> = files.iter().map(|(path, _)| module_of(path)).collect();
-    let defining_module = |path: &str| {
-        let mut names: Module = path.strip_prefix("crate::")?.split("::").map(str::to_owned).collect();
+    let defining_module = |importer: &Module, path: &str| {
+        let mut names: Module = path.split("::").map(str::to_owned).collect();
+        if names[0] == "crate" {
+            names.remove(0);
+        } else {
+            // Any other path begins with a child module, or is not this crate's.
+            names.splice(..0, importer.iter().cloned());
+            modules.get(&names[..=importer.len()])?;
+        }
         while !names.is_empty() && !modules.contains(&names) {
             names.pop();
         }
@@ -50,8 +59,10 @@ fn imports(root: &str) -> BTreeMap<Module, BTreeSet<Module>> {
     };
     let imported = |(path, text): &(PathBuf, String)| {
         let module = module_of(path);
-        let imported =
-            paths(path, text).iter().filter_map(|path| defining_module(path)).collect::<BTreeSet<_>>();
+        let imported = paths(path, text)
+            .iter()
+            .filter_map(|path| defining_module(&module, path))
+            .collect::<BTreeSet<_>>();
         (module.clone(), imported.into_iter().filter(|other| !module.starts_with(other)).collect())
     };
     files.iter().map(imported).collect()
