@@ -1,7 +1,7 @@
-//! Transcripts. The input is the expected text, a NUL, and the actual output.
+//! Transcripts and Markdown pages. The input is the expected text, a NUL, and the actual output.
 
 use cloudhsm::console::{Console, Input};
-use cloudhsm::transcript::{Player, Stage, with_wildcards};
+use cloudhsm::transcript::{Player, Stage, markdown, with_wildcards};
 
 /// Longer than any transcript of the tests, in bytes.
 const MAX: usize = 4096;
@@ -19,6 +19,12 @@ pub(crate) fn run(bytes: &[u8]) {
         assert_eq!(with_wildcards(printed, printed), printed);
     }
     play(expected);
+    let _ = markdown::as_shown(expected, printed);
+    let sessions = markdown::sessions(expected);
+    if expected.contains('\n') {
+        assert_eq!(sessions.lines().count(), expected.lines().count());
+    }
+    play(&sessions);
 }
 
 /// Checks that all input comes from the transcript, and that the session ends.

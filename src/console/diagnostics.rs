@@ -1,5 +1,6 @@
 //! Logging and messages on standard error, which are not part of a session's output.
 
+use std::cell::RefCell;
 use std::env;
 use std::fmt::Display;
 use std::io::Write;
@@ -13,6 +14,11 @@ use tracing_subscriber::util::SubscriberInitExt;
 use super::stream::{Stream, lost_output};
 use crate::sanitize::printed;
 use files::config::Log;
+
+thread_local! {
+    /// The lines that [`report`] collects instead of printing them.
+    static CAPTURED: RefCell<Option<String>> = const { RefCell::new(None) };
+}
 
 /// Starts logging to standard error, filtered by `RUST_LOG`.
 pub fn start_log() {
@@ -54,8 +60,18 @@ pub fn log_filter(default: LevelFilter) -> Targets {
 
 /// Prints a line to standard error.
 pub fn report(line: &str) {
-    // If standard error is closed, there is nowhere to report that.
-    let _ = Stream::Error.write_all(format!("{}\n", printed(line)).as_bytes());
+    let capture = |captured: &mut Option<String>| captured.as_mut().map(|text| text.extend([line, "\n"]));
+    if CAPTURED.with_borrow_mut(capture).is_none() {
+        // If standard error is closed, there is nowhere to report that.
+        let _ = Stream::Error.write_all(format!("{}\n", printed(line)).as_bytes());
+    }
+}
+
+/// Runs `work`, and returns the lines that it has passed to [`report`] on this thread, which are not printed.
+pub(crate) fn capture_reports<T>(work: impl FnOnce() -> T) -> (T, String) {
+    let before = CAPTURED.replace(Some(String::new()));
+    let done = work();
+    (done, CAPTURED.replace(before).unwrap_or_default())
 }
 
 /// Prints each warning to standard error, after the program's name.

@@ -14,7 +14,6 @@ mod pump;
 mod redaction;
 mod script;
 mod signals;
-mod split;
 mod stream;
 mod terminal;
 mod tty;
@@ -26,14 +25,15 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 pub use complete::{Candidate, Complete, Completion};
+pub(crate) use diagnostics::capture_reports;
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub(crate) use redaction::{entered, is_password_flag, known_words};
+use script::Format;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
 pub use signals::{exit_by_signal, not_ignored};
-use split::SplitConsole;
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage, standard_output};
 pub use terminal::{Terminal, TerminalMode, history_file};
@@ -134,6 +134,10 @@ pub trait Console {
     /// Passes each later `#!` directive to `listener`, just before the line that follows it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
 
+    /// Looks through the input that has already arrived for a directive that `is_wanted` accepts. If there is one, it
+    /// goes to the listener, after the directives right above it. Only scripts do this, and they never wait.
+    fn skip_to_directive(&mut self, _is_wanted: fn(&str) -> bool) {}
+
     /// Continues reading after the listener has ended a session. The remaining lines may be meant for another tool.
     fn resume(&mut self, _redact: Redact, _is_answer: IsAnswer) {}
 
@@ -224,26 +228,17 @@ pub fn open_for(
     interrupt: &Interrupt,
     history: Option<&Path>,
 ) -> io::Result<Box<dyn Console>> {
-    let redact = language.redact;
-    let is_answer = language.is_answer;
-    let watch = || SignalWatch::start(interrupt.clone());
-    match (lines, output) {
-        (Lines::Stdin, Output::Text) => open(language, interrupt, history),
-        (Lines::Stdin, Output::Json) => {
-            let script = Script::new(io::stdin(), io::sink(), redact, EchoedBy::Console);
-            let script = script.named(Origin::StandardInput).skipping(is_answer).with_signals(watch()?);
-            Ok(Box::new(JsonConsole::new(script, standard_output())))
-        }
-        (Lines::Named { name, lines }, Output::Text) => {
-            let script = Script::new(lines, standard_output(), redact, EchoedBy::Console);
-            Ok(Box::new(script.named(Origin::Named(name)).skipping(is_answer).with_signals(watch()?)))
-        }
-        (Lines::Named { name, lines }, Output::Json) => {
-            let script = Script::new(lines, io::sink(), redact, EchoedBy::Console);
-            let script = script.named(Origin::Named(name)).skipping(is_answer).with_signals(watch()?);
-            Ok(Box::new(JsonConsole::new(script, standard_output())))
-        }
-    }
+    let (input, origin): (Box<dyn Read>, Origin) = match (lines, output) {
+        (Lines::Stdin, Output::Text) => return open(language, interrupt, history),
+        (Lines::Stdin, Output::Json) => (Box::new(io::stdin()), Origin::StandardInput),
+        (Lines::Named { name, lines }, _) => (lines, Origin::Named(name)),
+    };
+    let format = match output {
+        Output::Text => Format::Text,
+        Output::Json => Format::Json(String::new()),
+    };
+    let script = Script::new(input, io::sink(), language.redact, EchoedBy::Console).named(origin);
+    on_standard_output(script.skipping(language.is_answer), format, interrupt)
 }
 
 /// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if
@@ -258,9 +253,8 @@ pub fn open_split(
     prompts: impl Write + 'static,
 ) -> io::Result<Box<dyn Console>> {
     let echo = if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console };
-    let script = Script::new(io::stdin(), prompts, redact, echo).named(Origin::StandardInput);
-    let script = script.with_signals(SignalWatch::start(interrupt.clone())?);
-    Ok(Box::new(SplitConsole::new(script, standard_output())))
+    let script = Script::new(io::stdin(), io::sink(), redact, echo).named(Origin::StandardInput);
+    on_standard_output(script, Format::Separate(Box::new(prompts)), interrupt)
 }
 
 /// Opens the console on standard input and output. If both are terminals, it is a [`Terminal`] that saves a person's
@@ -279,9 +273,22 @@ pub fn open(
         (true, false) => EchoedBy::Terminal,
         (false, _) => EchoedBy::Console,
     };
-    let script = Script::new(io::stdin().lock(), standard_output(), language.redact, echo);
-    let script = script.named(Origin::StandardInput).skipping(language.is_answer);
-    Ok(Box::new(script.with_signals(SignalWatch::start(interrupt.clone())?)))
+    let script = Script::new(io::stdin().lock(), io::sink(), language.redact, echo);
+    on_standard_output(
+        script.named(Origin::StandardInput).skipping(language.is_answer),
+        Format::Text,
+        interrupt,
+    )
+}
+
+fn on_standard_output(
+    script: Script<impl Read + 'static, io::Sink>,
+    format: Format,
+    interrupt: &Interrupt,
+) -> io::Result<Box<dyn Console>> {
+    Ok(Box::new(
+        script.writing(standard_output(), format).with_signals(SignalWatch::start(interrupt.clone())?),
+    ))
 }
 
 /// The result of reading input. In every case, the cursor is at the start of a line afterwards.

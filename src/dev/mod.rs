@@ -81,7 +81,7 @@ pub enum Faults {
 /// The HSMs are named 127.0.1.1, 127.0.1.2 and so on.
 const NET: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 0);
 
-const DEFAULT_NODES: u32 = 3;
+pub(crate) const DEFAULT_NODES: u32 = 3;
 
 /// How often an exiting program checks whether others still use its HSMs.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

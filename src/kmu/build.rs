@@ -35,7 +35,27 @@ const CALLS: &[(&str, [&str; 2])] = &[
     ("getCaviumPrivKey", ["getCaviumPrivKey returned"; 2]),
 ];
 
+/// Phrases that only build A prints. The first follows every login.
+const ONLY_IN_A: [&str; 9] = [
+    "Cluster Error Status",
+    "and err state",
+    "number of keys matched from",
+    "also, shared to following",
+    "got all attributes of size",
+    "Signature verification successful",
+    "Cfm3WrapKey returned",
+    "HostKey returned",
+    "Private Key Unwrapped",
+];
+
 impl Build {
+    /// Returns whether a saved session has wording that only build A prints.
+    pub(crate) fn shows_a(session: &str) -> bool {
+        // Build B prints the reason for a failure on a line of its own.
+        let is_failure = |line: &str| line.contains(" returned: 0x") && line.contains("HSM Error");
+        session.lines().any(|line| is_failure(line) || ONLY_IN_A.iter().any(|phrase| line.contains(phrase)))
+    }
+
     /// Parses a build's name.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {

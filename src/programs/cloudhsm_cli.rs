@@ -5,21 +5,22 @@ use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::rc::Rc;
 
 use clap::{CommandFactory, Parser, Subcommand};
+use client::Settings;
 use client::interrupt::Interrupt;
-use client::{Coverage, Settings};
 use files::config::Pkcs11Config;
-use tokio::runtime::Builder;
 
+use super::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
+use super::sessions::Program;
 use crate::arguments::arguments;
-use crate::cli::{Command, Failure, Session, language};
+use crate::cli::{CliError, Command, Session, language};
+use crate::command::CompletionData;
 use crate::console::{self, Console};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::outcome::Outcome;
-use crate::shell::{self, OnError, Operator, Tool};
-use crate::testbed::{ClusterPlan, Piped, Preparation, SessionOptions, Site, Testbed};
+use crate::shell::Tool;
+use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
 use crate::translate::proof::SCRATCH;
 
 /// Manages the users and keys of a CloudHSM cluster
@@ -27,34 +28,26 @@ use crate::translate::proof::SCRATCH;
 /// Each command prints one JSON object on standard output; prompts go to standard error.
 #[derive(Parser)]
 #[command(name = "cloudhsm-cli", version, after_help = super::with_manual(AFTER_HELP, "cloudhsm-cli.md"), arg_required_else_help = true)]
-#[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
+#[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]).conflicts_with("config"))]
+#[command(mut_arg("allow_unreachable", |option| option.global(true).help(ALLOW_UNREACHABLE)))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 struct Arguments {
     /// The configuration file [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]
     #[arg(long, value_name = "FILE", global = true, value_hint = clap::ValueHint::FilePath)]
     config: Option<PathBuf>,
 
-    /// Use the development cluster in this directory; it is created and started if necessary
-    #[arg(long, value_name = "DIR", conflicts_with = "config", value_hint = clap::ValueHint::DirPath)]
-    dev_dir: Option<PathBuf>,
-
-    /// Run a development cluster of N HSMs inside this program
-    #[arg(long, value_name = "N", conflicts_with = "config")]
-    dev: Option<u32>,
-
     #[command(flatten)]
-    kind: crate::dev::TypeArguments,
-
-    #[command(flatten)]
-    preparation: Preparation,
+    dev: DevArguments,
 
     /// The cluster, if several are configured
     #[arg(long, value_name = "CLUSTER_ID", global = true)]
     cluster_id: Option<String>,
 
-    /// Change users, quorum values and mTLS even if an HSM is unreachable
-    #[arg(long, global = true)]
-    allow_unreachable: bool,
+    #[command(flatten)]
+    session: SessionArguments,
+
+    #[command(flatten)]
+    terminal: TerminalArguments,
 
     /// Print a completion script or the manual page, and exit
     #[arg(long, value_name = "KIND", exclusive = true)]
@@ -71,6 +64,8 @@ enum Mode {
     /// Read commands from the terminal, or from standard input
     Interactive,
 }
+
+const ALLOW_UNREACHABLE: &str = "Change users, quorum values and mTLS even if an HSM is unreachable";
 
 const AFTER_HELP: &str = "\
 Environment, for a single command that needs a login:
@@ -106,8 +101,8 @@ type Cluster = (Option<String>, Settings);
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments = Arguments::try_parse_from(arguments(password))
-        .unwrap_or_else(|error| crate::cli::with_successor(error).exit());
+    let arguments = Arguments::try_parse_from(with_bare_dev(arguments(password)))
+        .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &crate::cli::with_successor(error)));
     let ran = match (arguments.generate, arguments.mode.is_some()) {
         (Some(artifact), _) => generate(Arguments::command(), artifact, ManualSection::Commands, &[])
             .and_then(|made| console::write_stdout(&made))
@@ -124,59 +119,46 @@ pub fn main() -> ExitCode {
 
 fn run(arguments: Arguments) -> Result<u8, ExitError> {
     let interrupt = Interrupt::default();
-    let is_interactive = matches!(arguments.mode, Some(Mode::Interactive));
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let mut console = open(is_interactive, &interrupt).map_err(usage_error)?;
-    let (configured, testbed) = clusters(&arguments)?;
-    let operator = if console::is_at_terminal() { Operator::Person } else { Operator::Script };
-    let piped = Piped::attach(console.as_mut(), Tool::Cli, testbed, operator.into());
-    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(usage_error)?);
+    let mut console = open(&arguments, &interrupt).map_err(usage_error)?;
+    arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
+    let mut testbed = testbed(&arguments)?;
+    testbed.environment.cluster_id = arguments.cluster_id;
+    let program = Program {
+        tool: Tool::Cli,
+        console,
+        interrupt,
+        driver: if console::is_at_terminal() { Driver::Person } else { Driver::Script },
+        arguments: with_env(PROGRAM, arguments.session),
+        config: None,
+        script: None,
+        completion: CompletionData::default(),
+    };
     let mut mode = arguments.mode;
-    let code = piped.run(console.as_mut(), SessionOptions::default(), |console, testbed, site| {
-        let (clusters, default_id) = match testbed.clone_size() {
-            Some(_) => (testbed.clusters(), Some(site.unwrap_or(Site::Original).id().to_owned())),
-            None => (configured.clone(), None),
-        };
-        let default_id = arguments.cluster_id.clone().filter(|_| site != Some(Site::Clone)).or(default_id);
-        let mut session =
-            Session::with_settings(console, clusters, default_id, interrupt.clone(), Rc::clone(&runtime))
-                .map_err(|error| error.to_string())?;
-        if arguments.allow_unreachable {
-            session.coverage = Coverage::Reachable;
-        }
-        Ok(match mode.take() {
-            Some(Mode::Single(command)) => single(&mut session, *command),
-            Some(Mode::Interactive) | None => {
-                shell::run(&mut session, OnError::Continue).report(PROGRAM, operator)
-            }
-        })
-    });
-    piped.stop(|| interrupt.is_raised());
-    if let Some(signal) = console.ended_by() {
-        console::exit_by_signal(signal);
-    }
-    code.map_err(usage_error)
+    let begin = |session: &mut ToolSession<'_>| match (session, mode.take()) {
+        (ToolSession::Cli(session), Some(Mode::Single(command))) => Some(single(session, *command)),
+        _ => None,
+    };
+    program.run(testbed, begin).map_err(usage_error)
 }
 
-fn open(is_interactive: bool, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
+fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
     let language = language();
-    match (is_interactive, console::is_at_terminal()) {
-        (true, true) => console::open(language, interrupt, console::history_file(PROGRAM).as_deref()),
+    match (matches!(arguments.mode, Some(Mode::Interactive)), console::is_at_terminal()) {
+        (true, true) => console::open(language, interrupt, arguments.terminal.history(PROGRAM).as_deref()),
         (true, false) => console::open_split(language.redact, interrupt, io::sink()),
-        (false, _) => console::open_split(language.redact, interrupt, io::stderr()),
+        (false, _) => console::open_split(language.redact, interrupt, console::Stream::Error),
     }
 }
 
-/// Returns the configured clusters, or starts a development cluster.
-fn clusters(arguments: &Arguments) -> Result<(Vec<Cluster>, Testbed), ExitError> {
-    if arguments.dev.is_some() || arguments.dev_dir.is_some() {
+/// Starts a development cluster, or reads the configuration.
+fn testbed(arguments: &Arguments) -> Result<Testbed, ExitError> {
+    if arguments.dev.is_given() {
         console::start_log();
-        let plan = ClusterPlan::development(arguments.dev, arguments.kind, arguments.dev_dir.as_deref());
-        let testbed = Testbed::start(plan, &arguments.preparation).map_err(usage_error)?;
-        let dials = testbed.dials(Tool::Cli, None).map_err(usage_error)?;
-        return Ok((vec![(None, Settings::of_all(dials))], testbed));
     }
-    arguments.preparation.must_be_empty().map_err(usage_error)?;
+    if let Some(testbed) = arguments.dev.start().map_err(usage_error)? {
+        return Ok(testbed);
+    }
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = arguments.config.clone().or(named).unwrap_or_else(|| DEFAULT_CONFIG.into());
     let config = Pkcs11Config::load(&path)
@@ -188,7 +170,9 @@ fn clusters(arguments: &Arguments) -> Result<(Vec<Cluster>, Testbed), ExitError>
     };
     let clusters: Vec<Cluster> = config.clusters().map(member).collect::<Result<_, ExitError>>()?;
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
-    Ok((clusters, Testbed::configured(&path, dials)))
+    let mut testbed = Testbed::configured(&path, dials);
+    testbed.environment.clusters = clusters;
+    Ok(testbed)
 }
 
 /// Runs one command, after the login that it needs.
@@ -203,7 +187,7 @@ fn single(session: &mut Session<'_>, command: Command) -> u8 {
 }
 
 /// Logs in with the environment variables. If they are unset, the command itself reports the missing login.
-fn log_in(session: &mut Session<'_>, command: &Command) -> Result<(), Failure> {
+fn log_in(session: &mut Session<'_>, command: &Command) -> Result<(), CliError> {
     for (prefix, cluster) in ["", "DESTINATION_"].into_iter().zip(command.clusters()) {
         session.log_in_by_environment(prefix, cluster.as_deref())?;
     }

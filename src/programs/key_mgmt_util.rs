@@ -1,32 +1,30 @@
 //! The key management tool.
 
-use std::env;
 use std::fmt::Display;
 use std::io;
-use std::mem;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::rc::Rc;
 
 use clap::{CommandFactory, Parser};
-use client::cluster::{Cluster, Dial, all_unlisted, members};
+use client::cluster::{Dial, all_unlisted, members};
 use client::interrupt::Interrupt;
 use files::config::{Config, KeyConfig};
 use files::os_error_text;
-use tokio::runtime::{Builder, Runtime};
-use wire::Limits;
+use tokio::runtime::Builder;
 
+use super::options::{DevArguments, TerminalArguments, build_from_env, with_bare_dev};
+use super::sessions::{NOT_STARTED, Program};
 use crate::arguments::arguments;
 use crate::command::CompletionData;
-use crate::command_log::CommandLog;
 use crate::configure::advice;
 use crate::console::{self, Language, Lines, Output};
 use crate::generate::{Artifact, ManualSection, generate};
-use crate::kmu::{Build, COMMANDS, Session, SingleCommand, list_commands, start_up};
+use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
 use crate::outcome::Outcome;
 use crate::plural::counted;
-use crate::shell::{self, OnError, Operator, Prompt, Tool, for_command_line};
-use crate::testbed::{ClusterPlan, Driver, Piped, Preparation, SessionOptions, Testbed};
+use crate::shell::{Prompt, Tool, for_command_line};
+use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
 
 /// Creates and manages the keys of a CloudHSM cluster
 ///
@@ -37,27 +35,14 @@ use crate::testbed::{ClusterPlan, Driver, Piped, Preparation, SessionOptions, Te
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 struct Arguments {
-    /// Use the development cluster in this directory; it is created and started if necessary
-    #[arg(long, value_name = "DIR")]
-    dev_dir: Option<PathBuf>,
-
-    /// Run a development cluster of N HSMs (3 by default) inside this program
-    #[arg(long, value_name = "N", num_args = 0..=1)]
-    dev: Option<Option<u32>>,
+    #[command(flatten)]
+    dev: DevArguments,
 
     #[command(flatten)]
-    kind: crate::dev::TypeArguments,
+    session: SessionArguments,
 
     #[command(flatten)]
-    preparation: Preparation,
-
-    /// When a terminal has line editing, completion and paging [default: auto, or $CLOUDHSM_TERMINAL]
-    #[arg(long, value_name = "MODE")]
-    terminal: Option<console::TerminalMode>,
-
-    /// Do not save the command history
-    #[arg(long)]
-    no_history: bool,
+    terminal: TerminalArguments,
 
     /// Print a completion script or the manual page, and exit
     #[arg(long, value_name = "KIND", exclusive = true)]
@@ -75,11 +60,12 @@ struct Arguments {
 impl Arguments {
     /// Parses the command line. clap treats all arguments after the first positional one as the command's.
     fn read() -> Self {
-        let mut arguments = Self::parse_from(arguments(password));
+        let mut arguments = Self::try_parse_from(with_bare_dev(arguments(password)))
+            .unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
         let own = &mut arguments.words;
         let command = own.split_off(own.iter().position(|word| word == SINGLE).unwrap_or(own.len()));
         if own.iter().any(|word| word == NO_HISTORY) {
-            arguments.no_history = true;
+            arguments.terminal.no_history = true;
             own.retain(|word| word != NO_HISTORY);
         }
         if !command.is_empty() {
@@ -87,11 +73,6 @@ impl Arguments {
         }
         own.extend(command);
         arguments
-    }
-
-    /// Returns the path of the history file, unless history is disabled.
-    fn history(&self) -> Option<PathBuf> {
-        if self.no_history { None } else { console::history_file("key_mgmt_util") }
     }
 }
 
@@ -114,9 +95,6 @@ const ORIGINAL_NAMES: [&str; 2] = ["Cfm3Util", "Cfm2Util"];
 
 /// An option that may also follow the configuration file.
 const NO_HISTORY: &str = "--no-history";
-
-/// The environment variable that selects a build of AWS's tool.
-const BUILD: &str = "CLOUDHSM_KMU_BUILD";
 
 const USAGE: &str = "\
 key_mgmt_util [CONFIG] [singlecmd [loginHSM -u CU -s <user> -p <password>] <command>]
@@ -146,7 +124,6 @@ const PROGRAM: &str = "key_mgmt_util";
 
 const FAILED: u8 = 1;
 const USAGE_ERROR: u8 = 2;
-const NOT_STARTED: u8 = 255;
 
 const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 
@@ -175,44 +152,43 @@ type ExitError = (u8, String);
 
 fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     let (config, source) = read_words(arguments)?;
-    let build = read_build()?;
+    let mut session = arguments.session;
+    if session.kmu_build.is_none() {
+        session.kmu_build = build_from_env().map_err(usage_error)?;
+    }
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let history = arguments.history();
+    let history = arguments.terminal.history(PROGRAM);
     let console =
         console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref());
     let mut console = console.map_err(usage_error)?;
-    if let Some(mode) = arguments.terminal {
-        console.set_mode(mode);
-    }
-    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(usage_error)?);
+    arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
     let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
-    let mut log = CommandLog::open(PROGRAM, config).map_err(usage_error)?;
-    let Target { testbed, minimum_nodes, listed } = open(arguments, config, &runtime)?;
-    let driver = if is_typed { Driver::Person } else { Driver::Script };
-    let piped = Piped::attach(console.as_mut(), Tool::Keys, testbed, driver);
-    let code = piped.run(console.as_mut(), SessionOptions::default(), |console, testbed, site| {
-        let dials = testbed.dials(Tool::Keys, site).map_err(|error| error.to_string())?;
-        let cluster = Cluster::new(dials, Limits::default(), interrupt.clone());
-        let mut session =
-            Session::new(console, cluster, minimum_nodes, interrupt.clone(), Rc::clone(&runtime));
-        session.build = build;
-        if !start_up(&mut session) {
-            return Ok(NOT_STARTED);
-        }
+    let Target { testbed, minimum_nodes, listed } = open(arguments, config)?;
+    session.minimum_nodes.get_or_insert(minimum_nodes);
+    let program = Program {
+        tool: Tool::Keys,
+        console,
+        interrupt,
+        driver: if is_typed { Driver::Person } else { Driver::Script },
+        arguments: session,
+        config,
+        script: if let Source::File(path) = &source { Some(path) } else { None },
+        completion: CompletionData::default(),
+    };
+    let begin = |session: &mut ToolSession<'_>| {
+        let ToolSession::Keys(session) = session else { return None };
         if let Some((path, config)) = &listed {
-            warn(&mut session, config, path);
+            warn(session, config, path);
         }
-        session.log = mem::take(&mut log);
-        let code = run_commands(&mut session, &source);
-        log = mem::take(&mut session.log);
-        Ok(code)
-    });
-    piped.stop(|| interrupt.is_raised());
-    if let Some(signal) = console.ended_by() {
-        console::exit_by_signal(signal);
-    }
-    code.map_err(usage_error)
+        match &source {
+            Source::Single(single) => return Some(run_single(session, single.clone())),
+            Source::Session => list_commands(session),
+            Source::File(_) => {}
+        }
+        None
+    };
+    program.run(testbed, begin).map_err(usage_error)
 }
 
 /// Returns this tool's redaction, completion and hints for the console.
@@ -257,11 +233,8 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitErro
         [first, ..] if [SINGLE, FILE].contains(&first.as_str()) => (None, words),
         [first, rest @ ..] => (Some(Path::new(first)), rest),
     };
-    if config.is_some() && (arguments.dev.is_some() || arguments.dev_dir.is_some()) {
+    if config.is_some() && arguments.dev.is_given() {
         return Err(usage_error("either a configuration file or a development cluster, not both"));
-    }
-    if arguments.dev.is_none() && arguments.dev_dir.is_none() {
-        arguments.preparation.must_be_empty().map_err(usage_error)?;
     }
     match rest {
         [] => Ok((config, Source::Session)),
@@ -287,14 +260,6 @@ fn usage_hint(words: &[String]) -> String {
     format!("\nTo run {what}: {PROGRAM} [CONFIG] {how}")
 }
 
-/// Returns the build whose wording the output has. It is a variable because scripts written for AWS's tool pass no
-/// options.
-fn read_build() -> Result<Build, ExitError> {
-    let Some(name) = env::var_os(BUILD).filter(|name| !name.is_empty()) else { return Ok(Build::default()) };
-    let build = name.to_str().and_then(Build::parse);
-    build.ok_or_else(|| usage_error(format!("{BUILD}: {} is not A or B", name.display())))
-}
-
 /// The HSMs, and how many of them have to hold a new token key.
 struct Target {
     testbed: Testbed,
@@ -303,9 +268,10 @@ struct Target {
     listed: Option<(PathBuf, Config)>,
 }
 
-fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Result<Target, ExitError> {
-    if arguments.dev.is_some() || arguments.dev_dir.is_some() {
-        return open_dev(arguments);
+fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, ExitError> {
+    if let Some(testbed) = arguments.dev.start().map_err(usage_error)? {
+        announce(&testbed, arguments.dev.dev_dir.as_deref());
+        return Ok(Target { testbed, minimum_nodes: 1, listed: None });
     }
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
     let no_config = |error| {
@@ -319,7 +285,8 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
     console::warn(PROGRAM, config.warnings());
     let dials: Vec<Dial> = match &config {
         KeyConfig::Client(client) => {
-            let members = runtime.block_on(members(client, Limits::default()));
+            let runtime = Builder::new_current_thread().enable_all().build().map_err(usage_error)?;
+            let members = runtime.block_on(members(client, arguments.session.limits()));
             members.map_err(|error| (NOT_STARTED, error.to_string()))?
         }
         KeyConfig::Console(config) => {
@@ -331,13 +298,13 @@ fn open(arguments: &Arguments, config: Option<&Path>, runtime: &Runtime) -> Resu
         KeyConfig::Client(_) => None,
         KeyConfig::Console(config) => Some((path.to_owned(), config)),
     };
-    Ok(Target { testbed: Testbed::configured(path, dials), minimum_nodes, listed })
+    let mut testbed = Testbed::configured(path, dials);
+    testbed.environment.sets_e2e = listed.as_ref().is_some_and(|(_, config)| config.sets_e2e());
+    Ok(Target { testbed, minimum_nodes, listed })
 }
 
-fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
-    let directory = arguments.dev_dir.as_deref();
-    let plan = ClusterPlan::development(arguments.dev.flatten(), arguments.kind, directory);
-    let testbed = Testbed::start(plan, &arguments.preparation).map_err(usage_error)?;
+/// Says how a development cluster that this program has started gets its users.
+fn announce(testbed: &Testbed, directory: Option<&Path>) {
     if let Some(dev) = testbed.dev().filter(|dev| !dev.is_joined()) {
         let users = match directory {
             _ if testbed.pin().is_some() => "the set-up has created its users".to_owned(),
@@ -351,7 +318,6 @@ fn open_dev(arguments: &Arguments) -> Result<Target, ExitError> {
             counted(dev.dials.len(), "HSM")
         ));
     }
-    Ok(Target { testbed, minimum_nodes: 1, listed: None })
 }
 
 /// Reports HSMs that the configuration lacks: new keys would not reach them.
@@ -359,18 +325,6 @@ fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
     for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
         console::report(&format!("{PROGRAM}: {}", advice(path, &unlisted)));
     }
-}
-
-fn run_commands(session: &mut Session<'_>, source: &Source) -> u8 {
-    let operator = match source {
-        Source::Single(single) => return run_single(session, single.clone()),
-        Source::File(_) => Operator::Script,
-        Source::Session => {
-            list_commands(session);
-            if console::is_at_terminal() { Operator::Person } else { Operator::Script }
-        }
-    };
-    shell::run(session, OnError::Continue).report(PROGRAM, operator)
 }
 
 fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {

@@ -13,6 +13,8 @@ mod hsmd;
 pub mod key_mgmt_util;
 #[cfg(feature = "service")]
 pub mod multicall;
+mod options;
+mod sessions;
 
 use std::alloc::System;
 

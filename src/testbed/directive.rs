@@ -1,6 +1,6 @@
 //! The lines of scripts and transcripts that begin with `#!`.
 
-use super::{Site, TestbedError};
+use super::{SessionArguments, Site, TestbedError};
 use crate::console::entered;
 use crate::dev::TypeArguments;
 use crate::shell::{Tool, masked};
@@ -14,6 +14,10 @@ pub(crate) enum Directive<'a> {
     Fault(FaultSpec),
     /// `setup createUser CU alice crypto123`
     Setup(&'a str),
+    /// `setup-file users.txt`
+    SetupFile(&'a str),
+    /// `options --timeout 2`
+    Options(SessionArguments),
     /// `file public.pem`
     File(&'a str),
     /// `sign --officer officer1 authdata`
@@ -25,10 +29,12 @@ pub(crate) enum Directive<'a> {
 }
 
 /// The keyword and the syntax of each directive.
-const FORMS: [(&str, &str); 8] = [
+const FORMS: [(&str, &str); 10] = [
     ("server", "server N FAULT; `hsmd fault --help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),
     ("setup", "setup COMMAND"),
+    ("setup-file", "setup-file PATH"),
+    ("options", "options OPTION…, such as --timeout 2 --allow-unreachable"),
     ("cluster", "cluster N [hsm1.medium | hsm2m.medium FIPS | hsm2m.medium NON_FIPS]"),
     ("clone", "clone N"),
     ("file", "file PATH"),
@@ -59,6 +65,16 @@ impl<'a> Directive<'a> {
         Self::parse(directive(line)?).ok()
     }
 
+    /// Returns whether the directive ends the current session, because it applies when the next one starts.
+    pub(crate) fn begins_session(&self) -> bool {
+        matches!(self, Self::Tool(..) | Self::Clone(_) | Self::Options(_))
+    }
+
+    /// Returns whether a line is a directive that [begins a session](Self::begins_session).
+    pub(crate) fn is_session_start(line: &str) -> bool {
+        Directive::in_line(line).is_some_and(|directive| directive.begins_session())
+    }
+
     pub(crate) fn parse(text: &'a str) -> Result<Self, TestbedError> {
         let error = || intended_form(text).map_or(TestbedError::NoDirective, TestbedError::Malformed);
         Self::parse_words(text).ok_or_else(error)
@@ -67,6 +83,10 @@ impl<'a> Directive<'a> {
     fn parse_words(text: &'a str) -> Option<Self> {
         Some(match text.split_whitespace().collect::<Vec<_>>().as_slice() {
             ["setup", _, ..] => Self::Setup(text.trim_start().strip_prefix("setup")?.trim()),
+            ["setup-file", _, ..] => Self::SetupFile(text.trim_start().strip_prefix("setup-file")?.trim()),
+            ["options", options @ ..] if !options.is_empty() => {
+                Self::Options(SessionArguments::parse(options)?)
+            }
             ["cluster", nodes, kind @ ..] => Self::Cluster(nodes.parse().ok()?, TypeArguments::parse(kind)?),
             ["file", _, ..] => Self::File(text.trim_start().strip_prefix("file")?.trim()),
             ["sign", _, ..] => Self::Sign(text),

@@ -18,7 +18,7 @@ pub enum TestbedError {
     Io(#[from] io::Error),
     #[error(transparent)]
     File(#[from] files::ReadError),
-    #[error("not a directive; docs/transcripts.md lists them")]
+    #[error("not a directive; docs/test-clusters.md lists them")]
     NoDirective,
     #[error("not a directive; the form is: #! {0}")]
     Malformed(&'static str),
@@ -44,6 +44,12 @@ pub enum TestbedError {
     SetupFailed(String),
     #[error(transparent)]
     Sign(Box<dyn std::error::Error + Send + Sync>),
+    #[error("a set-up file cannot name another one")]
+    NestedSetup,
+    #[error("{0}")]
+    NoSession(String),
+    #[error("interrupted")]
+    Interrupted,
     #[error("{0}: {1}")]
     In(String, Box<Self>),
 }

@@ -31,7 +31,7 @@ impl Testbed {
 
     /// Records that no tool is connected. Private HSMs drop the tool's logins and session keys before this returns, so
     /// that the next session cannot see them.
-    pub(super) fn end_session(&self) {
+    pub(crate) fn end_session(&self) {
         self.tool.set(None);
         if self.template.borrow().is_some() {
             self.injectors.borrow().iter().for_each(Injector::close_connections);

@@ -5,6 +5,7 @@ mod directive;
 mod error;
 mod faults;
 mod file;
+mod options;
 mod piped;
 mod programs;
 mod session;
@@ -30,9 +31,12 @@ use hsmd::provisioning::backup::Backup;
 pub(crate) use directive::{Directive, directive};
 pub use error::TestbedError;
 pub(crate) use file::{ShownFile, is_encoded};
+pub(crate) use options::SessionArguments;
+pub use options::SessionOptions;
+pub(crate) use piped::Ending;
 pub use piped::{Driver, Piped};
-pub(crate) use session::PinUse;
-pub use session::{SessionOptions, Site};
+pub use session::Site;
+pub(crate) use session::{Environment, PinUse, ToolSession};
 pub use setup::Setup;
 pub use start::{ClusterPlan, Preparation, Storage};
 
@@ -56,7 +60,11 @@ pub struct Testbed {
     home: Option<TempDir>,
     /// The tool that is connected now.
     tool: Cell<Option<Tool>>,
+    pub(crate) environment: Environment,
+    /// The options of the `#! options` directives so far.
+    stated: Cell<SessionArguments>,
     accounts: RefCell<setup::Accounts>,
+    setup_file: Cell<setup::FileState>,
     /// Keeps the keys of a throw-away cluster from replacing the user's files.
     protection: Protection,
 }
@@ -76,7 +84,10 @@ impl Testbed {
             violations: None,
             home: None,
             tool: Cell::default(),
+            environment: Environment::default(),
+            stated: Cell::default(),
             accounts: RefCell::default(),
+            setup_file: Cell::default(),
             protection: Protection::default(),
         }
     }
@@ -105,9 +116,14 @@ impl Testbed {
     /// If the text is not a directive, or the directive fails on this cluster.
     pub fn run_directive(&self, directive: &str) -> Result<(), TestbedError> {
         match Directive::parse(directive)? {
-            Directive::Clone(_) | Directive::Tool(..) if self.tool.get().is_some() => {
+            directive if directive.begins_session() && self.tool.get().is_some() => {
                 Err(TestbedError::InSession)
             }
+            Directive::Options(arguments) => {
+                self.state(arguments);
+                Ok(())
+            }
+            Directive::SetupFile(path) => self.set_up_from(path),
             // The caller chooses the tool when it starts the session.
             Directive::Tool(..) => Ok(()),
             Directive::Cluster(nodes, kind) => self.check_cluster(nodes, kind),

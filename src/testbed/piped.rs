@@ -5,7 +5,8 @@ use std::rc::Rc;
 
 use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive};
 use crate::console::{self, Console};
-use crate::shell::{self, Operator, Shell, Tool, code};
+use crate::outcome::Effect;
+use crate::shell::{self, Event, OnError, Operator, Shell, Tool, code};
 
 /// Runs a program's sessions, and the directives in their input, as `record` and `check` do.
 pub struct Piped(Rc<Listener>);
@@ -28,6 +29,19 @@ struct Listener {
     driver: Driver,
     site: Cell<Option<Site>>,
     stop: Cell<Option<Stop>>,
+    /// Whether a new session of the same tool would differ from the current one, which has logged in or ended.
+    is_used: Cell<bool>,
+}
+
+/// A tool, and the cluster that its session is for.
+type Target = (Tool, Option<Site>);
+
+/// How a session has ended.
+pub(crate) enum Ending {
+    /// The session has read its commands from the console, where another session may follow. This is its exit code.
+    Lines(u8),
+    /// The session has failed at startup or run a single command, with this exit code.
+    Last(u8),
 }
 
 /// The reason why a session ends before its input does.
@@ -50,8 +64,14 @@ impl From<Operator> for Driver {
 impl Piped {
     /// Takes over the testbed. If its HSMs do not support directives, those are ignored with a warning.
     pub fn attach(console: &mut dyn Console, own: Tool, testbed: Testbed, driver: Driver) -> Self {
-        let listener =
-            Rc::new(Listener { testbed, own, driver, site: Cell::default(), stop: Cell::default() });
+        let listener = Rc::new(Listener {
+            testbed,
+            own,
+            driver,
+            site: Cell::default(),
+            stop: Cell::default(),
+            is_used: Cell::default(),
+        });
         let weak = Rc::downgrade(&listener);
         console.on_comment(Box::new(move |line| {
             weak.upgrade().is_none_or(|listener| listener.on_comment(line))
@@ -71,23 +91,45 @@ impl Piped {
         options: SessionOptions,
         mut own_session: impl FnMut(&mut dyn Console, &Testbed, Option<Site>) -> Result<u8, String>,
     ) -> Result<u8, String> {
-        let Listener { testbed, own, site, stop, .. } = &*self.0;
+        self.run_sessions(console, options, |console, testbed, (tool, site), options| {
+            if tool == self.0.own {
+                return own_session(console, testbed, site).map(Ending::Last);
+            }
+            let work = |shell: Option<&mut dyn Shell>| {
+                shell.map_or(Ending::Last(code::UNREACHED), |shell| self.run_commands(shell, tool, options))
+            };
+            testbed.session((tool, site), console, options, work).map_err(|error| error.to_string())
+        })
+    }
+
+    /// Calls `session` for the program's own tool, and then for each tool that a directive asks for. Returns the worst
+    /// exit code.
+    pub(crate) fn run_sessions(
+        &self,
+        console: &mut dyn Console,
+        defaults: SessionOptions,
+        mut session: impl FnMut(&mut dyn Console, &Testbed, Target, SessionOptions) -> Result<Ending, String>,
+    ) -> Result<u8, String> {
+        let Listener { testbed, own, site, stop, is_used, .. } = &*self.0;
         let mut tool = *own;
         let mut worst = 0;
         loop {
+            let options = testbed.options(defaults);
             testbed.tool.set(Some(tool));
-            let ended = testbed.protection.apply(|| {
-                if tool == *own {
-                    own_session(console, testbed, site.get())
-                } else {
-                    self.other_session(tool, console, options)
-                }
-            })?;
-            testbed.end_session();
+            is_used.set(false);
+            let ending =
+                testbed.protection.apply(|| session(console, testbed, (tool, site.get()), options))?;
+            let (Ending::Lines(ended) | Ending::Last(ended)) = ending;
             worst = code::worse(worst, ended);
-            match stop.take() {
+            let may_continue = worst == 0 || options.on_error == OnError::Continue;
+            let mut next = stop.take();
+            if next.is_none() && may_continue && matches!(ending, Ending::Lines(_)) {
+                next = self.0.after_quit(console);
+            }
+            testbed.end_session();
+            match next {
                 Some(Stop::Failed(reason)) => return Err(reason),
-                Some(Stop::Next(next, at)) if worst == 0 || options.on_error == shell::OnError::Continue => {
+                Some(Stop::Next(next, at)) if may_continue => {
                     tool = next;
                     site.set(at);
                     console.resume(tool.redact(), tool.is_answer());
@@ -95,6 +137,21 @@ impl Piped {
                 Some(Stop::Next(..)) | None => return Ok(worst),
             }
         }
+    }
+
+    /// Runs a session's command loop.
+    pub(crate) fn run_commands(&self, shell: &mut dyn Shell, tool: Tool, options: SessionOptions) -> Ending {
+        let status = shell::run_observed(shell, options.on_error, |event| {
+            let is_used = match event {
+                Event::Ran(result) => {
+                    result.effects.iter().any(|effect| matches!(effect, Effect::LoggedIn(_)))
+                }
+                Event::Ending => true,
+            };
+            self.0.is_used.update(|was_used| was_used || is_used);
+        });
+        let operator = if self.0.driver == Driver::Person { Operator::Person } else { Operator::Script };
+        Ending::Lines(status.report(tool.name(), operator))
     }
 
     /// Stops the testbed as [`Testbed::stop`] does.
@@ -106,25 +163,18 @@ impl Piped {
             listener.testbed.stop(gives_up);
         }
     }
-
-    fn other_session(
-        &self,
-        tool: Tool,
-        console: &mut dyn Console,
-        options: SessionOptions,
-    ) -> Result<u8, String> {
-        let work = |shell: Option<&mut dyn Shell>| match shell {
-            Some(shell) => shell::run(shell, options.on_error).report(tool.name(), Operator::Script),
-            None => code::UNREACHED,
-        };
-        self.0
-            .testbed
-            .session((tool, self.0.site.get()), console, options, work)
-            .map_err(|error| error.to_string())
-    }
 }
 
 impl Listener {
+    /// Looks for another session below `quit`, as `record` would run it. On other clusters than a test's, `quit` is the
+    /// end: operators keep commands below it that must not run.
+    fn after_quit(&self, console: &mut dyn Console) -> Option<Stop> {
+        if self.testbed.supports_directives() && console.ended_by().is_none() && !console.is_lost() {
+            console.skip_to_directive(Directive::is_session_start);
+        }
+        self.stop.take()
+    }
+
     /// Runs a comment if it is a directive, and returns whether the session continues.
     fn on_comment(&self, line: &str) -> bool {
         let Some(text) = directive(line) else { return true };
@@ -144,9 +194,15 @@ impl Listener {
 
     fn run_directive(&self, text: &str) -> Result<Option<Stop>, TestbedError> {
         let current = self.testbed.tool.get().unwrap_or(self.own);
+        // The program has started a session before it could read the directive.
+        let is_new = !self.is_used.get() || !self.testbed.supports_directives();
         match Directive::parse(text)? {
-            Directive::Tool(tool, site) if (tool, site) == (current, self.site.get()) && site.is_none() => {
-                Ok(None)
+            Directive::Tool(tool, None) if is_new && (tool, None) == (current, self.site.get()) => Ok(None),
+            Directive::Options(arguments) => {
+                let before = self.testbed.arguments();
+                self.testbed.state(arguments);
+                let is_same = is_new && self.testbed.arguments() == before;
+                Ok((!is_same).then(|| Stop::Next(current, self.site.get().filter(|_| is_new))))
             }
             Directive::Tool(tool, _) if tool != self.own && self.driver != Driver::Script => {
                 Err(TestbedError::OtherTool)
@@ -171,7 +227,8 @@ impl Listener {
             | Directive::File(_)
             | Directive::Cluster(..)
             | Directive::Setup(_)
-            | Directive::Sign(_) => self.testbed.run_directive(text).map(|()| None),
+            | Directive::Sign(_)
+            | Directive::SetupFile(_) => self.testbed.run_directive(text).map(|()| None),
         }
     }
 

@@ -1,29 +1,43 @@
-//! A session of one of the tools, inside this program.
+//! The one constructor of the tools' sessions, for their own programs, `#! tool`, transcripts and set-ups.
 
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use tokio::runtime::Builder;
 
-use super::{Testbed, TestbedError};
-use crate::cmu::{Caution, OnRefusal};
+use super::{SessionArguments, SessionOptions, Testbed, TestbedError};
 use crate::console::{self, Console};
 use crate::outcome::Outcome;
-use crate::shell::{self, OnError, Shell, Tool, Unreachable};
+use crate::shell::{self, Shell, Tool, Unreachable};
 use crate::{cli, cmu, kmu};
-use client::Settings;
 use client::cluster::{Cluster, Dial};
 use client::interrupt::Interrupt;
-use wire::Limits;
+use client::{Coverage, Settings};
 
-/// The console's options for scripts.
-#[derive(Clone, Copy, Debug)]
-#[expect(missing_docs, reason = "the types say it")]
-pub struct SessionOptions {
-    pub caution: Caution,
-    pub on_refusal: OnRefusal,
-    pub on_error: OnError,
-    pub unreachable: Unreachable,
-    pub limits: Limits,
+/// A session of one of the tools.
+pub(crate) enum ToolSession<'a> {
+    Console(Box<cmu::Session<'a>>),
+    Keys(Box<kmu::Session<'a>>),
+    Cli(Box<cli::Session<'a>>),
+}
+
+/// What a program's command line and configuration say about all its sessions.
+#[derive(Clone, Default)]
+pub(crate) struct Environment {
+    /// The options of the command line. Those of `#! options` override them.
+    pub(crate) arguments: SessionArguments,
+    /// Ends the waits of the current command.
+    pub(crate) interrupt: Interrupt,
+    /// Once this is raised, transcripts and set-ups run no further line.
+    pub(crate) cancellation: Interrupt,
+    /// Whether the console's configuration has the obsolete E2E flag, which the banner mentions.
+    pub(crate) sets_e2e: bool,
+    /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty if another file lists the HSMs.
+    pub(crate) clusters: Vec<(Option<String>, Settings)>,
+    /// The cluster for commands of `cloudhsm-cli` that name none.
+    pub(crate) cluster_id: Option<String>,
+    /// The directory of the script or transcript, to which `#! setup-file` is relative.
+    pub(crate) directory: PathBuf,
 }
 
 /// How a session of `cloudhsm-cli` uses `CLOUDHSM_PIN`.
@@ -35,18 +49,6 @@ pub(crate) enum PinUse {
     ForLogin,
     /// The variable and `CLOUDHSM_ROLE` log in before the first command, as they do for a single command.
     AtStart,
-}
-
-impl Default for SessionOptions {
-    fn default() -> Self {
-        Self {
-            caution: Caution::Asked,
-            on_refusal: OnRefusal::Ask,
-            on_error: OnError::Continue,
-            unreachable: Unreachable::GiveUp,
-            limits: Limits::default(),
-        }
-    }
 }
 
 /// The cluster that a session is for. Without one it is the original, but the console gets the servers of both, as in a
@@ -74,6 +76,7 @@ impl Site {
 pub(super) struct Sites {
     pub(super) original: Vec<Dial>,
     pub(super) clone: Option<Vec<Dial>>,
+    pub(super) environment: Environment,
 }
 
 impl Testbed {
@@ -107,6 +110,47 @@ impl Testbed {
         done
     }
 
+    /// Returns a session that has not connected yet. The caller calls [`start_up`](Self::start_up), and at last
+    /// [`end_session`](Self::end_session).
+    pub(crate) fn open<'a>(
+        &self,
+        target: (Tool, Option<Site>),
+        console: &'a mut dyn Console,
+        options: SessionOptions,
+    ) -> Result<ToolSession<'a>, TestbedError> {
+        self.tool.set(Some(target.0));
+        self.sites().open(target, console, options)
+    }
+
+    /// Notes that an open session of this tool runs the next commands.
+    pub(crate) fn resume_session(&self, tool: Tool) {
+        self.tool.set(Some(tool));
+    }
+
+    /// Connects a session and prints its banner. Returns `false` if the session must not begin.
+    pub(crate) fn start_up(
+        &self,
+        session: &mut ToolSession<'_>,
+        options: SessionOptions,
+        pin: PinUse,
+    ) -> bool {
+        session.start_up(self.environment.sets_e2e, options.unreachable, pin)
+    }
+
+    /// Returns the options of the next session: those of `#! options`, then the command line's, then these defaults.
+    pub(crate) fn options(&self, defaults: SessionOptions) -> SessionOptions {
+        self.arguments().over(defaults)
+    }
+
+    pub(super) fn arguments(&self) -> SessionArguments {
+        self.stated.get().or(self.environment.arguments)
+    }
+
+    /// Runs an `#! options` directive, whose options hold for all later sessions.
+    pub(super) fn state(&self, arguments: SessionArguments) {
+        self.stated.set(arguments.or(self.stated.get()));
+    }
+
     /// Returns the servers for a session of the console or of `key_mgmt_util`.
     ///
     /// # Errors
@@ -123,7 +167,11 @@ impl Testbed {
     }
 
     fn sites(&self) -> Sites {
-        Sites { original: self.dials.clone(), clone: self.clone.get().map(|dev| dev.dials.clone()) }
+        Sites {
+            original: self.dials.clone(),
+            clone: self.clone.get().map(|dev| dev.dials.clone()),
+            environment: Environment { arguments: self.arguments(), ..self.environment.clone() },
+        }
     }
 
     /// Returns the cluster that a server belongs to.
@@ -135,36 +183,61 @@ impl Testbed {
 impl Sites {
     pub(super) fn session<T>(
         self,
-        (tool, site): (Tool, Option<Site>),
+        target: (Tool, Option<Site>),
         console: &mut dyn Console,
         options: SessionOptions,
         pin: PinUse,
         work: impl FnOnce(Option<&mut dyn Shell>) -> T,
     ) -> Result<T, TestbedError> {
+        let mut session = self.open(target, console, options)?;
+        let has_started = session.start_up(self.environment.sets_e2e, options.unreachable, pin);
+        Ok(work(has_started.then(|| session.shell())))
+    }
+
+    fn open<'a>(
+        &self,
+        (tool, site): (Tool, Option<Site>),
+        console: &'a mut dyn Console,
+        options: SessionOptions,
+    ) -> Result<ToolSession<'a>, TestbedError> {
         let runtime = Rc::new(Builder::new_current_thread().enable_all().build()?);
-        let interrupt = Interrupt::default();
+        let Environment { arguments, interrupt, .. } = &self.environment;
         let cluster = Cluster::new(self.dials(tool, site)?, options.limits, interrupt.clone());
         Ok(match tool {
             Tool::Console => {
-                let mut session = cmu::Session::new(console, cluster, interrupt, runtime);
+                let mut session = cmu::Session::new(console, cluster, interrupt.clone(), runtime);
                 session.caution = options.caution;
                 session.on_refusal = options.on_refusal;
-                let has_started = shell::start_up(&mut session, false, options.unreachable);
-                work(has_started.then_some(&mut session as &mut dyn Shell))
+                ToolSession::Console(Box::new(session))
             }
             Tool::Keys => {
-                let mut session = kmu::Session::new(console, cluster, 1, interrupt, runtime);
-                let has_started = kmu::start_up(&mut session);
-                work(has_started.then_some(&mut session as &mut dyn Shell))
+                let minimum_nodes = arguments.minimum_nodes.unwrap_or(1);
+                let mut session =
+                    kmu::Session::new(console, cluster, minimum_nodes, interrupt.clone(), runtime);
+                session.build = arguments.kmu_build.unwrap_or_default();
+                ToolSession::Keys(Box::new(session))
             }
             Tool::Cli => {
-                let usual = Some(site.unwrap_or(Site::Original).id().to_owned());
+                let (clusters, id) = self.cli_clusters(site);
                 let mut session =
-                    cli::Session::with_settings(console, self.clusters(), usual, interrupt, runtime).ok();
-                session.iter_mut().for_each(|session| use_pin(session, pin));
-                work(session.as_mut().map(|session| session as &mut dyn Shell))
+                    cli::Session::with_settings(console, clusters, id, interrupt.clone(), runtime)
+                        .map_err(|error| TestbedError::NoSession(error.to_string()))?;
+                if options.unreachable == Unreachable::GoOn {
+                    session.coverage = Coverage::Reachable;
+                }
+                ToolSession::Cli(Box::new(session))
             }
         })
+    }
+
+    /// Returns the clusters of a session of `cloudhsm-cli`, and the id of the default one.
+    fn cli_clusters(&self, site: Option<Site>) -> (Vec<(Option<String>, Settings)>, Option<String>) {
+        let Environment { clusters, cluster_id, .. } = &self.environment;
+        let chosen = cluster_id.clone().filter(|_| site != Some(Site::Clone));
+        if self.clone.is_none() && !clusters.is_empty() {
+            return (clusters.clone(), chosen);
+        }
+        (self.clusters(), chosen.or_else(|| Some(site.unwrap_or(Site::Original).id().to_owned())))
     }
 
     fn dials(&self, tool: Tool, site: Option<Site>) -> Result<Vec<Dial>, TestbedError> {
@@ -181,6 +254,27 @@ impl Sites {
             Some((Some(site.id().to_owned()), Settings::of_all(dials?.clone())))
         };
         sites.into_iter().filter_map(named).collect()
+    }
+}
+
+impl ToolSession<'_> {
+    pub(crate) fn shell(&mut self) -> &mut dyn Shell {
+        match self {
+            Self::Console(session) => session.as_mut(),
+            Self::Keys(session) => session.as_mut(),
+            Self::Cli(session) => session.as_mut(),
+        }
+    }
+
+    fn start_up(&mut self, sets_e2e: bool, unreachable: Unreachable, pin: PinUse) -> bool {
+        match self {
+            Self::Console(session) => shell::start_up(session, sets_e2e, unreachable),
+            Self::Keys(session) => kmu::start_up(session),
+            Self::Cli(session) => {
+                use_pin(session, pin);
+                true
+            }
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::{io, thread};
 
 use super::session::Sites;
-use super::{PinUse, SessionOptions, Testbed, TestbedError, directive};
+use super::{Environment, PinUse, SessionOptions, Testbed, TestbedError, directive};
 use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
 use crate::outcome::{Account, Effect};
@@ -55,8 +55,22 @@ impl Setup {
     ///
     /// If a line fails. The error names the file.
     pub fn run(&self, testbed: &Testbed) -> Result<(), TestbedError> {
-        testbed.set_up(&self.text).map_err(|error| error.at(&self.name))
+        let before = testbed.setup_file.replace(FileState::Running);
+        let done = testbed.set_up(&self.text).map_err(|error| error.at(&self.name));
+        testbed.setup_file.set(before);
+        done
     }
+}
+
+/// What `#! setup-file` has to take into account.
+#[derive(Clone, Copy, Default)]
+pub(super) enum FileState {
+    #[default]
+    None,
+    /// The directive is in a set-up file, and could lead back to it.
+    Running,
+    /// The file of `--setup` has run in the directive's place.
+    Replaced,
 }
 
 /// The users that a set-up has named so far.
@@ -84,6 +98,20 @@ impl Testbed {
             done.map_err(|error| error.at(format!("line {number}")))?;
         }
         self.activate()
+    }
+
+    /// Runs a `#! setup-file` directive. Like `#! cluster`, it describes a development cluster, and so does nothing on
+    /// HSMs that the user has chosen.
+    pub(super) fn set_up_from(&self, path: &str) -> Result<(), TestbedError> {
+        match self.setup_file.get() {
+            FileState::Running => Err(TestbedError::NestedSetup),
+            FileState::None if self.dev.is_some() => {
+                let beside = self.environment.directory.join(path);
+                let is_elsewhere = !beside.exists() && Path::new(path).exists();
+                Setup::read(if is_elsewhere { Path::new(path) } else { &beside })?.run(self)
+            }
+            FileState::None | FileState::Replaced => Ok(()),
+        }
     }
 
     /// Returns `name:password` of the first CU that the set-up has created.
@@ -130,6 +158,9 @@ impl Testbed {
 
     pub(super) fn set_up_line(&self, line: &str) -> Result<(), TestbedError> {
         self.require_directives()?;
+        if self.environment.cancellation.is_raised() {
+            return Err(TestbedError::Interrupted);
+        }
         if ["y", "yes", "quit", "exit"].iter().any(|word| line.eq_ignore_ascii_case(word)) {
             return Ok(());
         }
@@ -151,7 +182,7 @@ impl Testbed {
         let login =
             accounts.login.as_ref().filter(|_| !is_login).and_then(|account| login_lines(account, tool));
         let script = format!("{}{line}\n", login.unwrap_or_default());
-        let sites = Sites { original: self.dials.clone(), clone: None };
+        let sites = Sites { original: self.dials.clone(), clone: None, environment: Environment::default() };
         let protection = self.protection.apply(Protection::current);
         // Use a thread: the directive may arrive while a command waits for the servers, inside another runtime.
         let ran = thread::spawn(move || protection.apply(|| run(sites, tool, &script))).join();

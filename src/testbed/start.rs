@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use clap::Args;
 
+use super::setup::FileState;
 use super::{Directive, Setup, Testbed, TestbedError};
 use crate::console;
 use crate::dev::{DevCluster, TypeArguments, temporary_directory, temporary_parent};
@@ -132,7 +133,10 @@ impl Testbed {
             Some(_) | None => plan,
         };
         let testbed = Self::run(plan)?;
-        setup.iter().try_for_each(|setup| setup.run(&testbed))?;
+        if let Some(setup) = setup {
+            setup.run(&testbed)?;
+            testbed.setup_file.set(FileState::Replaced);
+        }
         testbed.clone_and_inject(preparation)?;
         Ok(testbed)
     }
@@ -162,7 +166,7 @@ impl Testbed {
         let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
         let mut testbed = Self::existing(dials);
         let home = directory.as_deref().and_then(temporary_parent);
-        testbed.protection = home.and_then(|home| Protection::of_files_before(home).ok()).unwrap_or_default();
+        testbed.protection = home.map(|_| Protection::keeping_keys()).unwrap_or_default();
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= testbed.dials.len()) {
             testbed.injectors = injectors.into();
             testbed.directory = directory;
@@ -186,7 +190,7 @@ impl Testbed {
             Storage::None | Storage::ForPrograms(_) => Some(temporary_directory()?),
             Storage::Kept(_) => None,
         };
-        let protection = home.as_ref().map(|home| Protection::of_files_before(home.path())).transpose()?;
+        let protection = home.as_ref().map(|_| Protection::keeping_keys());
         let directory = match &storage {
             Storage::Kept(directory) => directory.clone(),
             Storage::None | Storage::ForPrograms(_) => {
@@ -198,6 +202,7 @@ impl Testbed {
             None => DevCluster::start_kept(kind, nodes, &directory)?,
         };
         let mut testbed = Self::existing(dev.dials.clone());
+        testbed.environment.sets_e2e = dev.config.sets_e2e();
         testbed.injectors = dev.injectors().into();
         testbed.protection = protection.unwrap_or_default();
         match storage {

@@ -1,15 +1,46 @@
-//! The text above the first prompt.
+//! The text that a tool prints above its first prompt, and below its last.
 
 use std::collections::HashMap;
 
 use super::part::words;
 
+/// The last line of a session of the console.
+const GOODBYE: &str = "disconnecting from servers, please wait...";
+
+/// Phrases of the lines with which a saved banner can begin.
+const PHRASES: [&str; 14] = [
+    "Ignoring E2E enable flag",
+    "Connecting to the server(s)",
+    "depending on the server(s) load",
+    "Connecting to server '",
+    "Connected to server '",
+    "Connection to server ",
+    "E2E enabled on server",
+    "is in unencrypted mode now",
+    ", exiting...",
+    ") is unavailable: ",
+    "Cfm3Initialize() returned",
+    "session_handle ",
+    "Current FIPS mode is",
+    "Help Commands Available",
+];
+
+/// Returns whether a line is part of a tool's banner, and not the author's text.
+pub(super) fn is_part(line: &str) -> bool {
+    PHRASES.iter().any(|phrase| line.contains(phrase))
+}
+
+pub(super) fn is_goodbye(line: &str) -> bool {
+    line.trim() == GOODBYE
+}
+
 /// Trims a tool's banner, which begins at `start`, to the part that a transcript with this head expects. If the tool
-/// failed at startup, the reason is kept.
-pub(super) fn trim(text: &mut String, start: usize, head: &[String], has_started: bool) {
+/// failed at startup, the reason is kept. Returns whether any of the banner is expected.
+pub(super) fn trim(text: &mut String, start: usize, head: &[String], has_started: bool) -> bool {
     let shown = text.split_off(start);
     let expected = expected(head, &shown);
     text.push_str(if expected.is_empty() && !has_started { &shown } else { &expected });
+    shown.lines().rfind(|line| !line.trim().is_empty()).is_some_and(|last| expected.contains(last))
 }
 
 /// Returns the text that a transcript with this head should have above its first prompt.

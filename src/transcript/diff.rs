@@ -6,10 +6,11 @@ use std::ops::Range;
 use similar::{ChangeTag, TextDiff};
 
 use super::compare::{Change, DIFF_TIMEOUT};
+use super::line::begins_output;
 use super::part::{SHORTHAND, words};
 
 /// The legend after the header of a hunk in which whitespace is made visible.
-const LEGEND: &str = " \u{b7} is a blank, \u{2192} a tab";
+const LEGEND: &str = "\u{b7} is a blank, \u{2192} a tab";
 
 /// The number of unchanged lines around a change.
 const CONTEXT: usize = 3;
@@ -20,6 +21,8 @@ struct Line<'a> {
     text: &'a str,
     /// The numbers of preceding lines in the old and the new text.
     before: (usize, usize),
+    /// The number and the text of the last command at or above this line.
+    command: Option<(usize, &'a str)>,
 }
 
 /// Returns a unified diff, which is empty if the texts are equal. Lines that differ only in whitespace show it.
@@ -43,7 +46,14 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
             text = format!("--- {name}\n+++ {name} as played\n");
         }
         let whitespace_changes = whitespace_changes(hunk);
-        text.extend([header(hunk).as_str(), if whitespace_changes.is_empty() { "" } else { LEGEND }, "\n"]);
+        let command = hunk.iter().find(|line| line.tag != ChangeTag::Equal).and_then(|line| line.command);
+        let heading = command.map(|(number, line)| format!(" {name}:{number}: {}", mask(line).trim()));
+        let legend = match (&heading, whitespace_changes.is_empty()) {
+            (_, true) => String::new(),
+            (None, false) => format!(" {LEGEND}"),
+            (Some(_), false) => format!(" ({LEGEND})"),
+        };
+        text.extend([header(hunk), heading.unwrap_or_default(), legend, "\n".to_owned()]);
         for line in hunk {
             let shown = mask(line.text.trim_end_matches('\n'));
             let shown = if whitespace_changes.contains(&words(line.text)) {
@@ -60,9 +70,16 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
     text
 }
 
+/// Returns the number and the text of the command above the first change, or else of the changed line.
+pub(super) fn first_difference(changes: &[Change]) -> Option<(usize, &str)> {
+    let line = lines(changes).into_iter().find(|line| line.tag != ChangeTag::Equal)?;
+    Some(line.command.unwrap_or((line.before.0 + 1, line.text.trim_end())))
+}
+
 fn lines(changes: &[Change]) -> Vec<Line<'_>> {
     let mut lines = Vec::new();
     let mut before = (0, 0);
+    let mut command = None;
     for change in changes {
         let (tag, text) = match change {
             Change::Same(text) => (ChangeTag::Equal, text.as_str()),
@@ -71,7 +88,10 @@ fn lines(changes: &[Change]) -> Vec<Line<'_>> {
             Change::AddedShorthand => (ChangeTag::Insert, SHORTHAND),
         };
         for text in text.split_inclusive('\n') {
-            lines.push(Line { tag, text, before });
+            if begins_output(text) {
+                command = Some((before.0 + 1, text.trim_end()));
+            }
+            lines.push(Line { tag, text, before, command });
             before.0 += usize::from(tag != ChangeTag::Insert);
             before.1 += usize::from(tag != ChangeTag::Delete);
         }

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use super::line::{directive, redacted};
 use super::{Stage, UnplayedLine, UnplayedReason};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
-use crate::shell::{self, Event, OnError, Shell};
+use crate::shell::{self, Event, OnError, SessionStatus, Shell};
 use crate::testbed::{Directive, ShownFile, Testbed};
 use hsmd::faults::FaultSpec;
 
@@ -30,8 +30,10 @@ pub(super) struct Log {
     pub(super) error: Rc<RefCell<Option<String>>>,
     /// The whole session as a terminal would show it.
     pub(super) session: Rc<RefCell<String>>,
-    /// Whether a tool failed at startup, which a transcript can check.
-    pub(super) failed_at_startup: bool,
+    /// Whether a banner, or the failure of a tool at startup, is compared.
+    pub(super) checks_startup: bool,
+    /// Whether a command has failed under `--on-error stop`, so that no later session may run.
+    pub(super) has_stopped: bool,
     /// The index of the command whose result is pending. A blank line is not a command.
     running: Option<usize>,
     /// Whether the current session has no entry yet.
@@ -61,14 +63,31 @@ impl Journal {
     /// Runs a session's commands, and records their results. `shell` is `None` if the tool failed at startup.
     pub fn run(&self, shell: Option<&mut dyn Shell>, on_error: OnError, testbed: &Testbed) {
         let Some(shell) = shell else {
-            self.log().failed_at_startup = true;
+            self.log().checks_startup = true;
             return;
         };
-        shell::run_observed(shell, on_error, |event| match event {
+        let status = shell::run_observed(shell, on_error, |event| match event {
             Event::Ran(result) => self.log().end_command(result),
             // Collect these now: disconnecting would trigger a fault that waits for the next request.
             Event::Ending => self.log().unfired = Some(testbed.unfired()),
         });
+        self.log().has_stopped |= on_error == OnError::Stop && status != SessionStatus::AllDone;
+    }
+
+    /// Runs commands as [`run`](Self::run) does, but leaves the session connected. Returns the outcome of the command
+    /// that has ended it, or `None` if the input has.
+    pub(super) fn run_commands(&self, shell: &mut dyn Shell, on_error: OnError) -> Option<Outcome> {
+        loop {
+            let result = shell::next_result(shell)?;
+            let outcome = result.outcome;
+            let mut log = self.log();
+            log.end_command(result);
+            log.has_stopped |=
+                on_error == OnError::Stop && !outcome.is_success() && outcome != Outcome::Without;
+            if outcome == Outcome::Quit || log.has_stopped {
+                return Some(outcome);
+            }
+        }
     }
 
     /// Returns what has been printed since the last typed line, and forgets it.

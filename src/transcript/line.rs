@@ -1,9 +1,10 @@
 //! The kinds of lines in a transcript.
 
+use crate::cmu::{Caution, OnRefusal};
 use crate::console::entered;
 use crate::shell::Tool;
-use crate::testbed::Directive;
 pub(super) use crate::testbed::directive;
+use crate::testbed::{Directive, SessionOptions};
 use protocol::user::is_name;
 
 /// The prompts that the tools show while a command runs, without the space that may follow.
@@ -45,6 +46,17 @@ pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     (is_console || is_cli).then(|| line.split_at(end.saturating_add(1)))
 }
 
+/// Removes a line's indentation and quotation marks.
+pub(super) fn without_margin(line: &str) -> &str {
+    line.trim_start_matches(|character: char| character.is_whitespace() || character == '>')
+}
+
+/// Returns whether a line, perhaps indented or quoted, has a command or `#! file`, whose output follows it.
+pub(super) fn begins_output(line: &str) -> bool {
+    let line = without_margin(line);
+    command(line).is_some() || matches!(Directive::in_line(line), Some(Directive::File(_)))
+}
+
 /// Returns the tool that has this prompt.
 pub(crate) fn tool_of(prompt: &str) -> Tool {
     match prompt {
@@ -56,7 +68,36 @@ pub(crate) fn tool_of(prompt: &str) -> Tool {
 
 /// Splits a line into one of [`PROMPTS`] and the operator's answer.
 pub(crate) fn answer(line: &str) -> Option<(&str, &str)> {
-    PROMPTS.iter().find_map(|prompt| Some((*prompt, line.strip_prefix(prompt)?)))
+    PROMPTS.iter().find_map(|prompt| Some((*prompt, strip_prompt(line, prompt)?)))
+}
+
+/// Removes a prompt from the beginning of a line. A terminal has expanded the tabs with which a prompt may begin.
+pub(super) fn strip_prompt<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
+    match prompt.strip_prefix('\t') {
+        Some(prompt) => line.trim_start().strip_prefix(prompt.trim_start()),
+        None => line.strip_prefix(prompt),
+    }
+}
+
+/// Returns whether a command ends the session of the tool that has this prompt.
+pub(super) fn is_quit(prompt: &str, typed: &str) -> bool {
+    let tool = tool_of(prompt);
+    match tool {
+        Tool::Console => tool.command(typed) == Some("quit") && tool.accepts(typed),
+        Tool::Keys => tool.command(typed) == Some("exit") && tool.accepts(typed),
+        Tool::Cli => matches!(typed.trim(), "quit" | "exit"),
+    }
+}
+
+/// Returns the answer that `--yes` or `--on-refusal` gives at a prompt.
+pub(super) fn option_answer(prompt: &str, options: SessionOptions) -> Option<&'static str> {
+    match (prompt.split_once('(')?.1, options.on_refusal) {
+        ("y/n)?", _) if options.caution == Caution::Taken => Some("y"),
+        ("R/I/A):" | "R/B/I):", OnRefusal::Ignore) => Some("I"),
+        ("R/I/A):", OnRefusal::Abort) => Some("A"),
+        ("R/B/I):", OnRefusal::Abort) => Some("B"),
+        _ => None,
+    }
 }
 
 /// Returns whether the line contains input.

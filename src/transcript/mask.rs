@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::line::{answer, command, is_password_prompt, redacted, tool_of};
+use super::line::{answer, command, is_password_prompt, redacted, tool_of, without_margin};
 use crate::shell::masked;
 
 /// The mask has a fixed length, so that it does not reveal the password's.
@@ -24,7 +24,7 @@ impl Mask {
             let words = differing(line, &hidden);
             let typed = answer(line).filter(|(prompt, _)| is_password_prompt(prompt));
             passwords.extend(typed.into_iter().flat_map(|(_, typed)| typed.split(is_separator)));
-            let Some((prompt, typed)) = command(line.trim_start()) else {
+            let Some((prompt, typed)) = command(without_margin(line)) else {
                 passwords.extend(words);
                 continue;
             };
@@ -72,7 +72,7 @@ fn differing<'l>(line: &'l str, hidden: &str) -> Vec<&'l str> {
 }
 
 fn hidden(line: &str) -> String {
-    let line = match line.split_at(line.len().saturating_sub(line.trim_start().len())) {
+    let line = match line.split_at(line.len().saturating_sub(without_margin(line).len())) {
         _ if answer(line).is_some() => masked(line),
         (indent, text) if command(text).is_some() => indent.to_owned() + &masked(&redacted(text)),
         _ => masked(&redacted(line)),

@@ -6,7 +6,7 @@
 //! [`SavedText`] normalizes a file's line endings. A [`Player`] types a transcript, and a recorder types a script,
 //! which has no prompts. Both write the session into a [`Journal`], along with the result of each command. [`Playback`]
 //! then compares each command's output with its expected lines. [`replay`] and [`record_script`] do all this on a
-//! testbed, for a file with sessions of any tool.
+//! testbed, for a file with sessions of any tool. [`markdown`] plays the sessions in the code blocks of a page.
 
 mod advice;
 mod banner;
@@ -14,7 +14,9 @@ mod compare;
 mod diff;
 mod earlier_wording;
 mod journal;
+mod layout;
 pub(crate) mod line;
+pub mod markdown;
 mod mask;
 mod numbered;
 mod on_cluster;
@@ -41,4 +43,5 @@ pub use password::{masked_passwords, typed_passwords};
 pub use playback::{Failure, FailureKind, Playback, UnplayedLine, UnplayedReason};
 pub use player::{Player, Stage};
 pub use saved::{Kind, SavedText};
-pub use scenario::{record_script, replay, replay_with};
+pub(crate) use scenario::without_prose;
+pub use scenario::{record_script, replay, replay_staged, replay_with};

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::fmt;
 
 use super::compare::{Change, Comparison, new_text};
-use super::diff::unified;
+use super::diff::{first_difference, unified};
 use super::journal::{Command, Entry, Log};
 use super::mask::Mask;
 use super::part::Strictness;
 use super::wildcards::Wildcards;
 use super::{line, saved_outcome};
-use crate::outcome::{CommandResult, Unstable};
+use crate::outcome::{CommandResult, Outcome, Unstable};
 use hsmd::faults::FaultSpec;
 
 /// The result of playing a transcript or recording a script.
@@ -22,8 +22,10 @@ pub struct Playback {
     pub unplayed: Vec<UnplayedLine>,
     /// The commands that failed.
     pub failures: Vec<Failure>,
-    /// Whether the run checked anything: a command, a file, or a tool that failed at startup.
+    /// Whether the run checked anything: a command other than `quit`, a file, or a tool's startup.
     pub has_run: bool,
+    /// The number of commands that have run.
+    pub(crate) commands: usize,
     pub(super) changes: Vec<Change>,
 }
 
@@ -113,12 +115,19 @@ impl Playback {
             }
             changes.extend(stabilized(compared, &mut wildcards));
         }
-        let has_run = !log.commands.is_empty() || log.failed_at_startup;
-        let mut played = Self { text: new_text(&changes), unplayed, failures, has_run, changes };
+        let has_run = log.checks_startup || log.commands.iter().any(|it| it.result.outcome != Outcome::Quit);
+        let commands = log.commands.len();
+        let mut played = Self { text: new_text(&changes), unplayed, failures, has_run, commands, changes };
         let mask = Mask::of(&played.text);
         played.unplayed.iter_mut().for_each(|it| it.line = mask.line(&it.line));
         played.failures.iter_mut().for_each(|it| it.reason = mask.line(&it.reason));
         played
+    }
+
+    /// Replaces each line of a recording by what `restate` returns for it.
+    pub(crate) fn restate(&mut self, restate: impl FnMut(&str) -> Option<String>) {
+        self.text = self.text.lines().filter_map(restate).map(|line| line + "\n").collect();
+        self.changes = vec![Change::Added(self.text.clone())];
     }
 
     /// Adds lines above the transcript.
@@ -141,6 +150,13 @@ impl Playback {
         }
         let mask = Mask::of(&self.text);
         unified(&self.changes, name, |line| mask.line(line))
+    }
+
+    /// Returns the line number and the text of the first command whose output differs, without its password. If that
+    /// output is above all commands, returns its own line.
+    pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
+        let (number, line) = first_difference(&self.changes)?;
+        Some((number, Mask::of(&self.text).line(line).trim().to_owned()))
     }
 }
 

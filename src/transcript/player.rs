@@ -4,12 +4,17 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 
+use super::banner::is_goodbye;
 use super::journal::Journal;
-use super::line::{AS_SCRIPT, CONTINUATION_PROMPT, command, directive, is_comment, is_typed, redacted};
+use super::line::{
+    AS_SCRIPT, CONTINUATION_PROMPT, command, directive, is_comment, is_typed, option_answer, redacted,
+    strip_prompt,
+};
 use super::part::{Strictness, words};
 use super::pattern::ESCAPE;
+use crate::cmu::{Caution, OnRefusal};
 use crate::console::{Console, Input};
-use crate::testbed::Directive;
+use crate::testbed::{Directive, SessionOptions};
 use protocol::Secret;
 
 /// The environment of a transcript, which runs its directives.
@@ -30,12 +35,17 @@ pub trait Stage {
     fn printed(&self, text: &str) -> String {
         text.to_owned()
     }
+
+    /// Returns whether the run has been cancelled, so that nothing more may be typed.
+    fn is_cancelled(&self) -> bool {
+        false
+    }
 }
 
 /// Plays a transcript.
 pub struct Player<S> {
     lines: Vec<String>,
-    is_script: bool,
+    pub(super) form: Form,
     /// The index of the first line that has not been consumed.
     next: usize,
     /// The index at which the current session ends.
@@ -43,13 +53,23 @@ pub struct Player<S> {
     /// The length of the pending output when no line was left for a prompt.
     exhausted_at: Option<usize>,
     pub(super) strictness: Strictness,
+    /// The options that answer the prompts which the transcript does not show.
+    options: SessionOptions,
     journal: Journal,
     /// The environment that runs the directives.
     pub stage: S,
 }
 
-/// The last line of a session of the console.
-const DISCONNECTING: &str = "disconnecting from servers, please wait...";
+/// The kind of text that is played.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    /// A whole session with the prompts of AWS's tool.
+    Session,
+    /// A whole session with the fewer prompts of a script.
+    Script,
+    /// The parts of a session that a Markdown page shows.
+    Page,
+}
 
 impl<S: Stage> Player<S> {
     /// Returns a player at the first line of a transcript.
@@ -57,12 +77,17 @@ impl<S: Stage> Player<S> {
     pub fn new(transcript: &str, stage: S) -> Self {
         let lines: Vec<String> = transcript.lines().map(str::to_owned).collect();
         Self {
-            is_script: lines.iter().any(|line| line.trim_end() == AS_SCRIPT),
+            form: if lines.iter().any(|line| line.trim_end() == AS_SCRIPT) {
+                Form::Script
+            } else {
+                Form::Session
+            },
             next: 0,
             end: lines.len(),
             lines,
             exhausted_at: None,
             strictness: Strictness::AsSaved,
+            options: SessionOptions::default(),
             journal: Journal::default(),
             stage,
         }
@@ -104,6 +129,13 @@ impl<S: Stage> Player<S> {
         self.lines.get(self.next..self.end).unwrap_or_default()
     }
 
+    /// Takes over the options that answer prompts, so that an answer which the transcript shows comes first. Returns the
+    /// options for the session.
+    pub(super) fn take_answers(&mut self, options: SessionOptions) -> SessionOptions {
+        self.options = options;
+        SessionOptions { caution: Caution::Asked, on_refusal: OnRefusal::Ask, ..options }
+    }
+
     /// Limits the current session to the lines before this index.
     pub(super) fn play_until(&mut self, end: usize) {
         self.end = end;
@@ -117,7 +149,7 @@ impl<S: Stage> Player<S> {
 
     /// Ends a session. Text after the console's last line belongs to the transcript's author, and is kept.
     pub(super) fn finish_session(&mut self) {
-        let last_line = self.rest().iter().position(|line| line.trim_end() == DISCONNECTING);
+        let last_line = self.rest().iter().position(|line| is_goodbye(line));
         if let Some(length) = self.exhausted_at.take().filter(|_| last_line.is_none()) {
             let mut log = self.journal.log();
             log.printed.truncate(length);
@@ -193,6 +225,9 @@ impl<S: Stage> Player<S> {
     /// Returns the input after the next occurrence of this prompt, or `None` if a line that `is_limit` comes first.
     fn read_input(&mut self, prompt: &str, is_limit: fn(&str) -> bool) -> Option<Input<String>> {
         loop {
+            if self.stage.is_cancelled() {
+                return Some(Input::Ended);
+            }
             let mut lookalikes = self.lookalikes();
             let lines = (self.next..).zip(self.rest()).filter(|(_, line)| !lookalikes.take(line));
             let (at, line, typed) = lines
@@ -254,7 +289,7 @@ impl Lookalikes {
 
 /// Returns the text that follows this prompt in a line.
 fn after<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
-    let typed = line.strip_prefix(prompt).or(line.strip_prefix(prompt.trim_end()))?;
+    let typed = strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end()))?;
     Some(typed.strip_prefix(' ').unwrap_or(typed))
 }
 
@@ -274,9 +309,17 @@ impl<S: Stage> Console for Player<S> {
     /// Cancels a prompt that the transcript does not answer before its next command, so that the session continues.
     fn answer(&mut self, prompt: &str) -> Input<String> {
         self.read_input(prompt, |line| command(line).is_some()).unwrap_or_else(|| {
-            let continues = self.rest().iter().any(|line| command(line).is_some());
-            let (key, input) = if continues { ("^C", Input::Interrupted) } else { ("^D", Input::Ended) };
-            self.journal.print(&format!("{prompt}{key}\n"));
+            let (key, input) = match option_answer(prompt, self.options) {
+                Some(answer) => (answer, Input::Given(answer.to_owned())),
+                None if self.form == Form::Page || self.rest().iter().any(|line| command(line).is_some()) => {
+                    ("^C", Input::Interrupted)
+                }
+                None => ("^D", Input::Ended),
+            };
+            // A page may omit a prompt. It then differs only if the command does not succeed without an answer.
+            if self.form != Form::Page {
+                self.journal.print(&format!("{prompt}{key}\n"));
+            }
             input
         })
     }
@@ -294,7 +337,15 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn expects_the_original(&self) -> bool {
-        !self.is_script
+        match self.form {
+            Form::Session => true,
+            Form::Script => false,
+            Form::Page => self
+                .rest()
+                .iter()
+                .take_while(|line| command(line).is_none())
+                .any(|line| line.starts_with("Retry/")),
+        }
     }
 
     fn is_lost(&self) -> bool {

@@ -145,7 +145,7 @@ impl Read for LineReader {
 
 impl Console for Recorder<'_> {
     fn line(&mut self, prompt: &str) -> Input<String> {
-        let input = self.script.line(prompt);
+        let input = if self.stage.is_cancelled() { Input::Ended } else { self.script.line(prompt) };
         if matches!(input, Input::Ended) {
             self.exhausted_at = Some(self.journal.log().printed.len());
             return input;

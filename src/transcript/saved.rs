@@ -58,7 +58,8 @@ impl SavedText {
         let mut lines = self.text.lines().filter(has_content).peekable();
         let first = lines.peek().copied().unwrap_or_default();
         let is_command = Tool::of(first).command(first).is_some() || Tool::Cli.accepts(first);
-        if lines.any(|line| command(line).is_some() || line.starts_with(CONNECTING)) {
+        if lines.any(|line| command(line.trim_start()).is_some() || line.trim_start().starts_with(CONNECTING))
+        {
             Kind::Transcript
         } else if is_command {
             Kind::Script

@@ -24,6 +24,11 @@ pub(super) fn is_worse(expected: &str, printed: &str) -> bool {
         || count(printed, &SUCCESS) < count(expected, &SUCCESS)
 }
 
+/// Returns whether a text says that its command has failed, or that servers differ.
+pub(super) fn shows_failure(text: &str) -> bool {
+    count(text, &FAILURE) + count(text, &[" differ", "may have been done", "Invalid "]) > 0
+}
+
 /// Counts the lines with one of these markers. The caution banner contains `failed`, and is skipped.
 fn count(text: &str, markers: &[&str]) -> usize {
     let parts = expected_parts(text, Strictness::AsSaved);

@@ -4,6 +4,7 @@ use std::mem;
 
 use super::compare::Change;
 use super::journal::{Entry, Journal};
+use super::layout::Layout;
 use super::line::{AS_SCRIPT, directive};
 use super::password::pin_use;
 use super::playback::{Handles, Playback};
@@ -15,27 +16,48 @@ use crate::kmu;
 use crate::shell::{OnError, Shell, Tool};
 use crate::testbed::{SessionOptions, Site, Testbed};
 
-/// Replays a transcript.
+/// Replays a transcript. Its sessions may be indented, and have text above and below them.
 ///
 /// # Errors
 ///
 /// If a directive fails.
 pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Playback, String> {
-    replay_with(transcript, testbed, testbed, Strictness::AsSaved, |player, target| {
+    let layout = Layout::of_transcript(transcript);
+    let mut played = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
+    layout.restore(&mut played, str::to_owned);
+    Ok(played)
+}
+
+/// Returns the sessions of a transcript without their indentation, and with blank lines in place of the text around them.
+pub(crate) fn without_prose(transcript: &str) -> String {
+    Layout::of_transcript(transcript).transcript()
+}
+
+/// Replays sessions that have no text around them, with a custom stage for the directives.
+///
+/// # Errors
+///
+/// If a directive fails.
+pub fn replay_staged(
+    transcript: &str,
+    testbed: &Testbed,
+    stage: impl Stage,
+    strictness: Strictness,
+) -> Result<Playback, String> {
+    replay_with(transcript, testbed, stage, strictness, |player, target| {
         let journal = player.journal();
         let head = player.head();
         let before = journal.log().printed.len();
         let pin = pin_use(target.0, player.rest());
+        let options = player.take_answers(testbed.options(SessionOptions::default()));
         let work = |shell: Option<&mut dyn Shell>| {
             // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
             if head.iter().any(|line| line.contains("Help Commands Available")) {
                 journal.print(&kmu::list());
             }
-            run_session(shell, &journal, Some((before, &head)), OnError::Continue, testbed);
+            run_session(shell, &journal, Some((before, &head)), options.on_error, testbed);
         };
-        testbed
-            .session_with_pin(target, player, SessionOptions::default(), pin, work)
-            .map_err(|error| error.to_string())
+        testbed.session_with_pin(target, player, options, pin, work).map_err(|error| error.to_string())
     })
 }
 
@@ -60,7 +82,7 @@ pub fn replay_with<S: Stage>(
         player.play_until(section.end());
         player.read_comments();
         check_directives(&journal)?;
-        if !player.rest().is_empty() {
+        if !player.rest().is_empty() && !journal.log().has_stopped {
             session(&mut player, section.target)?;
         }
         player.finish_session();
@@ -80,6 +102,7 @@ pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -
         let body = section.body();
         let lines: Vec<&str> = body.lines().collect();
         let pin = pin_use(section.target.0, &lines);
+        let options = testbed.options(options);
         let work = |shell: Option<&mut dyn Shell>| {
             run_session(shell, journal, head.map(|head| (before, head)), options.on_error, testbed);
         };
@@ -110,7 +133,7 @@ pub(super) fn record_with(
         let body = section.body();
         let mut recorder =
             Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
-        if !body.is_empty() {
+        if !body.is_empty() && !journal.log().has_stopped {
             // The banner stays above a fault: that tells `replay` to connect first.
             let head = directive(&body).is_none().then_some([].as_slice());
             session(&mut recorder, &journal, &section, head)?;
@@ -138,16 +161,22 @@ pub(super) fn run_session(
     testbed: &Testbed,
 ) {
     if let Some((start, head)) = banner {
-        banner::trim(&mut journal.log().printed, start, head, shell.is_some());
+        let mut log = journal.log();
+        log.checks_startup |= banner::trim(&mut log.printed, start, head, shell.is_some());
     }
     journal.run(shell, on_error, testbed);
 }
 
-fn check_directives(journal: &Journal) -> Result<(), String> {
+pub(super) fn check_directives(journal: &Journal) -> Result<(), String> {
     journal.log().error.take().map_or(Ok(()), Err)
 }
 
-fn evaluate(journal: &Journal, transcript: &str, strictness: Strictness, testbed: &Testbed) -> Playback {
+pub(super) fn evaluate(
+    journal: &Journal,
+    transcript: &str,
+    strictness: Strictness,
+    testbed: &Testbed,
+) -> Playback {
     let mut log = mem::take(&mut *journal.log());
     log.unfired.get_or_insert_with(|| testbed.unfired());
     let handles = if testbed.is_configured() { Handles::Unstable } else { Handles::Repeatable };
@@ -157,5 +186,9 @@ fn evaluate(journal: &Journal, transcript: &str, strictness: Strictness, testbed
 impl Stage for &Testbed {
     fn direct(&mut self, directive: &str) -> Result<String, String> {
         self.run_directive(directive).map(|()| String::new()).map_err(|error| error.to_string())
+    }
+
+    fn is_cancelled(&self) -> bool {
+        self.environment.cancellation.is_raised()
     }
 }

@@ -21,7 +21,7 @@ pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
     for (at, line) in lines.iter().enumerate() {
         if !is_lead(line) {
             lead_start = at.saturating_add(1);
-        } else if begins_session(line) && starts.last() != Some(&lead_start) {
+        } else if Directive::is_session_start(line) && starts.last() != Some(&lead_start) {
             starts.push(lead_start);
         }
     }
@@ -41,8 +41,7 @@ impl Section<'_> {
     /// Starts a script's body at its first fault, because a tool on a pipe connects before it reads that line.
     pub(super) fn start_at_first_fault(&mut self) {
         let directives = || self.lead().iter().map(|line| Directive::in_line(line));
-        let start =
-            directives().rposition(|it| matches!(it, Some(Directive::Tool(..) | Directive::Clone(_))));
+        let start = directives().rposition(|it| it.is_some_and(|directive| directive.begins_session()));
         let mut later = directives().enumerate().skip(start.unwrap_or_default());
         self.lead =
             later.find(|(_, it)| matches!(it, Some(Directive::Fault(_)))).map_or(self.lead, |(at, _)| at);
@@ -66,10 +65,6 @@ impl Section<'_> {
     pub(super) fn body_offset(&self) -> usize {
         self.offset.saturating_add(self.lead)
     }
-}
-
-fn begins_session(line: &str) -> bool {
-    matches!(Directive::in_line(line), Some(Directive::Tool(..) | Directive::Clone(_)))
 }
 
 fn target(line: &str) -> Option<(Tool, Option<Site>)> {

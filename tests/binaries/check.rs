@@ -3,10 +3,13 @@
 mod earlier_wording;
 mod generated;
 mod golden;
+mod markdown;
 mod names;
 mod passwords;
 mod pipes;
+mod reports;
 mod scenarios;
+mod sessions;
 
 use std::fs;
 use std::path::PathBuf;
@@ -113,7 +116,7 @@ fn a_file_with_a_masked_password_is_not_played() {
     let path = file.path();
     assert!(refused.stderr.contains(&format!("{path}:1: this password is masked")), "{}", refused.stderr);
     assert!(refused.stderr.contains(&format!("\n{path}:3: this password is masked")), "{}", refused.stderr);
-    assert_eq!(refused.stdout, "1 transcript passed, 1 invalid\n");
+    assert_eq!(refused.stdout, format!("invalid: {path}:1\n1 transcript passed, 1 invalid\n"));
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! expected output, as in a `text` block. Several sessions can be open at once, each with a name after `console`.
 
 use cloudhsm::cmu::COMMANDS;
+use cloudhsm::transcript::markdown::split_prompt;
 
 use crate::page::Block;
 
@@ -56,7 +57,7 @@ pub(crate) fn block(name: &str, content: &str) -> Block {
             script.push_str(&format!("start {name} {command}\n"));
             continue;
         }
-        let (prompt, typed) = line.split_at(prompt(line));
+        let (prompt, typed) = split_prompt(line).unwrap_or((line, ""));
         // A terminal prompts again after a directive, but a pipe prints nothing and reads on.
         if typed.starts_with("#!") {
             script.push_str(&format!("printf '%s\\n' '{typed}' >&\"${{input[{name}]}}\"\n"));
@@ -71,12 +72,4 @@ pub(crate) fn block(name: &str, content: &str) -> Block {
     }
     script.push_str(&format!("prints {name}\n"));
     Block { script, shown: Some(shown) }
-}
-
-/// Returns the length of the line's prompt in bytes.
-fn prompt(line: &str) -> usize {
-    let is_prompt = |name: &str| name == "aws-cloudhsm" || name.starts_with("server");
-    let prompt = line.split_once('>').filter(|(name, _)| is_prompt(name)).map(|(name, _)| name.len() + 1);
-    let confirmation = ["(y/n)?", "(R/I/A):"].into_iter().find_map(|end| Some(line.find(end)? + end.len()));
-    prompt.or(confirmation).unwrap_or(line.len())
 }

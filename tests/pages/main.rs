@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 use cloudhsm::transcript::diff;
+use cloudhsm::transcript::markdown::as_shown;
 use libtest_mimic::{Arguments, Failed, Trial};
 use page::Page;
 
@@ -162,22 +163,8 @@ fn page_trial(number: usize, page: Page) -> Trial {
 
 /// Compares the output with the page, allowing for omitted lines.
 fn compare_output(shown: &str, printed: &str) -> Result<(), Failed> {
-    let mut rest = Some(printed);
-    for (number, part) in shown.split("…\n").enumerate() {
-        rest = match (number, rest) {
-            (0, Some(rest)) => rest.strip_prefix(part),
-            // A part must start at the start of a line.
-            (_, Some(rest)) => {
-                format!("\n{rest}").find(&format!("\n{part}")).map(|at| &rest[at + part.len()..])
-            }
-            (_, None) => None,
-        };
-    }
-    let is_complete = |rest: &str| rest.is_empty() || shown.ends_with("…\n");
-    if rest.is_some_and(is_complete) {
-        return Ok(());
-    }
-    Err(diff(shown, printed, "page").into())
+    let actual = as_shown(shown, printed);
+    if actual == shown { Ok(()) } else { Err(diff(shown, &actual, "page").into()) }
 }
 
 fn every_exception_is_needed(pages: &[Page]) {

@@ -1,8 +1,10 @@
-//! A minimal Markdown parser for the manual.
+//! The pages of the manual.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
+
+use cloudhsm::transcript::markdown::code_blocks;
 
 use crate::console;
 
@@ -36,20 +38,22 @@ impl Page {
         let text = fs::read_to_string(&path).unwrap();
         let mut page = Self { path, text, blocks: Vec::new() };
         let mut blocks: Vec<Block> = Vec::new();
-        let mut last = "";
-        for (language, content) in fences(&page.path, page.by_hand()) {
+        let mut last = String::new();
+        for block in code_blocks(page.by_hand()) {
+            let language = block.info.as_deref().unwrap_or("diagram");
+            let content = block.text;
             match language {
                 "sh" => blocks.push(Block { script: content, shown: None }),
                 "text" if last == "sh" => blocks.last_mut().unwrap().shown = Some(content),
                 // tests/applications/pytest.rs runs the Python.
                 "python" if page.path == "docs/testing.md" => {}
-                "rust" => {}
+                "rust" | "diagram" => {}
                 _ if language.split(' ').next() == Some("console") => {
                     blocks.push(console::block(language["console".len()..].trim(), &content));
                 }
                 other => panic!("{}: a block of {other:?} that nothing checks:\n{content}", page.path),
             }
-            last = language;
+            language.clone_into(&mut last);
         }
         page.blocks = blocks;
         page
@@ -85,23 +89,6 @@ impl Page {
         let prose = self.by_hand().split("```").step_by(2);
         prose.flat_map(|prose| prose.split('`').skip(1).step_by(2)).collect()
     }
-}
-
-/// Returns the language and the content of each fenced block.
-fn fences<'text>(path: &str, text: &'text str) -> Vec<(&'text str, String)> {
-    let mut found = Vec::new();
-    let mut open = None;
-    for line in text.lines() {
-        match (line.strip_prefix("```"), &mut open) {
-            (None, _) if line.contains("```") => panic!("{path}: a fence in a line: {line}"),
-            (None, None) => {}
-            (None, Some((_, content))) => *content = format!("{content}{line}\n"),
-            (Some(language), None) => open = Some((language, String::new())),
-            (Some(_), Some(_)) => found.extend(open.take()),
-        }
-    }
-    assert!(open.is_none(), "{path}: the last block has no end");
-    found
 }
 
 /// Resolves the `..` components of a path.

@@ -1,28 +1,35 @@
 //! The console for scripts, which have one command per line. A prompt is answered by the next line.
 
 mod file;
+mod input;
+mod output;
 
 use std::collections::VecDeque;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufReader, Write};
 use std::mem;
 
 use zeroize::Zeroizing;
 
 use super::diagnostics::report;
-use super::line::{MAX_LINE, RawLine, decode, expects_password_line, starts_with_hash};
+use super::line::{RawLine, expects_password_line, starts_with_hash};
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
 use super::{Console, Input, IsAnswer, OnComment, Redact};
-use crate::sanitize::printed;
-use files::{AccessError, UnusualSpace, Utf8Reader, is_comment, limit, os_error_text};
+use files::{AccessError, UnusualSpace, Utf8Reader, is_comment};
+use input::Waiting;
+use output::Output;
 use protocol::Secret;
 
 pub use file::{read_script, warn_of_spaces};
+pub(super) use output::Format;
+
+/// The maximum number of lines that are searched for another session after `quit`. A pipe such as `yes` never ends.
+const MAX_SKIPPED: usize = 10_000;
 
 /// Reads a script, and prints the session as a terminal would show it, with secrets redacted.
 pub struct Script<R, W> {
     input: BufReader<Utf8Reader<R>>,
-    output: W,
+    output: Output<W>,
     redact: Redact,
     is_answer: IsAnswer,
     echoed_by: EchoedBy,
@@ -39,8 +46,6 @@ pub struct Script<R, W> {
     pushed_back: Option<String>,
     /// Set if the next line is a password that the last command has not prompted for yet.
     password_pending: bool,
-    /// The message about the last line that was ignored.
-    rejection: String,
     on_comment: OnComment,
     /// Set once the directive listener has ended the session.
     is_halted: bool,
@@ -72,7 +77,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
     pub fn new(input: R, output: W, redact: Redact, echoed_by: EchoedBy) -> Self {
         Self {
             input: BufReader::new(Utf8Reader::new(input)),
-            output,
+            output: Output::new(output, Format::Text),
             redact,
             is_answer: |_| false,
             echoed_by,
@@ -84,16 +89,32 @@ impl<R: io::Read, W: Write> Script<R, W> {
             signals: SignalWatch::default(),
             pushed_back: None,
             password_pending: false,
-            rejection: String::new(),
             on_comment: Box::new(|_| true),
             is_halted: false,
             directives: VecDeque::new(),
         }
     }
 
-    /// Returns the message about the last line that was ignored.
-    pub(super) fn rejection(&self) -> &str {
-        &self.rejection
+    /// Returns a new script with this one's input and settings, which writes to `output` in this format.
+    pub(super) fn writing<V: Write>(self, output: V, format: Format) -> Script<R, V> {
+        Script {
+            input: self.input,
+            output: Output::new(output, format),
+            redact: self.redact,
+            is_answer: self.is_answer,
+            echoed_by: self.echoed_by,
+            after_return: self.after_return,
+            lost: self.lost,
+            origin: self.origin,
+            line_number: self.line_number,
+            command_line_number: self.command_line_number,
+            signals: self.signals,
+            pushed_back: self.pushed_back,
+            password_pending: self.password_pending,
+            on_comment: self.on_comment,
+            is_halted: self.is_halted,
+            directives: self.directives,
+        }
     }
 
     /// Makes the script end when `signals` catches a signal.
@@ -114,62 +135,6 @@ impl<R: io::Read, W: Write> Script<R, W> {
         Self { is_answer, ..self }
     }
 
-    /// Reads one line, which may end in CR, LF or CR LF, and strips the ending.
-    fn read(&mut self) -> RawLine {
-        // The line may be a password, and a growing vector would leave copies in memory.
-        let mut line = Zeroizing::new(Vec::with_capacity(512));
-        let mut length = 0_usize;
-        while let Some(&first) = self.buffered().first() {
-            if mem::take(&mut self.after_return) && first == b'\n' {
-                self.input.consume(1);
-                continue;
-            }
-            let buffered = self.input.buffer();
-            let end = buffered.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
-            let part = buffered.get(..end.unwrap_or(buffered.len())).unwrap_or_default();
-            // Keep one byte beyond the limit, so that `decode` can tell that the line is too long.
-            let capacity = MAX_LINE.saturating_add(1).saturating_sub(line.len());
-            line.extend_from_slice(part.get(..capacity).unwrap_or(part));
-            self.after_return = end.is_some_and(|end| buffered.get(end) == Some(&b'\r'));
-            let taken = end.map_or(buffered.len(), |end| end.saturating_add(1));
-            self.input.consume(taken);
-            if end.is_some() {
-                return decode(&line);
-            }
-            // A device such as /dev/zero may never send a line ending.
-            length = length.saturating_add(taken);
-            if length as u64 > limit::SCRIPT {
-                self.fail_input(&AccessError::TooLarge(limit::SCRIPT).to_string());
-            }
-        }
-        if length > 0 && !self.lost && self.signals.caught().is_none() { decode(&line) } else { RawLine::End }
-    }
-
-    /// Returns the buffered input, and waits for more if there is none. The result is empty at the end of input, after
-    /// a signal, and after an I/O error.
-    fn buffered(&mut self) -> &[u8] {
-        if self.input.buffer().is_empty() && !self.lost {
-            // The sender of the next line may be waiting for our output.
-            self.lost = self.output.flush().is_err();
-            let has_input = match self.origin {
-                Some(Origin::StandardInput) => self.signals.await_input(),
-                // Check for a signal before each read, because a device may supply input forever.
-                Some(Origin::Named(_)) | None => self.signals.caught().is_none(),
-            };
-            // Read only once: a terminal reports Ctrl-D as the end of input once, and then blocks again.
-            if has_input && let Err(error) = self.input.fill_buf() {
-                self.fail_input(&os_error_text(&error));
-            }
-        }
-        if self.lost { &[] } else { self.input.buffer() }
-    }
-
-    /// Ends the script because the rest of its input cannot be read.
-    fn fail_input(&mut self, reason: &str) {
-        self.report_at(self.line_number, reason);
-        self.lost = true;
-    }
-
     /// Prints a message to standard error, prefixed with the script's name and a line number.
     fn report_at(&self, line: usize, message: &str) {
         let name = match (&self.origin, self.echoed_by) {
@@ -185,22 +150,11 @@ impl<R: io::Read, W: Write> Script<R, W> {
         }
     }
 
-    /// Returns the next line, starting with one that a prompt has pushed back.
-    fn next(&mut self) -> RawLine {
-        if let Some(line) = self.pushed_back.take() {
-            return RawLine::Line(line);
-        }
-        self.line_number = self.line_number.saturating_add(1);
-        self.read()
-    }
-
     /// Prints a prompt, and reads lines until `keep` accepts one.
     fn next_line_after_prompt(&mut self, prompt: &str, mut keep: impl FnMut(&str) -> bool) -> RawLine {
-        // The prompt is flushed only when we have to wait for input. If the line is already buffered, one write shows
-        // both.
-        self.lost |= self.output.write_all(prompt.as_bytes()).is_err();
+        self.lost |= self.output.prompt(prompt).is_err();
         while !self.is_halted {
-            match self.next() {
+            match self.next(Waiting::Allowed) {
                 RawLine::Line(line) if !keep(&line) => {
                     self.directives.extend(line.trim_start().starts_with("#!").then_some(line));
                 }
@@ -213,13 +167,21 @@ impl<R: io::Read, W: Write> Script<R, W> {
         RawLine::End
     }
 
-    /// Runs the pending directives, then echoes the redacted line after its prompt.
-    fn echo_line(&mut self, read: RawLine, redact: Redact) -> Input<String> {
+    fn run_directives(&mut self) {
         while !self.is_halted
             && let Some(line) = self.directives.pop_front()
         {
             self.is_halted = !(self.on_comment)(&line);
         }
+    }
+
+    fn echo(&mut self, text: &str) {
+        self.lost |= self.output.echo(text).is_err();
+    }
+
+    /// Runs the pending directives, then echoes the redacted line after its prompt.
+    fn echo_line(&mut self, read: RawLine, redact: Redact) -> Input<String> {
+        self.run_directives();
         let read = match read {
             RawLine::Line(line) if self.is_halted => {
                 self.pushed_back = Some(line);
@@ -230,20 +192,19 @@ impl<R: io::Read, W: Write> Script<R, W> {
         match if self.is_halted { RawLine::End } else { read } {
             RawLine::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {
-                    self.print(&format!("{}\n", super::entered(redact, &line)));
+                    self.echo(&format!("{}\n", super::entered(redact, &line)));
                 }
                 // A command must not run if its output cannot be written.
                 if self.lost { Input::Ended } else { Input::Given(line) }
             }
             RawLine::Rejected(_, reason) => {
-                self.rejection = format!("Line ignored: {reason}\n");
-                self.print(&format!("\n{}", self.rejection));
+                self.lost |= self.output.reject(&format!("Line ignored: {reason}\n")).is_err();
                 let verb = if matches!(reason, AccessError::Nul) { "" } else { "is " };
                 self.report_at(self.line_number, &format!("the line {verb}{reason}"));
                 Input::Interrupted
             }
             RawLine::End => {
-                self.print("\n");
+                self.echo("\n");
                 Input::Ended
             }
         }
@@ -311,7 +272,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         let input = self.read_input(prompt, |_| true, |_| String::new());
         if hidden.is_some() {
             // The Enter after the password was not echoed either.
-            self.print("\n");
+            self.echo("\n");
         }
         match input {
             Input::Given(line) => Input::Given(Secret::new(line)),
@@ -321,8 +282,11 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn print(&mut self, text: &str) {
-        let written = self.output.write_all(printed(text).as_bytes()).and_then(|()| self.output.flush());
-        self.lost |= written.is_err();
+        self.lost |= self.output.print(text).is_err();
+    }
+
+    fn record(&mut self, make: &mut dyn FnMut(&str) -> String) {
+        self.lost |= self.output.record(make).is_err();
     }
 
     fn blame(&mut self, message: &str) {
@@ -341,6 +305,30 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn expects_the_original(&self) -> bool {
         false
+    }
+
+    fn prints_only_answers(&self) -> bool {
+        self.output.is_separate()
+    }
+
+    fn skip_to_directive(&mut self, is_wanted: fn(&str) -> bool) {
+        if self.echoed_by == EchoedBy::Terminal {
+            return;
+        }
+        for _ in 0..MAX_SKIPPED {
+            match self.next(Waiting::Never) {
+                RawLine::Line(line) if line.trim_start().starts_with("#!") => {
+                    let is_found = is_wanted(&line);
+                    self.directives.push_back(line);
+                    if is_found {
+                        return self.run_directives();
+                    }
+                }
+                RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
+                RawLine::Line(_) | RawLine::Rejected(..) => self.directives.clear(),
+                RawLine::End => return,
+            }
+        }
     }
 
     fn on_comment(&mut self, listener: OnComment) {

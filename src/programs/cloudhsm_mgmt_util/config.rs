@@ -4,20 +4,21 @@ use std::path::Path;
 
 use client::cluster::{Clusters, Server, all_unlisted, with_all_members};
 use files::config::Config;
-use tokio::runtime::Runtime;
+use tokio::runtime::Builder;
 
-use super::PROGRAM;
 use super::arguments::Arguments;
+use super::{PROGRAM, text};
 use crate::cmu::Session;
 use crate::configure::{advice, describe_config_error};
 use crate::console;
 
 /// Loads the file. With `--all-members`, unlisted members are appended to its servers.
-pub(super) fn load(path: &Path, arguments: &Arguments, runtime: &Runtime) -> Result<Config, String> {
+pub(super) fn load(path: &Path, arguments: &Arguments) -> Result<Config, String> {
     let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
     console::warn(PROGRAM, config.warnings());
     Ok(if arguments.all_members {
-        runtime.block_on(with_all_members(&config, arguments.limits()))
+        let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
+        runtime.block_on(with_all_members(&config, arguments.session.limits()))
     } else {
         config
     })

@@ -1,13 +1,11 @@
 //! The console's development cluster, and the banner that says what to type first.
 
-use files::config::Config;
-
 use super::arguments::Arguments;
 use super::text;
 use crate::console::{self, TerminalMode};
 use crate::dev::DevCluster;
 use crate::plural::counted;
-use crate::testbed::{ClusterPlan, Testbed};
+use crate::testbed::Testbed;
 
 const ACTIVATION: &str = "\
 New HSMs are activated by: loginHSM PRECO admin password
@@ -15,20 +13,17 @@ and then:                  changePswd PRECO admin <new password>
 ";
 
 /// Starts or joins the cluster, prepares it, and prints the banner.
-pub(super) fn start(arguments: &Arguments) -> Result<(Config, Testbed), String> {
-    let plan =
-        ClusterPlan::development(arguments.dev.flatten(), arguments.kind, arguments.dev_dir.as_deref());
-    let testbed = Testbed::start(plan, &arguments.preparation).map_err(text)?;
-    let dev = testbed.dev().ok_or("the development cluster has stopped")?;
-    console::report(&banner(dev, &testbed, arguments));
-    Ok((dev.config.clone(), testbed))
+pub(super) fn start(arguments: &Arguments) -> Result<Testbed, String> {
+    let testbed = arguments.dev.start().map_err(text)?.ok_or("the development cluster has stopped")?;
+    testbed.dev().iter().for_each(|dev| console::report(&banner(dev, &testbed, arguments)));
+    Ok(testbed)
 }
 
 fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String {
     let size = dev.dials.len();
     let hsms = counted(size, "HSM");
     let program = if dev.is_joined() { "another" } else { "this" };
-    let kept = match &arguments.dev_dir {
+    let kept = match &arguments.dev.dev_dir {
         Some(directory) => format!("kept in {}", directory.display()),
         None => "gone when this program ends".to_owned(),
     };
@@ -44,7 +39,7 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
         None if testbed.is_activated() => String::new(),
         None => ACTIVATION.to_owned(),
     };
-    let terminal = match arguments.terminal.or_else(|| TerminalMode::from_env().ok()) {
+    let terminal = match arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok()) {
         Some(TerminalMode::Full | TerminalMode::Plain) => "",
         Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
     };

@@ -7,12 +7,15 @@ use client::cluster::Dial;
 use files::Protection;
 use files::config::Config;
 
+use super::batch::Worker;
 use super::text_file::TextFile;
 use super::{PROGRAM, text};
 use crate::configure::describe_config_error;
 use crate::console;
-use crate::dev::TypeArguments;
-use crate::testbed::{ClusterPlan, Preparation, Setup, Testbed};
+use crate::dev::{DEFAULT_NODES, TypeArguments};
+use crate::kmu::Build;
+use crate::programs::options::{Size, with_env};
+use crate::testbed::{ClusterPlan, Preparation, SessionArguments, Setup, Testbed};
 
 #[derive(Args)]
 pub(super) struct HsmArguments {
@@ -20,21 +23,30 @@ pub(super) struct HsmArguments {
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]
     config: Option<PathBuf>,
 
-    /// Run on a development cluster of N HSMs, a new one for each file, unless the file has a `#! cluster` line
-    #[arg(long, value_name = "N")]
-    dev: Option<u32>,
+    /// Run on a development cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`
+    /// line
+    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "")]
+    dev: Option<Size>,
 
     #[command(flatten)]
     kind: TypeArguments,
 
-    /// Prepare each development cluster with the commands in this file
+    /// Prepare each development cluster with the commands in this file, in place of the file that `#! setup-file` names
     #[arg(long, value_name = "FILE")]
-    setup: Option<PathBuf>,
+    pub(super) setup: Option<PathBuf>,
+
+    #[command(flatten)]
+    session: SessionArguments,
 }
 
-/// The cluster, or the plan for one, that all files of a run share.
-pub(super) enum Hsms {
-    Configured(PathBuf, Vec<Dial>),
+/// The cluster, or the plan for one, and the options that all files of a run share.
+pub(super) struct Hsms {
+    source: Source,
+    pub(super) arguments: SessionArguments,
+}
+
+enum Source {
+    Configured { path: PathBuf, dials: Vec<Dial>, sets_e2e: bool },
     Development(ClusterPlan, Option<Setup>),
 }
 
@@ -43,15 +55,21 @@ const NO_CLUSTER: &str = "no cluster: --dev N, --config CONFIG or a line `#! clu
 impl HsmArguments {
     /// Reads the files that the arguments name.
     pub(super) fn load(&self) -> Result<Hsms, String> {
-        if let Some(path) = &self.config {
-            let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
-            console::warn(PROGRAM, config.warnings());
-            let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
-            return Ok(Hsms::Configured(path.clone(), dials));
-        }
-        let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
-        let plan = ClusterPlan::development(self.dev, self.kind, None);
-        Ok(Hsms::Development(plan.as_stated_in(setup.as_ref().map_or("", Setup::text)), setup))
+        let source = match &self.config {
+            Some(path) => {
+                let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
+                console::warn(PROGRAM, config.warnings());
+                let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
+                Source::Configured { path: path.clone(), dials, sets_e2e: config.sets_e2e() }
+            }
+            None => {
+                let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
+                let nodes = self.dev.map(|Size(nodes)| nodes.unwrap_or(DEFAULT_NODES));
+                let plan = ClusterPlan::development(nodes, self.kind, None);
+                Source::Development(plan.as_stated_in(setup.as_ref().map_or("", Setup::text)), setup)
+            }
+        };
+        Ok(Hsms { source, arguments: with_env(PROGRAM, self.session) })
     }
 
     /// Returns whether the HSMs stay when the program ends, with their users and keys.
@@ -61,35 +79,50 @@ impl HsmArguments {
 }
 
 impl Hsms {
-    /// Returns the line by which a file that has none can state its cluster.
-    pub(super) fn directive(&self, file: &TextFile) -> Option<String> {
-        let Self::Development(plan, _) = self else { return None };
-        let is_stated = ClusterPlan::default().as_stated_in(&file.saved.text).nodes.is_some();
-        plan.directive().filter(|_| !is_stated)
+    /// Returns the line that states the development cluster of a file with this text.
+    pub(super) fn directive(&self, text: &str) -> Option<String> {
+        let Source::Development(plan, _) = &self.source else { return None };
+        plan.clone().as_stated_in(text).directive()
     }
 
     /// Runs `work` on the HSMs for a file. On a throw-away cluster, the files that commands write are thrown away, too.
     pub(super) fn run<T>(
         &self,
         file: &TextFile,
+        worker: &Worker,
         work: impl FnOnce(&Testbed) -> Result<T, String>,
     ) -> Result<T, String> {
-        let done = match self {
-            Self::Configured(path, dials) => match Testbed::configured(path, dials.clone()) {
-                testbed if testbed.supports_directives() => with_overlay(|| work(&testbed)),
-                testbed => work(&testbed),
-            },
-            Self::Development(plan, setup) => with_overlay(|| {
+        let directory = file.directory();
+        let overlay = || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(text);
+        let work = |testbed| work(&self.prepared(testbed, file, worker));
+        let done = match &self.source {
+            Source::Configured { path, dials, sets_e2e } => {
+                let mut testbed = Testbed::configured(path, dials.clone());
+                testbed.environment.sets_e2e = *sets_e2e;
+                let files = if testbed.supports_directives() { overlay() } else { Ok(Protection::default()) };
+                files.and_then(|files| files.also_reading_from(directory).apply(|| work(testbed)))
+            }
+            Source::Development(plan, setup) => overlay().and_then(|files| {
                 let plan = plan.clone().as_stated_in(&file.saved.text);
                 plan.nodes.ok_or(NO_CLUSTER)?;
-                work(&Testbed::start_with(plan, setup.as_ref(), &Preparation::default()).map_err(text)?)
+                let start =
+                    || Testbed::start_with(plan, setup.as_ref(), &Preparation::default()).map_err(text);
+                files.also_reading_from(directory).apply(|| work(start()?))
             }),
         };
         done.map_err(|error| file.error(&error))
     }
-}
 
-fn with_overlay<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
-    let scratch = tempfile::Builder::new().prefix("cloudhsm-files-").tempdir().map_err(text)?;
-    Protection::overlay(scratch.path()).apply(work)
+    fn prepared(&self, mut testbed: Testbed, file: &TextFile, worker: &Worker) -> Testbed {
+        let environment = &mut testbed.environment;
+        environment.arguments = self.arguments;
+        // Transcripts that state no build were recorded in wording A, whatever the environment said.
+        if Build::shows_a(&file.saved.text) {
+            environment.arguments.kmu_build = None;
+        }
+        environment.interrupt = worker.interrupt.clone();
+        environment.cancellation = worker.cancellation.clone();
+        environment.directory = file.directory().to_owned();
+        testbed
+    }
 }

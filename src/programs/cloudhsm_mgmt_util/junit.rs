@@ -1,39 +1,45 @@
 //! The results of `check` as JUnit XML, which CI services display.
 
 use std::path::Path;
-use std::time::Duration;
 use std::{fs, io};
 
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
-/// One transcript.
-pub(super) struct Case {
-    pub(super) name: String,
-    pub(super) time: Duration,
-    pub(super) problem: Option<Problem>,
-}
-
-/// Why a transcript did not pass.
-pub(super) enum Problem {
-    /// The diff, and the lines that were not run.
-    Failure(String),
-    /// The transcript could not be played.
-    Error(String),
-}
+use super::verdict::{Case, Verdict};
 
 const SUITE: &str = "transcripts";
 
-/// Writes the report.
+/// Writes the report, and creates its directory.
 pub(super) fn write(path: &Path, cases: &[Case]) -> Result<(), String> {
-    let written = report(cases).and_then(|xml| fs::write(path, xml));
+    let created = path.parent().map_or(Ok(()), fs::create_dir_all);
+    let written = created
+        .and_then(|()| report(cases))
+        .and_then(|xml| files::replace(path, &xml, files::Readers::Everybody));
     written.map_err(|error| files::unreadable(path)(error).to_string())
 }
 
+/// Replaces the report of an earlier run, if there is one.
+pub(super) fn supersede(path: &Path, cases: &[Case]) {
+    if path.is_file() && !path.starts_with("/dev") {
+        // The final report has the same error, and names it.
+        let _ = write(path, cases);
+    }
+}
+
+/// Returns the name of the element that explains a verdict.
+fn problem(case: &Case) -> Option<&'static str> {
+    match case.verdict {
+        Verdict::Passed | Verdict::Updated => None,
+        Verdict::Kept | Verdict::Differs => Some("failure"),
+        // Not `skipped`, which CI services show as green.
+        Verdict::Invalid | Verdict::Interrupted | Verdict::NotRun => Some("error"),
+    }
+}
+
 fn report(cases: &[Case]) -> io::Result<Vec<u8>> {
-    let failures = cases.iter().filter(|case| matches!(case.problem, Some(Problem::Failure(_)))).count();
-    let errors = cases.iter().filter(|case| matches!(case.problem, Some(Problem::Error(_)))).count();
-    let counts = [cases.len(), failures, errors].map(|count| count.to_string());
+    let count = |kind| cases.iter().filter(|case| problem(case) == Some(kind)).count();
+    let counts = [cases.len(), count("failure"), count("error")].map(|count| count.to_string());
     let counts = ["tests", "failures", "errors"].into_iter().zip(counts.iter().map(String::as_str));
     let mut xml = Writer::new_with_indent(Vec::new(), ' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
@@ -44,21 +50,21 @@ fn report(cases: &[Case]) -> io::Result<Vec<u8>> {
     Ok(xml.into_inner())
 }
 
-fn case(xml: &mut Writer<Vec<u8>>, Case { name, time, problem }: &Case) -> io::Result<()> {
-    let name = allowed(name);
-    let time = format!("{:.3}", time.as_secs_f64());
+fn case(xml: &mut Writer<Vec<u8>>, case: &Case) -> io::Result<()> {
+    let name = allowed(&case.name);
+    let line = case.line().unwrap_or(1).to_string();
+    let time = format!("{:.3}", case.time.as_secs_f64());
     let element = xml.create_element("testcase").with_attributes([
         ("classname", SUITE),
         ("name", &name),
+        ("file", &name),
+        ("line", &line),
         ("time", &time),
     ]);
-    let (kind, text) = match problem {
-        None => return element.write_empty().map(drop),
-        Some(Problem::Failure(text)) => ("failure", text),
-        Some(Problem::Error(text)) => ("error", text),
-    };
+    let Some(kind) = problem(case) else { return element.write_empty().map(drop) };
     let inner = |xml: &mut Writer<_>| {
-        xml.create_element(kind).write_text_content(BytesText::new(&allowed(text))).map(drop)
+        let element = xml.create_element(kind).with_attribute(("message", allowed(case.message()).as_str()));
+        element.write_text_content(BytesText::new(&allowed(&case.report))).map(drop)
     };
     element.write_inner_content(inner).map(drop)
 }

@@ -1,6 +1,7 @@
 //! The management console.
 
 mod arguments;
+mod batch;
 mod check;
 mod commands;
 mod config;
@@ -8,34 +9,29 @@ mod dev;
 mod hsms;
 mod junit;
 mod record;
-mod script;
 mod sign;
-mod startup_failure;
+pub(super) mod startup_failure;
 mod stray;
 mod text_file;
 mod translate;
+mod verdict;
 
 use std::fmt::Display;
-use std::io::{Write, stdout};
-use std::mem;
 use std::process::ExitCode;
 use std::rc::Rc;
-use std::time::Duration;
 
 use arguments::{Arguments, Subcommands};
 use clap::CommandFactory;
-use client::cluster::{Cluster, Dial, authenticated_users};
+use client::cluster::Dial;
 use client::interrupt::Interrupt;
-use files::config::Config;
-use tokio::runtime::{Builder, Runtime};
 
-use crate::cmu::{COMMANDS, Session, is_answer};
+use super::sessions::Program;
+use crate::cmu::{COMMANDS, is_answer};
 use crate::command::CompletionData;
-use crate::command_log::CommandLog;
-use crate::console::{self, Language, Output};
+use crate::console::{self, Language};
 use crate::generate::{Artifact, ManualSection, generate};
-use crate::shell::{self, Tool, code};
-use crate::testbed::{Piped, Testbed};
+use crate::shell::{Tool, code};
+use crate::testbed::{Testbed, ToolSession};
 
 /// The name in error messages.
 const PROGRAM: &str = "cloudhsm_mgmt_util";
@@ -61,59 +57,41 @@ pub fn main() -> ExitCode {
 fn run(arguments: &Arguments) -> Result<u8, String> {
     let interrupt = Interrupt::default();
     let lines = arguments.lines()?;
-    let known = CompletionData::default();
-    let language = language(&known);
-    let history = arguments.history();
+    let completion = CompletionData::default();
+    let history = arguments.terminal.history(PROGRAM);
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let console = console::open_for(lines, arguments.output, language, &interrupt, history.as_deref());
+    let console =
+        console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref());
     let mut console = console.map_err(text)?;
-    if let Some(mode) = arguments.terminal {
-        console.set_mode(mode);
-    }
-    let runtime = Rc::new(Builder::new_current_thread().enable_all().build().map_err(text)?);
-    let mut log = CommandLog::open(PROGRAM, arguments.config.as_deref()).map_err(text)?;
-    let (config, testbed) = match &arguments.config {
-        Some(path) => {
-            let config = config::load(path, arguments, &runtime)?;
+    arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
+    let path = arguments.config.as_deref();
+    let listed = path.map(|path| config::load(path, arguments).map(|config| (path, config))).transpose()?;
+    let testbed = match &listed {
+        Some((path, config)) => {
             let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
-            (config, Testbed::configured(path, dials))
+            let mut testbed = Testbed::configured(path, dials);
+            testbed.environment.sets_e2e = config.sets_e2e();
+            testbed
         }
         None => dev::start(arguments)?,
     };
-    let piped = Piped::attach(console.as_mut(), Tool::Console, testbed, arguments.driver());
-    let code = piped.run(console.as_mut(), arguments.options(), |console, testbed, site| {
-        let dials = testbed.dials(Tool::Console, site).map_err(text)?;
-        ask_for_users(&known, dials.clone(), Rc::clone(&runtime));
-        let cluster = Cluster::new(dials, arguments.limits(), interrupt.clone());
-        let mut session = Session::new(console, cluster, interrupt.clone(), Rc::clone(&runtime));
-        prepare(&mut session, arguments);
-        session.complete_for(known.clone());
-        session.log = mem::take(&mut log);
-        let code = run_session(&mut session, arguments, &config);
-        log = mem::take(&mut session.log);
-        Ok(code)
-    });
-    piped.stop(|| interrupt.is_raised());
-    if let Some(signal) = console.ended_by() {
-        console::exit_by_signal(signal);
-    }
-    code
-}
-
-/// Connects, runs the commands, and returns the exit code.
-fn run_session(session: &mut Session<'_>, arguments: &Arguments, config: &Config) -> u8 {
-    let options = arguments.options();
-    if !shell::start_up(session, config.sets_e2e(), options.unreachable) {
-        for line in startup_failure::explain(&session.cluster, arguments.config.as_deref()) {
-            console::report(&format!("{PROGRAM}: {line}"));
+    let program = Program {
+        tool: Tool::Console,
+        console,
+        interrupt,
+        driver: arguments.driver(),
+        arguments: arguments.session_arguments(),
+        config: path,
+        script: arguments.file.as_deref(),
+        completion,
+    };
+    program.run(testbed, |session| {
+        if let (ToolSession::Console(session), Some((path, config))) = (session, &listed) {
+            config::warn(session, config, path);
+            session.hint_at_limited_mode();
         }
-        return code::UNREACHED;
-    }
-    if let Some(path) = &arguments.config {
-        config::warn(session, config, path);
-        session.hint_at_limited_mode();
-    }
-    shell::run(session, options.on_error).report(PROGRAM, arguments.operator())
+        None
+    })
 }
 
 /// Returns this tool's redaction, completion and hints for the console.
@@ -126,23 +104,6 @@ fn language(known: &CompletionData) -> Language {
         is_kept: |line| COMMANDS.is_public(line),
         complete: Rc::new(move |line| COMMANDS.complete(line, &known)),
         hint: |line| COMMANDS.hint(line),
-    }
-}
-
-/// How long Tab completion waits for the servers.
-const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
-
-fn ask_for_users(known: &CompletionData, dials: Vec<Dial>, runtime: Rc<Runtime>) {
-    known.fetch_users_with(move || runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)));
-}
-
-fn prepare(session: &mut Session<'_>, arguments: &Arguments) {
-    let options = arguments.options();
-    session.caution = options.caution;
-    session.on_refusal = options.on_refusal;
-    match arguments.output {
-        Output::Text => {}
-        Output::Json => session.tally.keep_replies(),
     }
 }
 
@@ -160,8 +121,8 @@ fn print_artifact(artifact: Artifact) -> Result<(), String> {
 
 /// Prints a subcommand's output.
 fn print(text: &str) {
-    // The work is done, so a closed pipe is not an error.
-    let _ = write!(stdout(), "{text}");
+    // `console::exit` reports output that was lost.
+    let _ = console::write_stdout(text.as_bytes());
 }
 
 fn text(error: impl Display) -> String {

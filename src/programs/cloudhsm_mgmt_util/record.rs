@@ -1,24 +1,26 @@
 //! `cloudhsm_mgmt_util record`: makes a transcript of a script.
 
-use std::path::{Path, PathBuf};
+use std::fs;
+use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
 use hsmd::faults::FaultSpec;
 
+use super::batch::{self, Ended, Worker};
 use super::hsms::{HsmArguments, Hsms};
-use super::script::ScriptArguments;
+use super::text;
 use super::text_file::TextFile;
 use crate::console;
-use crate::shell::{OnError, Tool, code};
-use crate::testbed::SessionOptions;
+use crate::shell::{Tool, code};
+use crate::testbed::{Directive, SessionOptions};
 use crate::transcript::{self, Kind, Playback, SavedText};
 
 /// Run a script of commands and print its session as a transcript, which check can replay
 ///
 /// A script has one command per line; the next line answers a command's prompt. It runs as it would from a pipe, and its
-/// comments are kept. Values that differ from run to run become wildcards, and failed commands are named on standard error.
-/// To keep a password out of the transcript, write -env NAME in its place, or set CLOUDHSM_PIN for cloudhsm-cli; --config
-/// requires that.
+/// comments are kept. The transcript states the cluster, the set-up file and the options that shape its output. Values that
+/// differ from run to run become wildcards, and failed commands are named on standard error. To keep a password out of
+/// the transcript, write -env NAME in its place, or set CLOUDHSM_PIN for cloudhsm-cli; --config requires that.
 #[derive(Args)]
 #[command(after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
 pub(super) struct RecordArguments {
@@ -29,9 +31,6 @@ pub(super) struct RecordArguments {
     #[command(flatten)]
     hsms: HsmArguments,
 
-    #[command(flatten)]
-    options: ScriptArguments,
-
     /// After the set-up, start a clone of the development cluster with N HSMs
     #[arg(long, value_name = "N", conflicts_with = "config")]
     clone: Option<u32>,
@@ -39,6 +38,17 @@ pub(super) struct RecordArguments {
     /// Inject a fault before the session starts, such as 'server 1 refuses'; can be repeated
     #[arg(long = "fault", value_name = "FAULT", conflicts_with = "config")]
     faults: Vec<FaultSpec>,
+}
+
+/// A script, and what its transcript must say beyond the script's own lines.
+pub(super) struct Recording<'a> {
+    pub(super) script: &'a TextFile,
+    /// The file of `--setup`.
+    pub(super) setup: Option<&'a Path>,
+    /// The directives to run first, without their `#!`.
+    pub(super) directives: &'a [String],
+    /// The directory in which the transcript will be.
+    pub(super) destination: &'a Path,
 }
 
 const EXIT_CODES: &str = "\
@@ -49,26 +59,45 @@ Exit codes:
 
 impl RecordArguments {
     /// Prints the transcript; returns the exit code.
-    pub(super) fn run(&self) -> Result<u8, String> {
-        let file = TextFile::read(if self.script == Path::new("-") {
-            Path::new("/dev/stdin")
-        } else {
-            &self.script
-        })?;
+    pub(super) fn run(self) -> Result<u8, String> {
+        let is_piped = self.script == Path::new("-");
+        let file = TextFile::read(if is_piped { Path::new("/dev/stdin") } else { &self.script })?;
         match file.saved.kind() {
             Kind::Script => {}
             Kind::Transcript => return Err(file.error("a transcript already; `check --update` renews it")),
             Kind::Other => return Err(file.error("not a script: its first line is no command")),
         }
         reject_passwords(&self.hsms, &file)?;
+        let hsms = self.hsms.load()?;
+        let mut recorded = Err("interrupted; no transcript was written".to_owned());
+        let keep = |_, ended| {
+            if let Ended::Done(done) = ended {
+                recorded = done;
+            }
+        };
+        let signal =
+            batch::run(1, 1, move |_, worker| self.record(&hsms, &file, worker), keep).map_err(text)?;
+        signal.into_iter().for_each(console::exit_by_signal);
+        let (transcript, report, code) = recorded?;
+        super::print(&transcript);
+        report.lines().for_each(console::report);
+        Ok(code)
+    }
+
+    /// Returns the transcript, the report on its lines, and the exit code.
+    fn record(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<(String, String, u8), String> {
         let clone = self.clone.map(|nodes| format!("clone {nodes}"));
         let directives: Vec<String> =
             clone.into_iter().chain(self.faults.iter().map(ToString::to_string)).collect();
-        let played = record(&self.hsms.load()?, &file, &directives, self.options.options(OnError::Continue))?;
-        super::print(&SavedText::read(&played.text).text);
-        file.report_failures(played.failures.iter());
-        file.report(&played.unplayed);
-        Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
+        // If the output goes into a pipe, the likeliest place for it is beside the script.
+        let output = fs::canonicalize("/dev/stdout").ok().filter(|output| output.is_file());
+        let destination = output.as_deref().and_then(Path::parent).unwrap_or(file.directory());
+        let setup = self.hsms.setup.as_deref();
+        let played =
+            Recording { script: file, setup, directives: &directives, destination }.run(hsms, worker)?;
+        let report = file.describe_failures(played.failures.iter()) + &file.describe(&played.unplayed);
+        let code = if played.unplayed.is_empty() { 0 } else { code::FAILED };
+        Ok((SavedText::read(&played.text).text, report, code))
     }
 }
 
@@ -89,20 +118,56 @@ pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
     Ok(())
 }
 
-/// Plays a script after some directives, and returns all that as a transcript.
-pub(super) fn record(
-    hsms: &Hsms,
-    script: &TextFile,
-    directives: &[String],
-    options: SessionOptions,
-) -> Result<Playback, String> {
-    let mut played = hsms.run(script, |testbed| {
-        for directive in directives {
-            testbed.run_directive(directive).map_err(|error| format!("{directive}: {error}"))?;
+impl Recording<'_> {
+    /// Plays the script, and returns a transcript that states all that has shaped its output.
+    pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, String> {
+        let text = &self.script.saved.text;
+        let mut played = hsms.run(self.script, worker, |testbed| {
+            for directive in self.directives {
+                testbed.run_directive(directive).map_err(|error| format!("{directive}: {error}"))?;
+            }
+            transcript::record_script(text, testbed, SessionOptions::default())
+        })?;
+        let mut cluster = hsms.directive(text);
+        played.restate(|line| match Directive::in_line(line) {
+            // The options may have added a type.
+            Some(Directive::Cluster(..)) => cluster.take().or_else(|| Some(line.to_owned())),
+            Some(Directive::SetupFile(_)) if self.setup.is_some() => None,
+            Some(Directive::SetupFile(path)) => {
+                self.name_setup(&self.script.directory().join(path)).or_else(|| Some(line.to_owned()))
+            }
+            Some(_) | None => Some(line.to_owned()),
+        });
+        let setup = self.setup.and_then(|path| self.name_setup(path));
+        if self.setup.is_some() && setup.is_none() {
+            console::report(&self.script.error("the set-up is not a file, so `check` needs --setup, too"));
         }
-        transcript::record_script(&script.saved.text, testbed, options)
-    })?;
-    let lines = hsms.directive(script).into_iter().chain(directives.iter().map(|it| format!("#! {it}")));
-    played.prepend(&lines.map(|line| line + "\n").collect::<String>());
-    Ok(played)
+        let head = [cluster, setup, hsms.arguments.directive()].into_iter().flatten();
+        let head = head.chain(self.directives.iter().map(|directive| format!("#! {directive}")));
+        played.prepend(&head.map(|line| line + "\n").collect::<String>());
+        Ok(played)
+    }
+
+    /// Returns the directive by which the transcript names a set-up file, or `None` for a pipe.
+    fn name_setup(&self, path: &Path) -> Option<String> {
+        // Only the directory is resolved, so that a link to the file keeps its name.
+        let resolved = |directory: &Path| fs::canonicalize(Path::new(".").join(directory)).ok();
+        let file = resolved(path.parent()?)?.join(path.file_name()?);
+        let is_kept =
+            file.is_file() && !file.starts_with("/proc") && !files::is_standard_input(path.to_str()?);
+        let relative = relative(&file, &resolved(self.destination)?);
+        is_kept.then(|| format!("#! setup-file {}", relative.display()))
+    }
+}
+
+/// Returns the path from a directory to a file. Both are absolute, and have no links.
+fn relative(file: &Path, directory: &Path) -> PathBuf {
+    let shared =
+        file.components().zip(directory.components()).take_while(|(one, other)| one == other).count();
+    directory
+        .components()
+        .skip(shared)
+        .map(|_| Component::ParentDir)
+        .chain(file.components().skip(shared))
+        .collect()
 }

@@ -9,7 +9,7 @@ use crate::configure::update_command;
 
 /// Returns one line for each reason, and one with advice. `config` is the path of the configuration file, if there is
 /// one.
-pub(super) fn explain(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
+pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
     if let Some((one, other)) = cluster.duplicate_servers() {
         return vec![format!("{one} and {other} are the same HSM")];
     }

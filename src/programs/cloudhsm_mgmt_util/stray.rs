@@ -6,12 +6,14 @@ use std::{env, process};
 use clap::Parser;
 
 use super::arguments::Arguments;
+use crate::arguments::arguments;
 use crate::console;
+use crate::programs::options::with_bare_dev;
 use crate::shell::{Prompt, code, for_command_line};
 
 /// Parses the program's arguments. If they are invalid and contain a console command, explains how to run it.
 pub(super) fn parse() -> Arguments {
-    match Arguments::try_parse() {
+    match Arguments::try_parse_from(with_bare_dev(arguments(value))) {
         Ok(arguments) => {
             let config = arguments.config.as_deref().filter(|path| !path.exists());
             let Some(hint) = config.and_then(Path::to_str).and_then(hint) else { return arguments };
@@ -34,8 +36,15 @@ pub(super) fn parse() -> Arguments {
             }
             process::exit(error.exit_code())
         }
-        Err(error) => error.exit(),
+        Err(error) => console::exit_with_usage(super::PROGRAM, &error),
     }
+}
+
+/// Returns the value in an argument of `check --var NAME=VALUE`, which may be a password.
+fn value(before: &[String], word: &str) -> Option<String> {
+    let assignment =
+        word.strip_prefix("--var=").or(before.last().filter(|it| *it == "--var").map(|_| word))?;
+    Some(assignment.split_once('=')?.1.to_owned())
 }
 
 fn hint(word: &str) -> Option<String> {

@@ -49,7 +49,7 @@ fn a_directory_mixes_clusters_and_a_bad_file_stops_no_other() {
     }
     let report = home.path().join("report.xml");
     let ended = check(&["--dev", "3", "--junit", utf8(&report), utf8(home.path())]).with_code(2);
-    assert_eq!(ended.stdout, "2 transcripts passed, 1 invalid\n");
+    assert!(ended.stdout.ends_with("a.transcript\n2 transcripts passed, 1 invalid\n"), "{}", ended.stdout);
     assert!(fs::read_to_string(report).unwrap().contains(r#"tests="3" failures="0" errors="1""#));
 }
 

@@ -35,7 +35,7 @@ fn sessions_of_all_tools_are_recorded_and_checked() {
         assert!(recorded.contains(part), "{part}: {recorded}");
     }
     check(&[&options[..], &[Kept::new(&recorded).path()]].concat()).with_code(0);
-    check(&["--dev", "2", Kept::new(&recorded).path()]).with_code(1);
+    check(&["--setup", Kept::new("").path(), Kept::new(&recorded).path()]).with_code(1);
     let stale = Kept::new(&recorded.replace("\"total_key_count\": 1", "\"total_key_count\": 2"));
     check(&[&options[..], &[stale.path()]].concat()).with_code(1);
     check(&[&options[..], &["--update", stale.path()]].concat()).with_code(0);

@@ -1,0 +1,99 @@
+//! Splits a script's input into lines.
+
+use std::io::{BufRead, Read, Write};
+use std::{fs, mem};
+
+use zeroize::Zeroizing;
+
+use super::{Origin, Script};
+use crate::console::line::{MAX_LINE, RawLine, decode};
+use crate::console::signals::has_input;
+use files::{AccessError, limit, os_error_text};
+
+/// Whether a read waits for input that has not arrived.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Waiting {
+    Allowed,
+    /// Input that has not arrived counts as the end, and so does an incomplete line before it.
+    Never,
+}
+
+impl<R: Read, W: Write> Script<R, W> {
+    /// Returns the next line, starting with one that a prompt has pushed back.
+    pub(super) fn next(&mut self, waiting: Waiting) -> RawLine {
+        if let Some(line) = self.pushed_back.take() {
+            return RawLine::Line(line);
+        }
+        self.line_number = self.line_number.saturating_add(1);
+        self.read(waiting)
+    }
+
+    /// Reads one line, which may end in CR, LF or CR LF, and strips the ending.
+    fn read(&mut self, waiting: Waiting) -> RawLine {
+        // The line may be a password, and a growing vector would leave copies in memory.
+        let mut line = Zeroizing::new(Vec::with_capacity(512));
+        let mut length = 0_usize;
+        loop {
+            if waiting == Waiting::Never && self.would_wait() {
+                return RawLine::End;
+            }
+            let Some(&first) = self.buffered().first() else { break };
+            if mem::take(&mut self.after_return) && first == b'\n' {
+                self.input.consume(1);
+                continue;
+            }
+            let buffered = self.input.buffer();
+            let end = buffered.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
+            let part = buffered.get(..end.unwrap_or(buffered.len())).unwrap_or_default();
+            // Keep one byte beyond the limit, so that `decode` can tell that the line is too long.
+            let capacity = MAX_LINE.saturating_add(1).saturating_sub(line.len());
+            line.extend_from_slice(part.get(..capacity).unwrap_or(part));
+            self.after_return = end.is_some_and(|end| buffered.get(end) == Some(&b'\r'));
+            let taken = end.map_or(buffered.len(), |end| end.saturating_add(1));
+            self.input.consume(taken);
+            if end.is_some() {
+                return decode(&line);
+            }
+            // A device such as /dev/zero may never send a line ending.
+            length = length.saturating_add(taken);
+            if length as u64 > limit::SCRIPT {
+                self.fail_input(&AccessError::TooLarge(limit::SCRIPT).to_string());
+            }
+        }
+        if length > 0 && !self.lost && self.signals.caught().is_none() { decode(&line) } else { RawLine::End }
+    }
+
+    fn would_wait(&self) -> bool {
+        self.input.buffer().is_empty()
+            && match &self.origin {
+                Some(Origin::StandardInput) => !has_input(),
+                Some(Origin::Named(name)) => fs::metadata(name).is_ok_and(|source| !source.is_file()),
+                None => false,
+            }
+    }
+
+    /// Returns the buffered input, and waits for more if there is none. The result is empty at the end of input, after
+    /// a signal, and after an I/O error.
+    fn buffered(&mut self) -> &[u8] {
+        if self.input.buffer().is_empty() && !self.lost {
+            // The sender of the next line may be waiting for our output.
+            self.lost = self.output.flush().is_err();
+            let has_input = match self.origin {
+                Some(Origin::StandardInput) => self.signals.await_input(),
+                // Check for a signal before each read, because a device may supply input forever.
+                Some(Origin::Named(_)) | None => self.signals.caught().is_none(),
+            };
+            // Read only once: a terminal reports Ctrl-D as the end of input once, and then blocks again.
+            if has_input && let Err(error) = self.input.fill_buf() {
+                self.fail_input(&os_error_text(&error));
+            }
+        }
+        if self.lost { &[] } else { self.input.buffer() }
+    }
+
+    /// Ends the script because the rest of its input cannot be read.
+    fn fail_input(&mut self, reason: &str) {
+        self.report_at(self.line_number, reason);
+        self.lost = true;
+    }
+}

@@ -1,0 +1,91 @@
+//! The destination of a script's text.
+
+use std::io::{self, Write};
+use std::mem;
+
+use crate::sanitize::{escaped, printed};
+
+/// Sends a script's prompts and its commands' text where its [`Format`] wants them.
+pub(super) struct Output<W> {
+    writer: W,
+    format: Format,
+}
+
+/// The content of a script's standard output.
+pub(in crate::console) enum Format {
+    /// The session, as a terminal would show it.
+    Text,
+    /// One line of JSON for each command, which is made from the text collected here.
+    Json(String),
+    /// Only the commands' text, which another program parses. Prompts go to this stream.
+    Separate(Box<dyn Write>),
+}
+
+impl<W: Write> Output<W> {
+    pub(super) fn new(writer: W, format: Format) -> Self {
+        Self { writer, format }
+    }
+
+    pub(super) fn is_separate(&self) -> bool {
+        matches!(self.format, Format::Separate(_))
+    }
+
+    /// Writes a prompt. It is flushed only with its echo or before a wait, so that one write shows both.
+    pub(super) fn prompt(&mut self, prompt: &str) -> io::Result<()> {
+        self.prompts().map_or(Ok(()), |prompts| prompts.write_all(prompt.as_bytes()))
+    }
+
+    /// Writes what a terminal would show after a prompt.
+    pub(super) fn echo(&mut self, text: &str) -> io::Result<()> {
+        self.prompt(&printed(text))?;
+        self.flush()
+    }
+
+    /// Writes the message about an ignored line, which in JSON is that line's result.
+    pub(super) fn reject(&mut self, message: &str) -> io::Result<()> {
+        if let Format::Json(collected) = &mut self.format {
+            collected.push_str(message);
+        }
+        self.echo(&format!("\n{message}"))
+    }
+
+    pub(super) fn flush(&mut self) -> io::Result<()> {
+        self.prompts().map_or(Ok(()), Write::flush)
+    }
+
+    /// Writes a command's text.
+    pub(super) fn print(&mut self, text: &str) -> io::Result<()> {
+        match &mut self.format {
+            Format::Text => self.write(&printed(text)),
+            Format::Json(collected) => {
+                collected.push_str(text);
+                Ok(())
+            }
+            Format::Separate(_) => match self.write(&printed(text)) {
+                // A reader that closes the pipe, such as `head`, has read all it wants.
+                Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+                written => written,
+            },
+        }
+    }
+
+    /// Writes the line of JSON that `make` returns for the text since the last one.
+    pub(super) fn record(&mut self, make: &mut dyn FnMut(&str) -> String) -> io::Result<()> {
+        let Format::Json(collected) = &mut self.format else { return Ok(()) };
+        let line = make(&mem::take(collected));
+        self.write(&escaped(&line))
+    }
+
+    fn write(&mut self, text: &str) -> io::Result<()> {
+        self.writer.write_all(text.as_bytes())?;
+        self.writer.flush()
+    }
+
+    fn prompts(&mut self) -> Option<&mut dyn Write> {
+        match &mut self.format {
+            Format::Text => Some(&mut self.writer),
+            Format::Json(_) => None,
+            Format::Separate(prompts) => Some(prompts),
+        }
+    }
+}

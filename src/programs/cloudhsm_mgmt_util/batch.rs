@@ -1,0 +1,189 @@
+//! Plays files on threads, and hands over their results in order. A signal cancels the run without leaving keys behind.
+
+use std::collections::BTreeMap;
+use std::io::{self, IsTerminal, Write, stderr};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicUsize, Ordering};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use client::interrupt::Interrupt;
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
+use tempfile::TempDir;
+
+use crate::console;
+
+/// How often the main thread looks for a signal.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The time that the running commands have to finish after a signal.
+const GRACE_PERIOD: Duration = Duration::from_secs(3);
+
+/// The time after which a signal ends the program in any case. It may be blocked if nobody reads its output.
+const LAST_RESORT: Duration = Duration::from_secs(10);
+
+/// The stack of a main thread, on which the same sessions run in the tools themselves.
+const STACK_SIZE: usize = 8 << 20;
+
+/// What became of one file.
+pub(super) enum Ended<T> {
+    Done(T),
+    Interrupted,
+    NotRun,
+}
+
+/// The resources of one thread, which the main thread can take away.
+#[derive(Default)]
+pub(super) struct Worker {
+    /// Ends the waits of the current command.
+    pub(super) interrupt: Interrupt,
+    /// Raised for good once the run is cancelled.
+    pub(super) cancellation: Interrupt,
+    scratch: Mutex<Option<TempDir>>,
+}
+
+#[derive(Default)]
+struct Shared {
+    /// The number of files that workers have begun.
+    begun: AtomicUsize,
+    /// The signal that has cancelled the run, or 0.
+    signal: AtomicI32,
+    is_over: AtomicBool,
+    cancellation: Interrupt,
+}
+
+/// Calls `work` for the indices below `count`, on up to `jobs` threads, and `report` on this thread in their order.
+/// Returns the signal that has cancelled the run, with which the caller must exit.
+pub(super) fn run<T: Send + 'static>(
+    count: usize,
+    jobs: usize,
+    work: impl Fn(usize, &Worker) -> T + Send + Sync + 'static,
+    report: impl FnMut(usize, Ended<T>),
+) -> io::Result<Option<i32>> {
+    let shared = Arc::new(Shared::default());
+    watch_signals(Arc::clone(&shared))?;
+    let work = Arc::new(work);
+    let (sender, results) = mpsc::channel();
+    let mut workers = Vec::new();
+    for _ in 0..jobs.min(count) {
+        let worker = Arc::new(Worker { cancellation: shared.cancellation.clone(), ..Worker::default() });
+        workers.push(Arc::clone(&worker));
+        let shared = Arc::clone(&shared);
+        let work = Arc::clone(&work);
+        let sender = sender.clone();
+        thread::Builder::new()
+            .stack_size(STACK_SIZE)
+            .spawn(move || worker.run(&shared, count, &*work, &sender))?;
+    }
+    drop(sender);
+    collect(&shared, &workers, count, &results, report);
+    workers.iter().for_each(|worker| worker.set_scratch(None));
+    shared.is_over.store(true, Ordering::SeqCst);
+    Ok(Some(shared.signal.load(Ordering::SeqCst)).filter(|signal| *signal != 0))
+}
+
+impl Worker {
+    /// Creates a directory for the files that commands write. It replaces the last one, and ends with the file's run.
+    pub(super) fn new_scratch(&self) -> io::Result<PathBuf> {
+        let scratch = tempfile::Builder::new().prefix("cloudhsm-files-").tempdir()?;
+        let path = scratch.path().to_owned();
+        self.set_scratch(Some(scratch));
+        Ok(path)
+    }
+
+    fn set_scratch(&self, scratch: Option<TempDir>) {
+        *self.scratch.lock().unwrap_or_else(PoisonError::into_inner) = scratch;
+    }
+
+    fn run<T>(
+        &self,
+        shared: &Shared,
+        count: usize,
+        work: impl Fn(usize, &Self) -> T,
+        results: &Sender<(usize, T)>,
+    ) {
+        while !self.cancellation.is_raised() {
+            let index = shared.begun.fetch_add(1, Ordering::SeqCst);
+            if index >= count {
+                return;
+            }
+            let done = work(index, self);
+            self.set_scratch(None);
+            if self.cancellation.is_raised() || results.send((index, done)).is_err() {
+                return;
+            }
+        }
+    }
+}
+
+fn watch_signals(shared: Arc<Shared>) -> io::Result<()> {
+    let mut signals = Signals::new(console::not_ignored(&[SIGHUP, SIGINT, SIGTERM]))?;
+    let watch = move || {
+        let Some(signal) = signals.forever().next() else { return };
+        shared.signal.store(signal, Ordering::SeqCst);
+        if !shared.is_over.load(Ordering::SeqCst) {
+            shared.cancellation.raise();
+            thread::sleep(LAST_RESORT);
+        }
+        console::exit_by_signal(signal);
+    };
+    thread::Builder::new().name("signals".to_owned()).spawn(watch).map(drop)
+}
+
+/// Reports each file as soon as those before it are done.
+fn collect<T>(
+    shared: &Shared,
+    workers: &[Arc<Worker>],
+    count: usize,
+    results: &Receiver<(usize, T)>,
+    mut report: impl FnMut(usize, Ended<T>),
+) {
+    let mut waiting = BTreeMap::new();
+    let mut next = 0;
+    let mut cancelled_at = None;
+    let mut progress = Progress { is_on: count > 1 && stderr().is_terminal(), width: 0 };
+    while next < count && cancelled_at.is_none_or(|at: Instant| at.elapsed() < GRACE_PERIOD) {
+        if shared.cancellation.is_raised() {
+            cancelled_at.get_or_insert_with(Instant::now);
+            // Again and again, because each command clears its flag.
+            workers.iter().for_each(|worker| worker.interrupt.raise());
+        }
+        match results.recv_timeout(POLL_INTERVAL) {
+            Ok(result) => waiting.extend([result]),
+            Err(RecvTimeoutError::Timeout) if progress.width > 0 => continue,
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => break,
+        }
+        progress.show("");
+        while let Some(done) = waiting.remove(&next) {
+            report(next, Ended::Done(done));
+            next += 1;
+        }
+        progress.show(&format!("{} of {count} done", next + waiting.len()));
+    }
+    progress.show("");
+    let begun = shared.begun.load(Ordering::SeqCst);
+    for index in next..count {
+        let unfinished = if index < begun { Ended::Interrupted } else { Ended::NotRun };
+        report(index, waiting.remove(&index).map_or(unfinished, Ended::Done));
+    }
+}
+
+/// A line on the terminal that each text replaces. It needs no escape sequence.
+struct Progress {
+    is_on: bool,
+    width: usize,
+}
+
+impl Progress {
+    fn show(&mut self, text: &str) {
+        if self.is_on && self.width + text.len() > 0 {
+            // Progress is not part of the result, so it may get lost.
+            let _ = write!(console::Stream::Error, "\r{:1$}\r{text}", "", self.width);
+            self.width = text.len();
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! The command-line options that the three tools share.
+
+use std::env;
+use std::ffi::OsString;
+use std::num::ParseIntError;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::{Args, ValueHint};
+
+use crate::console::{self, TerminalMode};
+use crate::dev::TypeArguments;
+use crate::kmu::Build;
+use crate::testbed::{ClusterPlan, Preparation, SessionArguments, Testbed, TestbedError};
+
+// No doc comments on these structs: clap would make them the description of the program.
+#[derive(Args)]
+#[group(skip)]
+pub(super) struct DevArguments {
+    /// Run a development cluster of N HSMs (3 by default) inside this program, instead of a configuration
+    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "")]
+    dev: Option<Size>,
+
+    /// Keep the development cluster in this directory across runs; several programs can use it at once
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub(super) dev_dir: Option<PathBuf>,
+
+    #[command(flatten)]
+    kind: TypeArguments,
+
+    #[command(flatten)]
+    preparation: Preparation,
+}
+
+#[derive(Args)]
+#[group(skip)]
+pub(super) struct TerminalArguments {
+    /// When a terminal has line editing, completion and paging [default: $CLOUDHSM_TERMINAL, or auto]
+    #[arg(long, value_name = "MODE")]
+    pub(super) terminal: Option<TerminalMode>,
+
+    /// Do not save the command history
+    #[arg(long)]
+    pub(super) no_history: bool,
+}
+
+/// The value of `--dev`: the number of HSMs, if one is given.
+#[derive(Clone, Copy)]
+pub(super) struct Size(pub(super) Option<u32>);
+
+/// The environment variable that selects a build of `key_mgmt_util`. Scripts written for AWS's tool pass no options.
+const BUILD: &str = "CLOUDHSM_KMU_BUILD";
+
+impl DevArguments {
+    /// Starts or joins the development cluster, and prepares it. Returns `None` if the options ask for none.
+    pub(super) fn start(&self) -> Result<Option<Testbed>, TestbedError> {
+        if !self.is_given() {
+            return self.preparation.must_be_empty().map(|()| None);
+        }
+        let nodes = self.dev.and_then(|Size(nodes)| nodes);
+        let plan = ClusterPlan::development(nodes, self.kind, self.dev_dir.as_deref());
+        Testbed::start(plan, &self.preparation).map(Some)
+    }
+
+    pub(super) fn is_given(&self) -> bool {
+        self.dev.is_some() || self.dev_dir.is_some()
+    }
+}
+
+impl TerminalArguments {
+    /// Returns the path of a program's history file, unless history is turned off.
+    pub(super) fn history(&self, program: &str) -> Option<PathBuf> {
+        if self.no_history { None } else { console::history_file(program) }
+    }
+}
+
+impl FromStr for Size {
+    type Err = ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, ParseIntError> {
+        if text.is_empty() { Ok(Self(None)) } else { text.parse().map(Some).map(Self) }
+    }
+}
+
+/// Marks a `--dev` that no number follows, so that clap does not take a file or a subcommand for its value.
+pub(super) fn with_bare_dev(mut words: Vec<OsString>) -> Vec<OsString> {
+    let own = words.iter().position(|word| word == "--" || word == "singlecmd").unwrap_or(words.len());
+    let mut rest = words.iter_mut().take(own.saturating_add(1)).skip_while(|word| *word != "--dev");
+    let is_value = |word: &OsString| word.to_str().is_some_and(|word| word.parse::<f64>().is_ok());
+    if let (Some(option), Some(next)) = (rest.next(), rest.next())
+        && !is_value(next)
+    {
+        option.push("=");
+    }
+    words
+}
+
+/// Returns the build that the environment selects.
+pub(super) fn build_from_env() -> Result<Option<Build>, String> {
+    let Some(name) = env::var_os(BUILD).filter(|name| !name.is_empty()) else { return Ok(None) };
+    let build = name.to_str().and_then(Build::parse);
+    build.map(Some).ok_or_else(|| format!("{BUILD}: {} is not A or B", name.display()))
+}
+
+/// Adds the build that the environment selects. An invalid one is only a warning, because the program may never start
+/// `key_mgmt_util`.
+pub(super) fn with_env(program: &str, mut arguments: SessionArguments) -> SessionArguments {
+    let warn = |error| console::warn(program, &[format!("warning: {error}")]);
+    arguments.kmu_build = arguments.kmu_build.or_else(|| build_from_env().map_err(warn).ok()?);
+    arguments
+}

@@ -1,0 +1,118 @@
+//! Runs the sessions of one of the three tools: its own, and those that its input asks for.
+
+use std::path::Path;
+use std::time::Duration;
+
+use client::cluster::authenticated_users;
+use client::interrupt::Interrupt;
+use tokio::runtime::Builder;
+
+use super::cloudhsm_mgmt_util::startup_failure;
+use crate::command::CompletionData;
+use crate::command_log::CommandLog;
+use crate::console::{self, Console};
+use crate::shell::{Tool, code};
+use crate::testbed::{Driver, Ending, PinUse, Piped, SessionArguments, SessionOptions, Testbed, ToolSession};
+
+/// A tool that has read its command line and opened its console.
+pub(super) struct Program<'a> {
+    pub(super) tool: Tool,
+    pub(super) console: Box<dyn Console>,
+    /// The flag that the console raises.
+    pub(super) interrupt: Interrupt,
+    pub(super) driver: Driver,
+    pub(super) arguments: SessionArguments,
+    /// The configuration file of the two older tools, for the command log and for advice.
+    pub(super) config: Option<&'a Path>,
+    /// The file of commands, unless they come from elsewhere.
+    pub(super) script: Option<&'a Path>,
+    /// The data with which the console completes the management console's commands.
+    pub(super) completion: CompletionData,
+}
+
+/// The exit code of `key_mgmt_util` if its session does not start.
+pub(super) const NOT_STARTED: u8 = 255;
+
+/// How long Tab completion waits for the servers.
+const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl Program<'_> {
+    /// Runs all sessions, stops the testbed, and returns the exit code.
+    ///
+    /// `begin` gets each session that has started. If it runs a single command, it returns that command's exit code.
+    /// Otherwise the session reads its commands from the console.
+    pub(super) fn run(
+        self,
+        mut testbed: Testbed,
+        mut begin: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
+    ) -> Result<u8, String> {
+        let Self { tool: own, mut console, interrupt, driver, arguments, config, script, completion } = self;
+        testbed.environment.arguments = arguments;
+        testbed.environment.interrupt = interrupt.clone();
+        testbed.environment.directory = script.and_then(Path::parent).map(Path::to_owned).unwrap_or_default();
+        let piped = Piped::attach(console.as_mut(), own, testbed, driver);
+        let code = piped.run_sessions(
+            console.as_mut(),
+            SessionOptions::default(),
+            |console, testbed, target, options| {
+                let mut session =
+                    testbed.open(target, console, options).map_err(|error| error.to_string())?;
+                prepare(&mut session, driver, config, &completion)?;
+                if !testbed.start_up(&mut session, options, PinUse::Ignored) {
+                    return Ok(Ending::Last(not_started(&session, own, config)));
+                }
+                Ok(match begin(&mut session) {
+                    Some(code) => Ending::Last(code),
+                    None => piped.run_commands(session.shell(), target.0, options),
+                })
+            },
+        );
+        piped.stop(|| interrupt.is_raised());
+        if let Some(signal) = console.ended_by() {
+            console::exit_by_signal(signal);
+        }
+        code
+    }
+}
+
+/// Gives a session what only a program has: the command log, completion, and JSON output.
+fn prepare(
+    session: &mut ToolSession<'_>,
+    driver: Driver,
+    config: Option<&Path>,
+    completion: &CompletionData,
+) -> Result<(), String> {
+    let log = |tool: Tool| CommandLog::open(tool.name(), config).map_err(|error| error.to_string());
+    match session {
+        ToolSession::Console(session) => {
+            session.log = log(Tool::Console)?;
+            let dials: Vec<_> =
+                session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
+            completion.fetch_users_with(move || {
+                let runtime = Builder::new_current_thread().enable_all().build();
+                runtime
+                    .map(|it| it.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
+                    .unwrap_or_default()
+            });
+            session.complete_for(completion.clone());
+            if driver == Driver::JsonScript {
+                session.tally.keep_replies();
+            }
+        }
+        ToolSession::Keys(session) => session.log = log(Tool::Keys)?,
+        ToolSession::Cli(_) => {}
+    }
+    Ok(())
+}
+
+/// Explains why a session has not started, and returns the exit code.
+fn not_started(session: &ToolSession<'_>, own: Tool, config: Option<&Path>) -> u8 {
+    match session {
+        ToolSession::Console(session) => {
+            console::warn(Tool::Console.name(), &startup_failure::explain(&session.cluster, config));
+        }
+        ToolSession::Keys(_) if own == Tool::Keys => return NOT_STARTED,
+        ToolSession::Keys(_) | ToolSession::Cli(_) => {}
+    }
+    code::UNREACHED
+}

@@ -1,0 +1,133 @@
+//! The options that shape a session. The three tools, `record`, `check` and `#! options` all take the same ones.
+
+use std::time::Duration;
+
+use clap::{Args, Command, FromArgMatches, ValueEnum, value_parser};
+
+use crate::cmu::{Caution, OnRefusal};
+use crate::kmu::Build;
+use crate::shell::{OnError, Unreachable};
+use wire::Limits;
+
+/// The options of a session, with a value for each.
+#[derive(Clone, Copy, Debug)]
+#[expect(missing_docs, reason = "the types say it")]
+pub struct SessionOptions {
+    pub caution: Caution,
+    pub on_refusal: OnRefusal,
+    pub on_error: OnError,
+    pub unreachable: Unreachable,
+    pub limits: Limits,
+}
+
+// No doc comment: clap would make it the description of the program.
+#[derive(Args, Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[group(skip)]
+pub(crate) struct SessionArguments {
+    /// Continue without unreachable servers, unless all are; each command names them
+    #[arg(long)]
+    allow_unreachable: bool,
+
+    /// The time that a server has to connect, and then to respond [default: 5 to connect, 30 to respond]
+    #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..))]
+    timeout: Option<u32>,
+
+    /// Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]
+    #[arg(long, value_name = "HOW")]
+    pub(crate) on_error: Option<OnError>,
+
+    /// Answer yes at confirmation prompts
+    #[arg(short = 'y', long)]
+    yes: bool,
+
+    /// Answer the prompt after a server rejects a change: change nothing, or skip the servers that reject it
+    #[arg(long, value_name = "ANSWER")]
+    on_refusal: Option<RefusalAnswer>,
+
+    /// The wording of key_mgmt_util, A or B [default: $CLOUDHSM_KMU_BUILD, or A]
+    #[arg(long, value_name = "BUILD", value_parser = |name: &str| Build::parse(name).ok_or("not A or B"))]
+    pub(crate) kmu_build: Option<Build>,
+
+    /// The number of HSMs on which key_mgmt_util must create a token key [default: the configuration's, or 1]
+    #[arg(long, value_name = "N", value_parser = |number: &str| number.parse::<std::num::NonZero<usize>>().map(usize::from))]
+    pub(crate) minimum_nodes: Option<usize>,
+}
+
+/// The values of `--on-refusal`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum RefusalAnswer {
+    Abort,
+    Ignore,
+}
+
+impl Default for SessionOptions {
+    fn default() -> Self {
+        Self {
+            caution: Caution::Asked,
+            on_refusal: OnRefusal::Ask,
+            on_error: OnError::Continue,
+            unreachable: Unreachable::GiveUp,
+            limits: Limits::default(),
+        }
+    }
+}
+
+impl SessionArguments {
+    /// Parses the words of an `#! options` directive.
+    pub(super) fn parse(words: &[&str]) -> Option<Self> {
+        let command = Self::augment_args(Command::new("options").no_binary_name(true));
+        Self::from_arg_matches(&command.try_get_matches_from(words).ok()?).ok()
+    }
+
+    /// Returns these arguments, and the others where these give none.
+    pub(super) fn or(self, others: Self) -> Self {
+        Self {
+            allow_unreachable: self.allow_unreachable || others.allow_unreachable,
+            timeout: self.timeout.or(others.timeout),
+            on_error: self.on_error.or(others.on_error),
+            yes: self.yes || others.yes,
+            on_refusal: self.on_refusal.or(others.on_refusal),
+            kmu_build: self.kmu_build.or(others.kmu_build),
+            minimum_nodes: self.minimum_nodes.or(others.minimum_nodes),
+        }
+    }
+
+    /// Returns the options that these arguments give, and the defaults for the rest.
+    pub(crate) fn over(self, defaults: SessionOptions) -> SessionOptions {
+        let limits = self.timeout.map(|seconds| Duration::from_secs(seconds.into()));
+        SessionOptions {
+            caution: if self.yes { Caution::Taken } else { defaults.caution },
+            on_refusal: match self.on_refusal {
+                None => defaults.on_refusal,
+                Some(RefusalAnswer::Abort) => OnRefusal::Abort,
+                Some(RefusalAnswer::Ignore) => OnRefusal::Ignore,
+            },
+            on_error: self.on_error.unwrap_or(defaults.on_error),
+            unreachable: if self.allow_unreachable { Unreachable::GoOn } else { defaults.unreachable },
+            limits: limits.map_or(defaults.limits, |it| Limits {
+                connect: it,
+                handshake: it,
+                hello: it,
+                call: it,
+            }),
+        }
+    }
+
+    /// Returns the timeout for each phase of a connection.
+    pub(crate) fn limits(self) -> Limits {
+        self.over(SessionOptions::default()).limits
+    }
+
+    /// Returns the directive with which a transcript states these arguments. It omits those that only answer prompts or
+    /// end the session, because the transcript shows their effect.
+    pub(crate) fn directive(self) -> Option<String> {
+        let options = [
+            self.allow_unreachable.then(|| "--allow-unreachable".to_owned()),
+            self.timeout.map(|seconds| format!("--timeout {seconds}")),
+            (self.kmu_build == Some(Build::B)).then(|| "--kmu-build B".to_owned()),
+            self.minimum_nodes.map(|nodes| format!("--minimum-nodes {nodes}")),
+        ];
+        let options: Vec<String> = options.into_iter().flatten().collect();
+        (!options.is_empty()).then(|| format!("#! options {}", options.join(" ")))
+    }
+}

@@ -1,0 +1,115 @@
+//! What `check` says about many files: where each has failed, in a fixed order, also when it is cancelled.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::thread::sleep;
+use std::time::Duration;
+
+use testutils::process::{console, run, utf8};
+
+use super::{Kept, RUNBOOK, check};
+
+#[test]
+fn each_failure_names_its_file_line_and_command_in_the_order_of_the_files() {
+    let home = tempfile::tempdir().unwrap();
+    let path = |number: usize| home.path().join(format!("{number}.transcript"));
+    for number in 0..6 {
+        // The first files take longest.
+        let padding = "aws-cloudhsm>\n".repeat(if number < 2 { 20_000 } else { 0 });
+        let text = RUNBOOK.replace("aws-cloudhsm>quit", &format!("{padding}aws-cloudhsm>quit"));
+        fs::write(path(number), if number % 2 == 0 { text.replace("app_user", "app_usr") } else { text })
+            .unwrap();
+    }
+    let report = home.path().join("new/directory/report.xml");
+    let [one, many] = ["1", "6"].map(|jobs| {
+        check(&["--jobs", jobs, "--junit", utf8(&report), "--dev", "2", utf8(home.path())]).with_code(1)
+    });
+    assert_eq!((&one.stdout, &one.stderr), (&many.stdout, &many.stderr));
+    let line = RUNBOOK.lines().position(|line| line == "aws-cloudhsm>listUsers").unwrap() + 1;
+    let places = [0, 2, 4].map(|number| format!("{}:{line}", path(number).display()));
+    let hunks: Vec<&str> = many.stdout.lines().filter_map(|line| Some(line.split_once(" @@ ")?.1)).collect();
+    assert!(
+        hunks.len() >= 3 && hunks.iter().all(|hunk| hunk.ends_with(": aws-cloudhsm>listUsers")),
+        "{hunks:?}"
+    );
+    assert!(hunks[0].starts_with(&places[0]), "{hunks:?}");
+    let summary: String = places.iter().map(|place| format!("differs: {place}\n")).collect();
+    assert!(many.stdout.ends_with(&format!("{summary}3 transcripts passed, 3 differ\n")), "{}", many.stdout);
+    let xml = fs::read_to_string(report).unwrap();
+    assert!(xml.contains(&format!(r#"file="{}" line="{line}""#, path(2).display())), "{xml}");
+    assert!(
+        xml.contains(&format!(r#"message="{}: differs: aws-cloudhsm&gt;listUsers""#, places[1])),
+        "{xml}"
+    );
+}
+
+#[test]
+fn the_heading_of_a_hunk_has_no_password() {
+    let file = Kept::new("aws-cloudhsm>loginHSM PRECO admin secret123\n");
+    let report = Kept::new("");
+    let ended = check(&["--dev", "1", "--junit", report.path(), file.path()]).with_code(1);
+    assert!(ended.stdout.contains(":1: aws-cloudhsm>loginHSM PRECO admin ********\n"), "{}", ended.stdout);
+    assert!(!(ended.stdout + &report.read()).contains("secret123"));
+}
+
+#[test]
+fn quit_alone_checks_nothing_but_the_banner() {
+    let whole = run(&mut console(&["--dev", "1"]), "quit\n").with_code(0).stdout;
+    check(&["--dev", "1", Kept::new(&whole).path()]).with_code(0);
+    let console = &whole[whole.find("aws-cloudhsm>").unwrap()..];
+    for lone in [console, "Command:  exit\n", "aws-cloudhsm > quit\n"] {
+        assert!(
+            check(&["--dev", "1", Kept::new(lone).path()]).with_code(1).stderr.contains("it runs no command")
+        );
+    }
+}
+
+/// Exports a key into the scratch directory, and then waits for a server.
+const HANGS: &str = "#! cluster 2\n#! setup createUser CU alice crypto123\n#! setup loginHSM CU alice crypto123\n\
+    #! setup genSymKey -t 31 -s 32 -l kek\n#! setup extractMaskedObject -o 6 -out key\n#! options --timeout 600\n";
+
+#[test]
+fn a_cancelled_check_reports_what_ran_and_leaves_no_key() {
+    let home = tempfile::tempdir().unwrap();
+    let hangs = format!("{HANGS}aws-cloudhsm>\n#! server 1 hangs\naws-cloudhsm>listUsers\n");
+    for (name, text) in [("a", RUNBOOK), ("b", &hangs), ("c", RUNBOOK)] {
+        fs::write(home.path().join(format!("{name}.transcript")), text).unwrap();
+    }
+    let report = Kept::new("<testsuite failures=\"0\" errors=\"0\"/>");
+    let mut check =
+        console(&["check", "--dev", "2", "-j1", "--update", "--junit", report.path(), utf8(home.path())]);
+    let stdout =
+        cancelled(&mut check, || assert!(report.read().contains(r#"errors="3""#), "{}", report.read()));
+    assert!(stdout.ends_with("b.transcript\n1 transcript passed, 1 interrupted, 1 not run\n"), "{stdout}");
+    let xml = report.read();
+    assert!(
+        xml.contains(r#"tests="3" failures="0" errors="2""#) && xml.contains(r#""interrupted""#),
+        "{xml}"
+    );
+    assert_eq!(fs::read_to_string(home.path().join("b.transcript")).unwrap(), hangs);
+}
+
+#[test]
+fn a_cancelled_recording_prints_nothing_and_leaves_no_key() {
+    let script = Kept::new(&format!("{HANGS}#! server 1 hangs\nlistUsers\n"));
+    assert_eq!(cancelled(&mut console(&["record", script.path()]), || ()), "");
+}
+
+/// Sends SIGTERM once the program has written a key, and returns its output.
+fn cancelled(command: &mut Command, before: impl Fn()) -> String {
+    use std::os::unix::process::ExitStatusExt;
+    let temporary = tempfile::tempdir().unwrap();
+    let mut child = command.env("TMPDIR", temporary.path()).stdout(Stdio::piped()).spawn().unwrap();
+    let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
+    let is_scratch = |path: &std::path::PathBuf| path.to_string_lossy().contains("cloudhsm-files-");
+    while !entries(temporary.path()).filter(is_scratch).any(|scratch| entries(&scratch).next().is_some()) {
+        assert!(child.try_wait().unwrap().is_none(), "it has ended early");
+        sleep(Duration::from_millis(20));
+    }
+    before();
+    assert!(Command::new("kill").arg(child.id().to_string()).status().unwrap().success());
+    let ended = child.wait_with_output().unwrap();
+    assert_eq!((ended.status.signal(), entries(temporary.path()).count()), (Some(15), 0));
+    String::from_utf8(ended.stdout).unwrap()
+}
