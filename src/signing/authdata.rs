@@ -44,6 +44,8 @@ pub enum AuthDataError {
     Unreadable(#[from] AccessError),
     #[error("not authentication data: {0}")]
     Format(serde_path_to_error::Error<serde_json::Error>),
+    #[error("not authentication data: {0}")]
+    Syntax(String),
     #[error("Version is {0:?}, not \"1.0\"")]
     Version(String),
     #[error("{0} has no Signature")]
@@ -91,9 +93,18 @@ impl AuthData {
     ///
     /// Fails if the file is unreadable or is not authentication data.
     pub fn load(path: &str) -> Result<Self, AuthDataError> {
-        let text = with_escaped_line_ends(&read_text(path, MAX_FILE)?);
+        Self::parse(&read_text(path, MAX_FILE)?)
+    }
+
+    pub(super) fn parse(text: &str) -> Result<Self, AuthDataError> {
+        let text = with_escaped_line_ends(text);
         let read = &mut serde_json::Deserializer::from_str(&text);
-        let data: Self = serde_path_to_error::deserialize(read).map_err(AuthDataError::Format)?;
+        let data: Self = serde_path_to_error::deserialize(read).map_err(|error| {
+            if error.inner().is_data() {
+                return AuthDataError::Format(error);
+            }
+            AuthDataError::Syntax(files::json_error(&text, error.inner(), &error))
+        })?;
         if data.version == VERSION { Ok(data) } else { Err(AuthDataError::Version(data.version)) }
     }
 

@@ -69,7 +69,7 @@ pub(crate) enum CliFileError {
     #[error("{0}: {1}")]
     Unreadable(String, AccessError),
     #[error("{0} is no token file: {1}")]
-    Format(String, serde_path_to_error::Error<serde_json::Error>),
+    Format(String, String),
     #[error("cannot write {0}: {1}")]
     Unwritable(String, OverwriteError),
     #[error("{0} is empty in the token file")]
@@ -194,22 +194,28 @@ fn decode(field: &'static str, text: &str) -> Result<Vec<u8>, CliFileError> {
     BASE64.decode(text.as_bytes()).map_err(|_| CliFileError::Encoding(field))
 }
 
-pub(super) fn load<T: DeserializeOwned>(path: &str) -> Result<T, CliFileError> {
+fn load<T: DeserializeOwned>(path: &str) -> Result<T, CliFileError> {
     let text = read_text(path, MAX_FILE).map_err(|error| CliFileError::Unreadable(path.to_owned(), error))?;
-    let read = &mut serde_json::Deserializer::from_str(&text);
-    serde_path_to_error::deserialize(read).map_err(|error| CliFileError::Format(path.to_owned(), error))
+    parse(path, &text)
 }
 
-/// Returns whether a file is one of these, even if editing has broken it.
-pub(super) fn is_one(path: &str) -> bool {
-    let has_value =
-        |text: &str| ["\"approval_data\"", "\"unsigned\""].iter().any(|field| text.contains(field));
-    read_text(path, MAX_FILE).is_ok_and(|text| has_value(&text))
+pub(super) fn parse<T: DeserializeOwned>(path: &str, text: &str) -> Result<T, CliFileError> {
+    let read = &mut serde_json::Deserializer::from_str(text);
+    serde_path_to_error::deserialize(read).map_err(|error| {
+        CliFileError::Format(path.to_owned(), files::json_error(text, error.inner(), &error))
+    })
+}
+
+/// Returns whether a text is one of these files, even if editing has broken it.
+pub(super) fn is_one(text: &str) -> bool {
+    // A word processor may have replaced the quotes.
+    text.split(['"', '\u{201c}', '\u{201d}']).any(|word| matches!(word, "approval_data" | "unsigned"))
 }
 
 /// Checks that a path holds nothing but a token file of this tool or of the console.
 pub(super) fn must_be_free(path: &str) -> Result<(), CliFileError> {
-    let is_token = |_| is_one(path) || token_file::load(path).is_ok();
+    let is_token =
+        |_| read_text(path, MAX_FILE).is_ok_and(|text| is_one(&text)) || token_file::load(path).is_ok();
     files::must_be_free(path, "a token file", is_token)
         .map_err(|error| CliFileError::Unwritable(path.to_owned(), error))
 }

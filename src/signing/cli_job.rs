@@ -39,19 +39,24 @@ pub(crate) enum CliJobError {
 }
 
 impl CliJob {
-    pub(super) fn read(path: &str, out: &str, approver: Option<Approver>) -> Result<Self, CliJobError> {
-        let json: Value = cli_file::load(path)?;
+    pub(super) fn parse(
+        path: &str,
+        text: &str,
+        out: &str,
+        approver: Option<Approver>,
+    ) -> Result<Self, CliJobError> {
+        let json: Value = cli_file::parse(path, text)?;
         let content = match json.pointer("/tokens/0") {
             None if json.get("tokens").is_some() => return Err(CliJobError::Empty(path.to_owned())),
             None => {
                 let approver = approver.ok_or_else(|| CliJobError::NoApprover(path.to_owned()))?;
-                Content::Quorum(read_quorum(path, out)?, approver)
+                Content::Quorum(with_collected(cli_file::parse(path, text)?, out)?, approver)
             }
             Some(first) if first.get("approval_data").is_some() => {
-                Content::Registration(read_registration(path)?)
+                Content::Registration(parse_registration(path, text)?)
             }
             Some(_) => {
-                let file = DigestFile::load(path)?;
+                let file: DigestFile = cli_file::parse(path, text)?;
                 file.tokens.iter().try_for_each(|value| value.digest().map(drop))?;
                 Content::Digests(file)
             }
@@ -96,9 +101,8 @@ impl CliJob {
     }
 }
 
-/// Reads a quorum file, with the signatures that `out` has already collected for the same token.
-fn read_quorum(path: &str, out: &str) -> Result<QuorumFile, CliFileError> {
-    let mut file = QuorumFile::load(path)?;
+/// Checks a quorum file, and adds the signatures that `out` has already collected for the same token.
+fn with_collected(mut file: QuorumFile, out: &str) -> Result<QuorumFile, CliFileError> {
     file.checked_data()?;
     let collected = QuorumFile::load(out).ok().filter(|collected| collected.token == file.token);
     for approval in collected.into_iter().flat_map(|collected| collected.signatures) {
@@ -108,8 +112,8 @@ fn read_quorum(path: &str, out: &str) -> Result<QuorumFile, CliFileError> {
     Ok(file)
 }
 
-fn read_registration(path: &str) -> Result<RegistrationFile, CliJobError> {
-    let file: RegistrationFile = cli_file::load(path)?;
+fn parse_registration(path: &str, text: &str) -> Result<RegistrationFile, CliJobError> {
+    let file: RegistrationFile = cli_file::parse(path, text)?;
     for value in &file.tokens {
         let data = value.checked_data()?;
         // Otherwise an officer could be made to approve an operation while seeming to register.

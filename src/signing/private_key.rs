@@ -9,7 +9,7 @@ use pkcs8::EncryptedPrivateKeyInfoRef;
 use zeroize::Zeroizing;
 
 use super::legacy;
-use files::{AccessError, pem_lines, read};
+use files::{AccessError, first_pem_block, read};
 use protocol::Secret;
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor;
@@ -76,14 +76,16 @@ impl PrivateKeyPem {
     ///
     /// Fails if the file is unreadable or contains no private key.
     pub fn load(path: &str) -> Result<Self, PrivateKeyError> {
-        Self::parse(&Zeroizing::new(read(path, MAX_FILE)?))
+        Self::parse_file(path, &Zeroizing::new(read(path, MAX_FILE)?))
     }
 
     pub(super) fn parse(content: &[u8]) -> Result<Self, PrivateKeyError> {
-        // The first block may hold EC or DSA parameters, so search all of them.
-        let blocks = pem::parse_many(pem_lines(content).as_bytes()).map_err(|_| PrivateKeyError::NotPem)?;
-        let key = blocks.into_iter().find(|block| block.tag().ends_with("PRIVATE KEY"));
-        let key = key.ok_or(PrivateKeyError::NotPem)?;
+        Self::parse_file("private key", content)
+    }
+
+    fn parse_file(path: &str, content: &[u8]) -> Result<Self, PrivateKeyError> {
+        let key = first_pem_block(path.as_ref(), content, |label| label.ends_with("PRIVATE KEY"));
+        let key = key.ok().flatten().ok_or(PrivateKeyError::NotPem)?;
         let encoding = match key.tag() {
             "PRIVATE KEY" => KeyEncoding::Pkcs8,
             "ENCRYPTED PRIVATE KEY" => KeyEncoding::EncryptedPkcs8,

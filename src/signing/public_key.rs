@@ -1,7 +1,7 @@
 //! Reads and writes public keys in PEM.
 
 use super::throwaway;
-use files::{self, AccessError, OverwriteError, Readers, pem_lines, read};
+use files::{self, AccessError, OverwriteError, Readers, first_pem_block, pem_lines, read};
 
 pub use crate::deprecated::public_key::*;
 
@@ -48,7 +48,7 @@ pub fn write(path: &str, pem: &str) -> Result<(), OverwriteError> {
 ///
 /// Fails if the file is not a public key.
 pub fn load(path: &str) -> Result<Vec<u8>, PublicKeyError> {
-    parse(read(path, MAX_FILE)?)
+    parse_file(path, &read(path, MAX_FILE)?)
 }
 
 /// Parses a public key in PEM, and returns the DER-encoded SubjectPublicKeyInfo.
@@ -57,13 +57,16 @@ pub fn load(path: &str) -> Result<Vec<u8>, PublicKeyError> {
 ///
 /// Fails if the text is not a public key, or is a throw-away key that this process has not signed with.
 pub fn parse(content: impl AsRef<[u8]>) -> Result<Vec<u8>, PublicKeyError> {
-    let lines = pem_lines(content.as_ref());
-    if lines.contains("PRIVATE KEY-----") {
+    parse_file("public key", content.as_ref())
+}
+
+fn parse_file(path: &str, content: &[u8]) -> Result<Vec<u8>, PublicKeyError> {
+    if pem_lines(content).contains("PRIVATE KEY-----") {
         return Err(PublicKeyError::Private);
     }
-    match pem::parse(lines.as_bytes()) {
-        Ok(block) if block.tag() == "PUBLIC KEY" => Ok(block.into_contents()),
-        Ok(block) if block.tag() == throwaway::LABEL => Some(block.into_contents())
+    match first_pem_block(path.as_ref(), content, |label| label.ends_with("PUBLIC KEY")) {
+        Ok(Some(block)) if block.tag() == "PUBLIC KEY" => Ok(block.into_contents()),
+        Ok(Some(block)) if block.tag() == throwaway::LABEL => Some(block.into_contents())
             .filter(|der| throwaway::is_in_use(der))
             .ok_or(PublicKeyError::Throwaway),
         Ok(_) | Err(_) => Err(PublicKeyError::NotPem),

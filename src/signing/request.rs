@@ -7,9 +7,9 @@ use clap::{ArgGroup, Args};
 use super::approval::Approver;
 use super::cli_job::{CliJob, CliJobError};
 use super::private_key::{PrivateKey, PrivateKeyError};
-use super::sign::{SignError, SigningInput, SigningJob, is_same_file};
+use super::sign::{SignError, SigningInput, SigningJob, is_same_file, read_input};
 use super::{cli_file, public_key};
-use files::OverwriteError;
+use files::{OverwriteError, Text};
 use protocol::user::UserType;
 
 /// The group of the options that name the approver.
@@ -84,7 +84,12 @@ pub(crate) enum RequestError {
 impl SignOptions {
     /// Reads the file, and checks everything that does not need the key.
     pub(crate) fn read(self) -> Result<SignRequest, RequestError> {
-        let job = if cli_file::is_one(&self.file) { self.cli_job()? } else { self.legacy_job()? };
+        // Read it only once, because it may be a pipe.
+        let content = read_input(&self.file)?;
+        let job = match Text::decode(&content) {
+            Ok(text) if cli_file::is_one(&text) => self.cli_job(&text)?,
+            Ok(_) | Err(_) => self.legacy_job(content)?,
+        };
         if let Some(path) = &self.public_key {
             public_key::must_be_free(path).map_err(|reason| RequestError::PublicKey(path.clone(), reason))?;
             if self.out.iter().chain(&self.approval).any(|other| is_same_file(path, other)) {
@@ -94,23 +99,22 @@ impl SignOptions {
         Ok(SignRequest { job, public_key: self.public_key })
     }
 
-    fn cli_job(&self) -> Result<Job, RequestError> {
+    fn cli_job(&self, text: &str) -> Result<Job, RequestError> {
         if self.out.is_some() && self.approval.is_some() {
             return Err(RequestError::TwoDestinations(self.file.clone()));
         }
         let out = self.out.as_ref().or(self.approval.as_ref()).unwrap_or(&self.file);
-        let job = CliJob::read(&self.file, out, self.approver())?;
+        let job = CliJob::parse(&self.file, text, out, self.approver())?;
         if !job.is_approval() && (self.approver.is_some() || self.approval.is_some()) {
             return Err(RequestError::NotForApproval(self.file.clone()));
         }
         Ok(Job::Cli(job))
     }
 
-    fn legacy_job(&self) -> Result<Job, RequestError> {
+    fn legacy_job(&self, content: Vec<u8>) -> Result<Job, RequestError> {
         let approval = self.approval.clone().zip(self.approver());
         let job = SigningJob { file: self.file.clone(), out: self.out.clone(), approval };
-        // A file that is missing may have been meant to be one of cloudhsm-cli, so that is reported first.
-        let input = job.read()?;
+        let input = job.parse(content)?;
         if self.approver.is_some() && self.approval.is_none() {
             return Err(RequestError::NoApprovalFile);
         }

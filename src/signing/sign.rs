@@ -77,7 +77,11 @@ impl SigningJob {
     ///
     /// Fails if the file is of no known kind, or if signing would overwrite an unrelated file.
     pub fn read(&self) -> Result<SigningInput, SignError> {
-        let to_sign = self.detect()?;
+        self.parse(read_input(&self.file)?)
+    }
+
+    pub(super) fn parse(&self, content: Vec<u8>) -> Result<SigningInput, SignError> {
+        let to_sign = self.detect(content)?;
         match (&to_sign, &self.approval) {
             (SigningInput::Registration(_) | SigningInput::AuthData(_), Some(_)) => {
                 Err(SignError::NotForApproval(self.file.clone()))
@@ -107,12 +111,11 @@ impl SigningJob {
         }
     }
 
-    fn detect(&self) -> Result<SigningInput, SignError> {
+    fn detect(&self, content: Vec<u8>) -> Result<SigningInput, SignError> {
         let path = &self.file;
-        let content = read(path, 256 * 1024).map_err(unreadable(path.as_ref()))?;
-        if is_authdata(&content) {
+        if let Some(text) = Text::decode(&content).ok().filter(|text| is_authdata(text)) {
             let invalid = |error| SignError::AuthData(path.clone(), error);
-            return AuthData::load(path).map(SigningInput::AuthData).map_err(invalid);
+            return AuthData::parse(&text).map(SigningInput::AuthData).map_err(invalid);
         }
         match Token::parse_file(&content) {
             Ok(tokens) => Ok(SigningInput::Tokens(content, tokens)),
@@ -210,12 +213,16 @@ impl SigningJob {
     }
 }
 
-/// Returns whether the content is authentication data, even if editing has broken it. Otherwise it could be mistaken
+/// Reads the file to sign.
+pub(super) fn read_input(path: &str) -> Result<Vec<u8>, SignError> {
+    Ok(read(path, 256 * 1024).map_err(unreadable(path.as_ref()))?)
+}
+
+/// Returns whether the text is authentication data, even if editing has broken it. Otherwise it could be mistaken
 /// for a registration token, which may be any bytes.
-fn is_authdata(content: &[u8]) -> bool {
-    let Ok(text) = Text::decode(content) else { return false };
-    text.contains("\"HsmId\"")
-        || serde_json::from_str::<serde_json::Map<_, _>>(&text).is_ok_and(|map| !map.is_empty())
+fn is_authdata(text: &str) -> bool {
+    text.split(['"', '\u{201c}', '\u{201d}']).any(|word| word == "HsmId")
+        || serde_json::from_str::<serde_json::Map<_, _>>(text).is_ok_and(|map| !map.is_empty())
 }
 
 pub(super) fn is_same_file(one: &str, other: &str) -> bool {
