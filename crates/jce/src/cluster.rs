@@ -29,7 +29,8 @@ impl JceCluster {
             ClusterOperation::LogIn { user, password } => {
                 // An HSM may have ended the previous login, and with it the session keys.
                 self.log_out();
-                self.client.log_in(&user, &String::from_utf8_lossy(password.expose()))?;
+                let password = String::from_utf8_lossy(password.expose());
+                self.client.log_in(&user, &password).map_err(|error| JceError::of_login(error, &password))?;
                 Ok(JceResponse::None)
             }
             ClusterOperation::LogOut => {

@@ -14,6 +14,9 @@ use protocol::Refusal;
 pub(crate) enum JceError {
     #[error(transparent)]
     Client(client::Error),
+    /// A login was refused, and the password ends in a line break.
+    #[error("{0}. {1}")]
+    LineBreak(client::Error, &'static str),
     #[error(transparent)]
     Setup(#[from] SetupError),
     #[error("the configuration has no cluster")]
@@ -75,9 +78,17 @@ impl From<InputError> for JceError {
 }
 
 impl JceError {
+    /// Puts a likely cause into the exception, because few applications read the provider's log.
+    pub(crate) fn of_login(error: client::Error, password: &str) -> Self {
+        match (Self::from(error), files::line_break_note(password)) {
+            (Self::Client(error @ client::Error::Refused(_)), Some(note)) => Self::LineBreak(error, note),
+            (error, _) => error,
+        }
+    }
+
     pub(crate) fn kind(&self) -> JceErrorKind {
         match self {
-            Self::Client(error) => client_kind(error),
+            Self::Client(error) | Self::LineBreak(error, _) => client_kind(error),
             Self::NotLoggedIn => JceErrorKind::Unauthenticated,
             Self::Setup(_) | Self::NoCluster | Self::NoSuchKey | Self::Usage(_) | Self::Request(_) => {
                 JceErrorKind::InvalidRequest
