@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::cluster::Dial;
 use files::config::Pkcs11Cluster;
+use wire::Limits;
 use wire::pem_file::PemError;
 
 /// The name of the report file in the directory of `hsmd exec`'s cluster.
@@ -23,6 +24,8 @@ pub struct Settings {
     pub retries: bool,
     /// How long the client waits for an HSM while another could respond.
     pub failover_timeout: Duration,
+    /// The timeouts of each connection, which end the wait for an HSM that no other can replace.
+    pub limits: Limits,
     /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
     pub allows_weak_ecdsa: bool,
     /// The file that collects the calls which AWS would have rejected. It is used only if it exists.
@@ -38,6 +41,7 @@ impl Settings {
             copies: 2,
             retries: true,
             failover_timeout: Duration::from_secs(2),
+            limits: Limits::default(),
             allows_weak_ecdsa: false,
             report_file: None,
         }

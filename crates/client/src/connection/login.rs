@@ -13,7 +13,6 @@ use protocol::Refusal;
 use protocol::quorum::{ApproveToken, GetToken, Token};
 use protocol::session::{Login, Logout};
 use protocol::user::ChangePassword;
-use wire::Limits;
 
 /// How long a logout waits for a response before it closes the link instead.
 const LOGOUT_WAIT: Duration = Duration::from_millis(100);
@@ -114,8 +113,11 @@ impl Connection {
     /// If the member refuses the login, or does not respond.
     pub async fn try_login(&mut self, number: usize, login: Login) -> Result<(), Error> {
         let own = self.cluster.servers().get(number).ok_or(Error::Unreachable(Missed::default()))?;
-        let mut other =
-            Cluster::new(vec![(*own.dial()).clone()], Limits::default(), self.cluster.interrupt().clone());
+        let mut other = Cluster::new(
+            vec![(*own.dial()).clone()],
+            self.settings().limits,
+            self.cluster.interrupt().clone(),
+        );
         other.pinned = own.identity().cloned();
         other.open(&[0], |_| (), |_, _| ()).await;
         let result = send_to_one(&mut other, 0, login.clone()).await;

@@ -30,7 +30,6 @@ use crate::state::Shared;
 use crate::{Error, Missed, Settings};
 use probe::Probe;
 use protocol::{Operation, Refusal};
-use wire::Limits;
 
 pub use change::Coverage;
 pub(crate) use create::Creation;
@@ -53,7 +52,7 @@ pub struct Connection {
 
 impl Connection {
     pub(crate) fn new(shared: Arc<Shared>, number: usize, interrupt: Interrupt) -> Self {
-        let cluster = Cluster::new(Vec::new(), Limits::default(), interrupt);
+        let cluster = Cluster::new(Vec::new(), shared.settings.limits, interrupt);
         Self { shared, number, cluster, probes: BTreeMap::new(), epoch: 0, links_checked: Instant::now() }
     }
 
@@ -209,7 +208,7 @@ impl Connection {
     /// them again.
     fn record_timeouts(&mut self, scope: &[usize], sent: Instant) {
         let waited = sent.elapsed();
-        if waited >= Limits::default().call {
+        if waited >= self.settings().limits.call {
             for number in scope.iter().copied().filter(|number| !self.is_ready(*number)) {
                 self.shared.state().membership.record(number, Observation::gave_up_after(waited));
             }
