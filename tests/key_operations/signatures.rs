@@ -45,7 +45,7 @@ fn each_algorithm_takes_exactly_its_keys_and_detects_every_change() {
             key_pair(&client, KeySpec::MlDsa(ParameterSet::MlDsa44)),
             &[Raw(SignScheme::MlDsa), Raw(SignScheme::MlDsaMu)],
         ),
-        (secret(KeySpec::Aes { bytes: 16 }), &[Mac(MacMechanism::AesCmac)]),
+        (secret(KeySpec::Aes { bytes: 16 }), &[Mac(MacMechanism::AesCmac), Mac(MacMechanism::Hmac(Sha256))]),
         (secret(KeySpec::GenericSecret { bytes: 32 }), &[Mac(MacMechanism::Hmac(Sha256))]),
     ];
     for ([public, private], supported) in &keys {

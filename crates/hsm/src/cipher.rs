@@ -127,7 +127,7 @@ impl Context<'_> {
         data: &SecretBytes,
     ) -> Result<&Key, Refusal> {
         let key = self.usable_key(handle)?;
-        if (key.attributes.class, key.attributes.key_type) != (KeyClass::Secret, mechanism.key_type()) {
+        if key.attributes.class != KeyClass::Secret || !mechanism.accepts(key.attributes.key_type) {
             return Err(Refusal::KeyUnfit);
         }
         check_length(data.expose())?;

@@ -177,14 +177,20 @@ impl RequestMetadata for VerifyCode {
 /// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MacMechanism {
-    /// HMAC, with a generic secret.
+    /// HMAC, with a generic secret or an AES key.
     Hmac(Hash),
     /// CMAC, with an AES key.
     AesCmac,
 }
 
 impl MacMechanism {
-    /// Returns the key type that the mechanism requires.
+    /// Returns whether the mechanism takes keys of this type.
+    #[must_use]
+    pub fn accepts(self, key_type: KeyType) -> bool {
+        key_type == self.key_type() || key_type == KeyType::Aes
+    }
+
+    /// Returns the key type that the mechanism is meant for.
     #[must_use]
     pub fn key_type(self) -> KeyType {
         match self {

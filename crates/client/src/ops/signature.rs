@@ -201,7 +201,7 @@ impl State {
     fn new(key: &LoadedKey, algorithm: SignatureAlgorithm, usage: Usage) -> Result<Self, InputError> {
         let attributes = &key.attributes;
         let signature_len = match algorithm {
-            SignatureAlgorithm::Mac(mac) => (attributes.key_type == mac.key_type()).then(|| mac.bytes()),
+            SignatureAlgorithm::Mac(mac) => mac.accepts(attributes.key_type).then(|| mac.bytes()),
             SignatureAlgorithm::Hashed(scheme, _)
             | SignatureAlgorithm::Prehashed(scheme, _)
             | SignatureAlgorithm::Raw(scheme) => signature_len(attributes).filter(|_| {
