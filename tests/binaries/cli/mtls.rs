@@ -103,6 +103,46 @@ fn only_clients_with_a_certificate_connect_once_that_is_required() {
 }
 
 #[test]
+fn enforcement_closes_only_the_connections_of_clients_without_a_certificate() {
+    let (fixture, mut others) = Fixture::with_separate_hsms(2);
+    let cluster = &fixture.cluster;
+    let home = fixture.home.path();
+    create_ca(home, "clients");
+    create_client_certificate(home);
+    fixture.expect_ok(ADMIN, &["cluster", "mtls", "register-trust-anchor", "--path", "ca.crt"]);
+    let [mut logged_in, mut logged_out] = [fixture.session(), fixture.session()];
+    logged_in.log_in(ALICE);
+    logged_out.log_in(ALICE);
+    logged_out.expect_ok("logout");
+    cluster.configure_applications(|cluster| {
+        cluster["client_cert_path"] = utf8(&home.join("client.crt")).into();
+        cluster["client_key_path"] = utf8(&home.join("client.key")).into();
+        cluster["options"]["disable_key_availability_check"] = true.into();
+    });
+    let mut certified = fixture.session();
+    certified.log_in(ALICE);
+    certified.expect_ok("key generate-symmetric aes --key-length-bytes 16 --label session --session");
+
+    fixture.expect_ok(ADMIN, &["cluster", "mtls", "set-enforcement", "--level", "cluster"]);
+    assert!(logged_in.expect_error("key list").contains("CertificateRequired"));
+    let login = "login --username alice --role crypto-user --password crypto123";
+    assert!(logged_out.expect_error(login).contains("CertificateRequired"));
+    assert_eq!(
+        certified.expect_ok("key list")["total_key_count"],
+        1,
+        "a session key ends with its connection"
+    );
+
+    others.clear();
+    certified.expect_ok("key generate-symmetric aes --key-length-bytes 16 --label replicated");
+    cluster.set_replication_interval(Some(1));
+    let Fixture { cluster, _daemon: first, .. } = fixture;
+    drop(first);
+    let _first = cluster.run_hsm(0);
+    cluster.run_hsm(1).wait_for_log(crate::replication::REPLICATED);
+}
+
+#[test]
 fn client_certificates_of_version_1_work_in_all_front_ends() {
     needs!("pkcs11-tool");
     let fixture = Fixture::new(2);

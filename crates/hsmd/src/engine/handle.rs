@@ -43,6 +43,11 @@ impl TrustedClients {
     pub fn now(&self) -> MutualTls {
         self.0.mutual_tls()
     }
+
+    /// Waits until clients need a certificate.
+    pub(crate) async fn enforced(&self) {
+        self.0.mutual_tls_enforced().await;
+    }
 }
 
 /// The number of jobs that may be queued before connections have to wait.

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
+use tokio::sync::Notify;
 
 use super::Violations;
 use super::attempt::Attempt;
@@ -29,6 +30,8 @@ pub(super) struct PublishedState {
     pub(super) violations: OnceLock<Arc<Violations>>,
     /// While the store is failed, only the core can decide the dry run of a change.
     pub(super) is_store_failed: AtomicBool,
+    /// Signals that clients need a certificate.
+    enforced: Notify,
 }
 
 impl PublishedState {
@@ -47,11 +50,25 @@ impl PublishedState {
             clock,
             violations: OnceLock::new(),
             is_store_failed: AtomicBool::new(false),
+            enforced: Notify::new(),
         }
     }
 
     pub(super) fn publish(&self, hsm: &Hsm, members: &Arc<[Member]>) {
         self.state.store(Arc::new((hsm.clone(), Arc::clone(members))));
+        if hsm.mutual_tls().is_enforced {
+            self.enforced.notify_waiters();
+        }
+    }
+
+    /// Waits until clients need a certificate.
+    pub(super) async fn mutual_tls_enforced(&self) {
+        // Subscribe first, so that no signal is missed.
+        let enforced = self.enforced.notified();
+        let is_enforced = self.state.load().0.mutual_tls().is_enforced;
+        if !is_enforced {
+            enforced.await;
+        }
     }
 
     pub(super) fn members(&self) -> Arc<[Member]> {

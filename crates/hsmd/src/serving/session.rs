@@ -46,6 +46,8 @@ pub(super) enum SessionError {
     Version(u16),
     #[error("it claims to be a member of this cluster and is not")]
     NotAMember,
+    #[error("mutual TLS is now enforced, and the client presented no trusted certificate")]
+    NoCertificate,
     #[error("a fault was injected")]
     Fault,
     #[error("{0}")]
@@ -87,8 +89,9 @@ pub(super) async fn serve(
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
     tracked.set_stage(Stage::Waiting);
-    let has_certificate =
-        stream.get_ref().1.peer_certificates().is_some_and(|chain| shared.tls.clients.trusts(chain));
+    let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+    let has_certificate = shared.tls.clients.trusts(chain);
+    let is_anonymous = !has_certificate && !shared.tls.is_member(chain);
     let mut frames = frames(stream, MAX_HELLO);
     let evicted = tracked.eviction_token();
     let caller = tokio::select! {
@@ -101,9 +104,11 @@ pub(super) async fn serve(
         return served.await.unwrap_or(Ok(()));
     };
     let Some(session) = shared.engine.open(client).await else { return Ok(()) };
+    let clients = shared.engine.trusted_clients();
     let served = tokio::select! {
         biased;
         () = hang_up.cancelled() => Ok(()),
+        () = clients.enforced(), if is_anonymous => Err(SessionError::NoCertificate),
         () = evicted.cancelled() => Err(SessionError::Evicted),
         served = serve_calls(&mut frames, tracked, shared, Client { session, version, has_certificate }, stop) => served,
     };

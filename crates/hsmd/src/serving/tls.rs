@@ -55,6 +55,14 @@ pub struct Acceptor {
     /// The acceptor, with the cluster's certificate and key.
     pub(crate) tls: TlsAcceptor,
     pub(super) clients: Arc<ClientVerifier>,
+    cluster: Option<CertificateDer<'static>>,
+}
+
+impl Acceptor {
+    /// Returns whether a client has presented the cluster's own certificate, as other members do.
+    pub(super) fn is_member(&self, chain: &[CertificateDer<'_>]) -> bool {
+        self.cluster.as_ref().is_some_and(|cluster| chain.first() == Some(cluster))
+    }
 }
 
 impl Tls {
@@ -82,7 +90,7 @@ impl Tls {
     pub(super) fn acceptor(self, registered: TrustedClients) -> Result<Acceptor, TlsError> {
         let Self { provider, presented, cluster, client_ca } = self;
         let clients = Arc::new(ClientVerifier::new(registered, client_ca, Arc::clone(&provider)));
-        let verifier: Arc<dyn ClientCertVerifier> = match cluster {
+        let verifier: Arc<dyn ClientCertVerifier> = match cluster.clone() {
             Some(cluster) => Arc::new(ClientsAndMembers { clients: Arc::clone(&clients) as _, cluster }),
             None => Arc::clone(&clients) as _,
         };
@@ -91,7 +99,7 @@ impl Tls {
         let mut config = config.with_client_cert_verifier(verifier).with_cert_resolver(resolver);
         // Disable tickets: a resumed session would give the client no certificate to check.
         config.send_tls13_tickets = 0;
-        Ok(Acceptor { tls: TlsAcceptor::from(Arc::new(config)), clients })
+        Ok(Acceptor { tls: TlsAcceptor::from(Arc::new(config)), clients, cluster })
     }
 }
 
