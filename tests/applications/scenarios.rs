@@ -144,10 +144,10 @@ fn data_and_keys_are_encrypted() {
     let mut iv = [0; 12];
     let mechanism = Mechanism::AesGcm(GcmParams::new(&mut iv, &[], 128.into()).unwrap());
     assert_fails(session.encrypt(&mechanism, back, &secret), RvError::KeyFunctionNotPermitted);
-    // This key could never decrypt the result.
     let guarded =
         aes(&[Attribute::Encrypt(true), Attribute::Decrypt(true), Attribute::WrapWithTrusted(true)]);
-    assert_fails(session.encrypt(&mechanism, guarded, &secret), RvError::KeyFunctionNotPermitted);
+    let encrypted = session.encrypt(&mechanism, guarded, &secret).unwrap();
+    assert_eq!(session.decrypt(&mechanism, guarded, &encrypted).unwrap(), secret);
     assert_fails(session.wrap_key(&pad, back, key), RvError::KeyFunctionNotPermitted);
 }
 

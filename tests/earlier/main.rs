@@ -6,6 +6,7 @@
 mod damage;
 mod library;
 mod releases;
+mod trust;
 mod versions;
 
 use std::env;
@@ -21,7 +22,7 @@ use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, ut
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 14] = [
+const RELEASES: [&str; 16] = [
     "590d861",
     "2e34779",
     "55f2ab8",
@@ -36,6 +37,8 @@ const RELEASES: [&str; 14] = [
     "680d9d7-killed",
     "70765bf",
     "70765bf-killed",
+    "c224223",
+    "c224223-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

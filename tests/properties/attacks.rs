@@ -50,8 +50,8 @@ fn a_copy_of_a_key_for_trusted_keys_without_the_flag() {
     let own = sim.generate_aes(BOB);
     assert_eq!(sim.wrap(BOB, copy, own), Err(Refusal::TrustedKeyNeeded));
     assert_eq!(sim.set(BOB, copy, WrapWithTrusted, 0), Err(Refusal::InvalidInput));
-    // Nor can the copy decrypt its own wrapped form.
-    assert_eq!(sim.decrypt(BOB, copy, &wrapped), Err(Refusal::TrustedKeyDecrypts));
+    // The copy decrypts data, but not its own wrapped form.
+    assert_eq!(sim.decrypt(BOB, copy, &wrapped), Err(Refusal::WrappedKeyInvalid));
 }
 
 #[test]

@@ -112,6 +112,7 @@ fn changes_keep_their_order() {
         (Event::TypeSet(protocol::ClusterType::Hsm2mNonFips), "2203"),
         (Event::KeyFrozen(KeyHandle(6)), "2306"),
         (Event::KeyCameFrozen(KeyHandle(6)), "2406"),
+        (Event::ValueMarked([7; 32]), format!("2b{}", "07".repeat(32)).as_str()),
     ] {
         assert_eq!(hex(&change), bytes);
     }

@@ -88,6 +88,8 @@ struct Scenario {
     secret: BTreeSet<u32>,
     /// The values that the HSM generated and that no untrusted key has wrapped.
     inside: BTreeSet<u32>,
+    /// The values that the officer has ever trusted.
+    trusted: BTreeSet<u32>,
     not_extractable: BTreeSet<u32>,
     seen: usize,
     next_name: u32,
@@ -107,6 +109,7 @@ impl Scenario {
             known: BTreeSet::new(),
             secret: BTreeSet::new(),
             inside: BTreeSet::new(),
+            trusted: BTreeSet::new(),
             not_extractable: BTreeSet::new(),
             seen: 0,
             next_name: 1_000_000,
@@ -227,6 +230,7 @@ impl Scenario {
         if is_careless || self.sim.set(caller, handle, attribute, u8::from(flag)).is_err() || !flag {
             return;
         }
+        self.trusted.extend((attribute == Trusted).then_some(name));
         // The flag on a public half says nothing about the private half.
         let is_kept =
             attribute == WrapWithTrusted && self.sim.attributes(caller, handle).class != KeyClass::Public;
@@ -241,8 +245,8 @@ impl Scenario {
         let mechanism = mechanism(second);
         let wrapped = self.sim.send(caller, WrapKey { handle, wrapping, mechanism }).ok()?;
         self.wrapped.push(wrapped);
-        // Wrapped under a guarded, secret key, the value is as safe as before.
-        if !self.is_guarded(wrapping) || !self.secret.contains(&under) {
+        // Wrapped under a secret key that is or was trusted, the value is as safe as before.
+        if !self.is_guarded(wrapping) || !self.trusted.contains(&under) || !self.secret.contains(&under) {
             self.inside.remove(&name);
             // Alice has deliberately given it to the users of the wrapping key.
             if caller == ALICE {

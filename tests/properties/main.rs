@@ -9,6 +9,7 @@ mod certificates;
 mod closed_sessions;
 mod copies;
 mod crash_disk;
+mod data_keys;
 mod derivation;
 mod expected_approvals;
 mod expected_keys;

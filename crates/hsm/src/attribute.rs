@@ -4,7 +4,7 @@ use super::{Accepted, Context, Decide, Event, Key, RuleResult};
 use protocol::Refusal;
 use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, SetBy, Value};
-use protocol::key::{KeyClass, KeyHandle, MAX_ID, MAX_TEXT};
+use protocol::key::{KeyClass, MAX_ID, MAX_TEXT};
 use protocol::key_properties::KeyProperties;
 
 impl Decide for ReadAttributes {
@@ -72,23 +72,8 @@ impl Decide for SetAttribute {
         } else {
             Event::AttributeSet { handle, attribute, value }
         };
-        let guards = if is_about_trust { context.guard_related_keys(key) } else { Vec::new() };
+        let guards = if is_about_trust { context.hsm.keys.guard_related(key) } else { Vec::new() };
         Ok(Accepted::new((), [set].into_iter().chain(guards).collect()))
-    }
-}
-
-impl Context<'_> {
-    /// Returns the events that set `wrap_with_trusted` on every key that can decrypt what `trusted` encrypts,
-    /// so that none of them can leak it. This also applies when trust is withdrawn.
-    fn guard_related_keys(&self, trusted: &Key) -> Vec<Event> {
-        let unguarded =
-            |(_, key): &(KeyHandle, &Key)| key.is_related_to(trusted) && !key.attributes.wrap_with_trusted;
-        let guard = |(handle, _)| Event::AttributeSet {
-            handle,
-            attribute: Attribute::WrapWithTrusted,
-            value: Value::Byte(1),
-        };
-        self.hsm.keys.all().filter(unguarded).map(guard).collect()
     }
 }
 

@@ -1,8 +1,8 @@
 //! The rules for encryption and MACs of application data.
 //!
-//! A guarded key (see `Keys::is_guarded`) may protect other users' secrets, so it never decrypts for a
-//! caller. Nor does it encrypt raw blocks: AES-GCM ciphertext is the data combined with encrypted counters,
-//! so anyone who can encrypt counters can decrypt it.
+//! A key that protects other keys (see `trust`) never decrypts for a caller. Nor does it encrypt raw blocks:
+//! AES-GCM ciphertext is the data combined with encrypted counters, so anyone who can encrypt counters can
+//! decrypt it.
 
 use super::{Accepted, Computation, ComputationOutput, Context, Decide, Key, RuleResult};
 use protocol::cipher::{
@@ -75,13 +75,12 @@ impl Decide for VerifyCode {
 impl Context<'_> {
     fn encrypt(&self, Encrypt { key, mechanism, data }: &Encrypt) -> RuleResult<WrappedBytes> {
         let key = self.cipher_key(*key, mechanism, KeyClass::Public)?;
-        let reveals = mechanism.reveals_blocks() && self.hsm.keys.is_guarded(key);
-        if !key.attributes.encrypt || reveals {
+        let protects_keys = self.hsm.keys.protects_keys(key);
+        if !key.attributes.encrypt || (protects_keys && mechanism.reveals_blocks()) {
             return Err(Refusal::KeyUnfit.into());
         }
         // The key's attributes promise that the data can be decrypted, but that would always be rejected.
-        if key.attributes.decrypt && key.attributes.class == KeyClass::Secret && self.hsm.keys.is_guarded(key)
-        {
+        if key.attributes.decrypt && key.attributes.class == KeyClass::Secret && protects_keys {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
         let computation = Computation::Encrypt {
@@ -94,7 +93,7 @@ impl Context<'_> {
 
     fn decrypt(&self, decrypt: &Decrypt) -> RuleResult<SealedBytes> {
         let key = self.cipher_key(decrypt.key, &decrypt.mechanism, KeyClass::Private)?;
-        if self.hsm.keys.is_guarded(key) {
+        if self.hsm.keys.protects_keys(key) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
         if !key.attributes.decrypt {

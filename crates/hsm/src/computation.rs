@@ -62,6 +62,8 @@ pub enum ComputationOutput {
     Sealed(SealedBytes),
     /// The result of all others: a SubjectPublicKeyInfo in DER, a signature, or nothing.
     Bytes(Vec<u8>),
+    /// The result of [`Computation::Unwrap`] if an HSM generated the value for an RSA-AES wrap.
+    TemporaryKey(Box<NewKey>),
 }
 
 impl ComputationOutput {
@@ -70,7 +72,11 @@ impl ComputationOutput {
     }
 
     pub(super) fn key(&self) -> Option<&NewKey> {
-        if let Self::Key(key) = self { Some(key) } else { None }
+        if let Self::Key(key) | Self::TemporaryKey(key) = self { Some(key) } else { None }
+    }
+
+    pub(super) fn temporary_key(&self) -> Option<&NewKey> {
+        if let Self::TemporaryKey(key) = self { Some(key) } else { None }
     }
 
     pub(super) fn sealed(&self) -> Option<&SealedBytes> {

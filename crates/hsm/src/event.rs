@@ -135,6 +135,8 @@ pub enum Event {
     KeyFenced(protocol::search::KeyRef),
     /// A session key or a provisional key got this handle. It is all that a store keeps of such a key.
     HandleAssigned(KeyHandle),
+    /// The key value with this fingerprint may protect other keys, so no guarded key with it decrypts data.
+    ValueMarked([u8; 32]),
 }
 
 impl Event {
@@ -180,6 +182,7 @@ impl Event {
             | Self::KeyPropertiesSet { .. }
             | Self::KeyCreated { session: None, .. }
             | Self::HandleAssigned(_)
+            | Self::ValueMarked(_)
             | Self::KeyFollowed { .. }
             | Self::DeletionsForgotten(_)
             | Self::KeyDeleted(_)

@@ -57,7 +57,8 @@ pub struct Key {
     /// The number of users who must approve the key's management, and its use unless a property says
     /// otherwise; 0 and 1 mean no approval.
     pub m_value: u8,
-    /// The number of approved changes. An older copy has fewer, and must not undo them.
+    /// The number of approved changes. An older copy has fewer, and must not undo them. The highest bits are the
+    /// key's [marks](protocol::compare::MARKS).
     pub approved: u32,
     /// Everything added after the original key format. Events and snapshots encode it separately.
     #[serde(skip)]

@@ -142,7 +142,7 @@ impl Keys {
 
     pub(super) fn remove(&mut self, handle: KeyHandle) {
         let Ok(key) = self.get(handle).cloned() else { return };
-        if key.approved > 0 {
+        if key.approved_changes() > 0 {
             let approved = self.approved(&key.material.fingerprint);
             self.marks.entry(key.material.fingerprint).or_default().set_approved(approved);
         }
@@ -155,34 +155,25 @@ impl Keys {
     /// Returns the highest number of approved changes of any key with this value, even a deleted one. A copy
     /// with fewer would undo one.
     pub(super) fn approved(&self, fingerprint: &[u8; 32]) -> u32 {
-        let held = self.decided(fingerprint).map(|key| key.approved).max().unwrap_or_default();
+        let held = self.decided(fingerprint).map(Key::approved_changes).max().unwrap_or_default();
         held.max(self.marks.get(fingerprint).map(|mark| mark.approved()).unwrap_or_default())
     }
 
-    /// Returns whether a key is *guarded*: it, or its pair, may have wrapped keys whose values not even their
-    /// owners may know.
-    ///
-    /// A CO can withdraw trust, and a copy of a trusted key is not trusted, but what the key has wrapped
-    /// still exists. So a key that was ever trusted, and every key that it yields, can be wrapped only by
-    /// trusted keys, and decrypts no data for a caller.
-    pub(super) fn is_guarded(&self, key: &Key) -> bool {
-        key.attributes.trusted
-            || key.attributes.wrap_with_trusted
-            || self.related_to(key).any(|related| related.attributes.trusted)
+    /// Returns whether a key with this value was ever trusted here.
+    pub(super) fn is_value_marked(&self, fingerprint: &[u8; 32]) -> bool {
+        self.marks.get(fingerprint).is_some_and(|mark| mark.was_trusted())
     }
 
-    /// Returns whether a copy, which may be older, must be guarded because the key is, or was before it was
-    /// deleted.
-    pub(super) fn must_guard(&self, copy: &Key) -> bool {
-        let fingerprint = copy.material.fingerprint;
-        self.is_guarded(copy)
-            || self.marks.get(&fingerprint).is_some_and(|mark| mark.was_trusted())
-            || self.decided(&fingerprint).any(|key| key.attributes.wrap_with_trusted)
+    /// Marks a value as trusted, and returns the keys with that value that have a restriction.
+    pub(super) fn mark_value(&mut self, fingerprint: [u8; 32]) -> Vec<KeyHandle> {
+        self.marks.entry(fingerprint).or_default().set_trusted();
+        self.related.decided(fingerprint).collect()
     }
 
-    /// Records that a key is trusted. Only token keys need this: session keys are neither copied nor stored.
+    /// Records that a token key is or was trusted. Replaying a store must give the same marks, so session keys
+    /// are left out.
     fn remember_trust(&mut self, handle: KeyHandle) {
-        let Some(trusted) = self.token.get(&handle).filter(|key| key.attributes.trusted) else { return };
+        let Some(trusted) = self.token.get(&handle).filter(|key| key.shows_trust()) else { return };
         for related in self.related.of(trusted).filter_map(|handle| self.token.get(&handle)) {
             self.marks.entry(related.material.fingerprint).or_default().set_trusted();
         }
@@ -287,7 +278,7 @@ impl Keys {
     }
 
     /// Returns the keys with this value that are trusted, guarded or have approved changes.
-    fn decided(&self, fingerprint: &[u8; 32]) -> impl Iterator<Item = &Key> {
+    pub(super) fn decided(&self, fingerprint: &[u8; 32]) -> impl Iterator<Item = &Key> {
         self.related.decided(*fingerprint).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
     }
 

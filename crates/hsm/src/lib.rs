@@ -55,6 +55,7 @@ mod template;
 mod token;
 mod tombstones;
 mod totals;
+mod trust;
 mod unlock;
 mod user;
 mod version;
@@ -258,6 +259,7 @@ impl Hsm {
             Event::KeyCreated { handle, key, session } => self.apply_creation(*handle, key, *session),
             Event::KeyDeleted(handle) => self.apply_deletion(*handle),
             Event::HandleAssigned(handle) => self.keys.mark_latest(*handle),
+            Event::ValueMarked(fingerprint) => self.mark_value(*fingerprint),
             Event::KeyFenced(key) => self.fence(*key),
             Event::KeyShared { handle, users, sharing } => {
                 self.track_changes(&[*handle], |hsm| hsm.keys.share(*handle, users, *sharing));
@@ -371,6 +373,7 @@ impl Hsm {
 
     fn start(&mut self) {
         self.reboots = self.reboots.saturating_add(1);
+        self.histories.clear_touched();
         self.fences = Tombstones::default();
         self.sessions = Sessions::default();
         self.tokens = Tokens::default();

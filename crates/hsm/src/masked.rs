@@ -182,7 +182,7 @@ impl Context<'_> {
     ) -> Result<(InsertOutcome<KeyHandle>, Vec<Event>), Refusal> {
         let mut key = self.hsm.resolve(copied)?;
         self.check_may_manage(key.owner)?;
-        if key.m_value > 1 && key.approved < self.hsm.keys.approved(&key.material.fingerprint) {
+        if key.m_value > 1 && key.approved_changes() < self.hsm.keys.approved(&key.material.fingerprint) {
             return Err(Refusal::CopyIsOlder);
         }
         let handle = match place {
@@ -199,6 +199,7 @@ impl Context<'_> {
         let present = self.hsm.keys.get(handle).ok();
         if !self.is_co_or_au() {
             key.attributes.wrap_with_trusted |= self.hsm.keys.must_guard(&key);
+            self.hsm.keys.inherit_mark(&mut key);
             keep_restrictions(&mut key, present);
         }
         let inserted = match present {
@@ -287,6 +288,7 @@ fn keep_restrictions(key: &mut Key, present: Option<&Arc<Key>>) {
     key.m_value = present.map_or(key.m_value, |present| present.m_value.max(key.m_value));
     key.attributes.trusted = present.is_some_and(|present| present.attributes.trusted);
     if let Some(present) = present {
+        key.approved |= present.marks();
         key.attributes.extractable &= present.attributes.extractable;
         if present.properties.unmodifiable {
             key.attributes = present.attributes.clone();
@@ -319,10 +321,15 @@ fn differences(present: &Key, key: &Key) -> Vec<Difference> {
         (present.owner != key.owner, Difference::Owner),
         (present.shared_with != key.shared_with, Difference::Sharing),
         (
-            present.attributes != key.attributes || present.properties != key.properties,
+            present.attributes != key.attributes
+                || present.properties != key.properties
+                || present.marks() != key.marks(),
             Difference::Attributes,
         ),
-        (present.m_value != key.m_value || present.approved != key.approved, Difference::MValue),
+        (
+            present.m_value != key.m_value || present.approved_changes() != key.approved_changes(),
+            Difference::MValue,
+        ),
     ])
 }
 

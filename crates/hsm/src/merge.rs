@@ -2,7 +2,7 @@
 //!
 //! The result is the same on either HSM, and newer than both versions, so all HSMs converge.
 
-use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version};
+use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version, key_mark};
 
 impl Hsm {
     /// Merges an offered version with this HSM's. Returns `None` if they are different keys with the same
@@ -55,7 +55,7 @@ fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     key.shared_with
         .retain(|(_, name)| other.shared_with.iter().any(|(_, also)| also.eq_ignore_ascii_case(name)));
     key.m_value = key.m_value.max(other.m_value);
-    key.approved = key.approved.max(other.approved);
+    key.approved = key_mark::merged(key.approved, other.approved);
     key.properties.restrict(&other.properties);
     let own = &mut key.attributes;
     let other = &other.attributes;

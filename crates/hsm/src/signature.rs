@@ -12,7 +12,7 @@ impl Decide for Sign {
         }
         check_input(key, KeyClass::Private, self.mechanism, &self.hash)?;
         // A raw RSA signature would decrypt what was encrypted to the key.
-        if self.mechanism.scheme == SignScheme::RsaRaw && context.hsm.keys.is_guarded(key) {
+        if self.mechanism.scheme == SignScheme::RsaRaw && context.hsm.keys.protects_keys(key) {
             return Err(Refusal::KeyUnfit.into());
         }
         let key = key.material.clone();

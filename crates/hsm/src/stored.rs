@@ -23,9 +23,9 @@ use protocol::message::OperationId;
 use protocol::user::UserId;
 use protocol::{ClusterType, Reply};
 
-/// The current format of the events of one decision. Format 2 lacks [`Event::HandleAssigned`]. Format 1 has
-/// two layouts: `WithoutCredentials` and that of format 2.
-pub const EVENTS: u8 = 3;
+/// The current format of the events of one decision. Format 3 ends with [`Event::HandleAssigned`], and format
+/// 2 before it. Format 1 has two layouts: `WithoutCredentials` and that of format 2.
+pub const EVENTS: u8 = 4;
 
 /// The current snapshot format: an [`Hsm`], the histories of its keys, the stored certificates, mutual TLS,
 /// the versions of certificates, and a list of tagged sections.

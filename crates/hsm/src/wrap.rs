@@ -3,11 +3,11 @@
 //! The owner of an extractable key can obtain its value, and so can anyone who can decrypt with a key that
 //! the owner wraps it with. Two kinds of keys are protected even from their owners. Unextractable keys never
 //! leave an HSM. Keys that only trusted keys may wrap leave it in a form that cannot be decrypted outside an
-//! HSM. Whatever a trusted key has wrapped must therefore come back as a key of the second kind: see
-//! `Keys::is_guarded`.
+//! HSM. Whatever a trusted key has wrapped must therefore come back as a key of the second kind: see `trust`.
 
 use std::slice;
 
+use super::key_mark::TEMPORARY;
 use super::{
     Accepted, Computation, ComputationOutput, Context, Decide, Event, Key, NewKey, RuleError, RuleResult,
 };
@@ -45,11 +45,12 @@ impl Decide for WrapKey {
         {
             return Err(Refusal::TemplateExcludesKey.into());
         }
+        let marked = Vec::from_iter(context.hsm.keys.mark_before_wrapping(key));
         let key = key.material.clone();
         let wrapping = wrapping.material.clone();
         let mechanism = self.mechanism.clone();
         let computation = Computation::Wrap { key, wrapping, mechanism };
-        Ok(Accepted::read(context.computed(computation, ComputationOutput::wrapped)?.clone()))
+        Ok(Accepted::new(context.computed(computation, ComputationOutput::wrapped)?.clone(), marked))
     }
 }
 
@@ -81,14 +82,26 @@ impl Context<'_> {
         }
         let required =
             wrapping.properties.templates.as_ref().map_or(&[][..], |templates| templates.unwrap.as_slice());
-        let imported =
+        let mut imported =
             self.import_key(&operation.template, self.unwrapped(operation, wrapping, required)?)?;
-        let is_excluded = |event: &Event| matches!(event, Event::KeyCreated { key, .. } if !key.attributes.matches_template(required));
-        if imported.events.iter().any(is_excluded) {
-            Err(Refusal::TemplateExcludesKey.into())
-        } else {
-            Ok(imported)
+        for event in &mut imported.events {
+            let Event::KeyCreated { key, .. } = event else { continue };
+            if !key.attributes.matches_template(required) {
+                return Err(Refusal::TemplateExcludesKey.into());
+            }
+            self.hsm.keys.inherit_mark(key);
+            if self.hsm.keys.protects_keys(wrapping) && self.may_be_temporary(operation, wrapping) {
+                key.approved |= TEMPORARY;
+            }
         }
+        Ok(imported)
+    }
+
+    /// Returns whether the unwrapped key may be the temporary AES key of an RSA-AES wrap, which opens the rest of
+    /// that wrap. Plain OAEP unwraps such a key, and any mechanism does once it has been wrapped again.
+    fn may_be_temporary(&self, operation: &UnwrapKey, wrapping: &Key) -> bool {
+        matches!(operation.mechanism, WrapMechanism::RsaOaep(_))
+            || self.computed(unwrap_with(operation, wrapping), ComputationOutput::temporary_key).is_ok()
     }
 
     /// Returns the unwrapped key, with the caller's flags or else those of the unwrap template.
@@ -149,7 +162,7 @@ impl Decide for WrapHost {
 impl Decide for UnwrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<SealedBytes> {
         let wrapping = context.wrapping_key(self.wrapping, Direction::Unwrap, &self.mechanism)?;
-        if context.hsm.keys.is_guarded(wrapping) {
+        if context.hsm.keys.protects_keys(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
         if !wrapping.attributes.decrypt {

@@ -94,11 +94,28 @@ pub struct KeyFingerprint {
     pub attributes: Fingerprint,
     /// The number of users who must approve the key's use.
     pub m_value: u8,
-    /// The number of approved changes to the key.
+    /// The key's [approved changes](Self::approved_changes) and [marks](Self::marks).
     pub approved: u32,
     /// The approximate size of the key's masked object, in bytes.
     pub size: u32,
 }
+
+impl KeyFingerprint {
+    /// Returns the number of approved changes to the key.
+    #[must_use]
+    pub fn approved_changes(&self) -> u32 {
+        self.approved & !MARKS
+    }
+
+    /// Returns the flags of a key that may protect other keys, or 0.
+    #[must_use]
+    pub fn marks(&self) -> u32 {
+        self.approved & MARKS
+    }
+}
+
+/// The bits of a key's number of approved changes that are flags. HSMs of every release store and copy them.
+pub const MARKS: u32 = 0b11 << 30;
 
 /// The maximum number of keys on a page, which keeps it within a few hundred kilobytes.
 pub const PAGE: usize = 4096;

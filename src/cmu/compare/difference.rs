@@ -156,7 +156,10 @@ fn key_difference(
 
 fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters) -> State {
     let value = letters.of("key", &key.value);
-    let attributes = letters.of("attributes", &key.attributes);
+    // To users, a key's marks are part of its attributes.
+    let marked = (u128::from_be_bytes(key.attributes) ^ u128::from(key.marks())).to_be_bytes();
+    let attributes = letters.of("attributes", &marked);
+    let approved = key.approved_changes();
     let owner = inventory.owner(key).map_or(format!("user {}", key.owner), Name::word);
     let shared_with: Vec<String> = inventory.shared_with(key).into_iter().map(Name::word).collect();
     let shared = if shared_with.is_empty() {
@@ -171,7 +174,7 @@ fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters)
         aspect("shared_with", json!(shared_with), shared),
         aspect("attributes", json!(attributes), format!("attributes {attributes}")),
         aspect("m_value", json!(key.m_value), format!("M value {}", key.m_value)),
-        aspect("approved", json!(key.approved), format!("{} approved changes", key.approved)),
+        aspect("approved", json!(approved), format!("{approved} approved changes")),
     ]
 }
 

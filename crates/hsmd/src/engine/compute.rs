@@ -7,7 +7,7 @@ use crate::cryptography::data;
 use crate::cryptography::derivation::derive;
 use crate::cryptography::keys::{self, PlaintextKey};
 use crate::cryptography::signing::{self, VerifyError};
-use crate::cryptography::wrapping::{KeyWrapError, WrappingKey, unwrap, unwrap_key, wrap};
+use crate::cryptography::wrapping::{KeyWrapError, WrappingKey, is_temporary_key, unwrap, unwrap_key, wrap};
 use crate::storage::vault::Vault;
 use crypto::sealing::{seal, seal_data};
 use hsm::{Computation, ComputationOutput, Material, NewKey};
@@ -31,7 +31,7 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, R
         Computation::Unwrap { wrapping, mechanism, wrapped, class, key_type } => {
             let by = open(vault, wrapping)?;
             let key = unwrap_key(mechanism, decrypting(mechanism, &by), wrapped, (*class, *key_type));
-            keep(vault, key.map_err(|_| NOT_UNWRAPPED)?)
+            keep_unwrapped(vault, key.map_err(|_| NOT_UNWRAPPED)?)
         }
         Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient } => {
             let by = open(vault, wrapping)?;
@@ -133,12 +133,21 @@ fn decrypting<'a>(mechanism: &WrapMechanism, value: &'a [u8]) -> WrappingKey<'a>
     if is_rsa { WrappingKey::RsaPrivate(value) } else { WrappingKey::Aes(value) }
 }
 
-fn keep(
-    vault: &Vault,
-    PlaintextKey { attributes, value }: PlaintextKey,
-) -> Result<ComputationOutput, Refusal> {
+fn keep_unwrapped(vault: &Vault, key: PlaintextKey) -> Result<ComputationOutput, Refusal> {
+    if is_temporary_key(&key.value) {
+        encrypt(vault, key).map(ComputationOutput::TemporaryKey)
+    } else {
+        keep(vault, key)
+    }
+}
+
+fn keep(vault: &Vault, key: PlaintextKey) -> Result<ComputationOutput, Refusal> {
+    encrypt(vault, key).map(ComputationOutput::Key)
+}
+
+fn encrypt(vault: &Vault, PlaintextKey { attributes, value }: PlaintextKey) -> Result<Box<NewKey>, Refusal> {
     let material = vault.encrypt_value(&value).map_err(|_| Refusal::OutOfResources)?;
-    Ok(ComputationOutput::Key(Box::new(NewKey { attributes, material })))
+    Ok(Box::new(NewKey { attributes, material }))
 }
 
 fn open(vault: &Vault, material: &Material) -> Result<Zeroizing<Vec<u8>>, Refusal> {

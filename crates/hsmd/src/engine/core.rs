@@ -67,8 +67,9 @@ impl Core {
         published: Arc<PublishedState>,
         jobs: mpsc::WeakSender<Job>,
     ) -> Result<Self, StoreError> {
-        store.commit(&[&[Event::Started]])?;
-        hsm.apply(&Event::Started);
+        let events = [hsm.missing_marks(), vec![Event::Started]].concat();
+        store.commit(&[&events])?;
+        hsm.apply_all(&events);
         published.publish(&hsm, &members);
         let path = store.path().map(Path::to_owned);
         Ok(Self {

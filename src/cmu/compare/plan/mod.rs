@@ -219,7 +219,7 @@ impl Planner<'_> {
             if is_equal {
                 return Ok(None);
             }
-            if key.m_value > 1 && key.approved < theirs.approved {
+            if key.m_value > 1 && key.approved_changes() < theirs.approved_changes() {
                 return Err("the destination's copy has an approved change that the source lacks".to_owned());
             }
         }

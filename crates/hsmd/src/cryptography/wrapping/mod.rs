@@ -5,6 +5,7 @@ mod rsa;
 
 use zeroize::Zeroizing;
 
+pub(crate) use self::rsa::is_temporary_key;
 use super::keys::{self, PlaintextKey};
 use crypto::key_wrap::{self, UnsuitableKeyError};
 pub use crypto::key_wrap::{KeyUnwrapError, KeyWrapError};

@@ -6,12 +6,13 @@
 use ::rsa::pkcs8::{DecodePrivateKey, DecodePublicKey};
 use ::rsa::sha2::Sha224;
 use ::rsa::{PrivateKey, PublicKey};
-use aws_lc_rs::rand;
+use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::rsa::{
     OAEP_SHA1_MGF1SHA1, OAEP_SHA256_MGF1SHA256, OAEP_SHA384_MGF1SHA384, OAEP_SHA512_MGF1SHA512,
     OaepAlgorithm, OaepPrivateDecryptingKey, OaepPublicEncryptingKey, Pkcs1PrivateDecryptingKey,
     Pkcs1PublicEncryptingKey, PrivateDecryptingKey, PublicEncryptingKey,
 };
+use aws_lc_rs::{hmac, rand};
 use zeroize::Zeroizing;
 
 use super::{KeyUnwrapError, KeyWrapError, UnsuitableKeyError, key_wrap};
@@ -21,13 +22,30 @@ use protocol::key::Hash;
 /// The length of the ephemeral AES key, in bytes.
 const AES_KEY_LEN: usize = 32;
 
+/// The number of random bytes in that key, which still make it stronger than any RSA key. The rest is a checksum.
+const RANDOM_LEN: usize = 24;
+
 /// Wraps a value with a random AES-256 key. Returns that key encrypted with RSA-OAEP, followed by the wrapped
 /// value.
 pub(super) fn wrap_with_aes(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     let mut key = Zeroizing::new([0; AES_KEY_LEN]);
-    rand::fill(key.as_mut_slice())?;
+    let (random, rest) = key.split_at_mut(RANDOM_LEN);
+    rand::fill(random)?;
+    rest.copy_from_slice(&checksum(random));
     let encrypted = encrypt_oaep(spki, hash, key.as_slice())?;
     Ok([encrypted, key_wrap::wrap_with_padding(key.as_slice(), value)?].concat())
+}
+
+/// Returns whether [`wrap_with_aes`] generated this value. Such a key must never decrypt for a caller, and an HSM
+/// that gets it as a wrapped key has nothing else to recognize it by.
+pub(crate) fn is_temporary_key(value: &[u8]) -> bool {
+    let parts = value.split_at_checked(RANDOM_LEN);
+    parts.is_some_and(|(random, rest)| verify_slices_are_equal(rest, &checksum(random)).is_ok())
+}
+
+fn checksum(random: &[u8]) -> [u8; AES_KEY_LEN - RANDOM_LEN] {
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, b"hsmd temporary key"), random);
+    tag.as_ref().first_chunk().copied().unwrap_or_default()
 }
 
 /// Reverses [`wrap_with_aes`]. If the AES key cannot be decrypted, a random key is used instead, so that both
