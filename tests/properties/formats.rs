@@ -113,6 +113,7 @@ fn changes_keep_their_order() {
         (Event::KeyFrozen(KeyHandle(6)), "2306"),
         (Event::KeyCameFrozen(KeyHandle(6)), "2406"),
         (Event::ValueMarked([7; 32]), format!("2b{}", "07".repeat(32)).as_str()),
+        (Event::UserLost(UserId(5)), "2c05"),
     ] {
         assert_eq!(hex(&change), bytes);
     }

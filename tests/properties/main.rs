@@ -20,6 +20,7 @@ mod key_templates;
 mod key_users;
 mod keys;
 mod leaks;
+mod lost_users;
 mod masked_copies;
 mod members;
 mod model;

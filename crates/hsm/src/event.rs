@@ -137,6 +137,8 @@ pub enum Event {
     HandleAssigned(KeyHandle),
     /// The key value with this fingerprint may protect other keys, so no guarded key with it decrypts data.
     ValueMarked([u8; 32]),
+    /// A user was lost on this HSM only. Unlike a deletion, that revokes nothing on the others.
+    UserLost(UserId),
 }
 
 impl Event {
@@ -183,6 +185,7 @@ impl Event {
             | Self::KeyCreated { session: None, .. }
             | Self::HandleAssigned(_)
             | Self::ValueMarked(_)
+            | Self::UserLost(_)
             | Self::KeyFollowed { .. }
             | Self::DeletionsForgotten(_)
             | Self::KeyDeleted(_)

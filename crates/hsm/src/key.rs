@@ -288,12 +288,14 @@ impl Context<'_> {
 impl Hsm {
     pub(super) fn insert_key(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
         self.tokens.remove_for_key(handle);
+        self.lost_shares.forget(handle);
         self.keys.mark_assigned(self.identity.node_id, handle);
         self.keys.insert(handle, key.clone(), session);
     }
 
     pub(super) fn delete_key(&mut self, handle: KeyHandle) {
         self.tokens.remove_for_key(handle);
+        self.lost_shares.forget(handle);
         self.keys.remove(handle);
     }
 

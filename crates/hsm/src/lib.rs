@@ -110,6 +110,7 @@ pub use deprecated::{
 };
 use key::MAX_SHARED;
 use keys::Keys;
+use lost::LostShares;
 use quorum::MValues;
 use second_factor::Challenges;
 use session::Sessions;
@@ -145,6 +146,8 @@ pub struct Hsm {
     /// When each user's sessions were last closed, in microseconds since the Unix epoch.
     #[serde(skip)]
     sessions_closed: OrdMap<UserId, u64>,
+    #[serde(skip)]
+    lost_shares: LostShares,
     /// Keys that were changed elsewhere while this HSM lacked them.
     #[serde(skip)]
     fences: Tombstones,
@@ -239,6 +242,7 @@ impl Hsm {
             Event::Started => self.start(),
             Event::UserCreated { id, user } => self.insert_user(*id, user.clone()),
             Event::UserDeleted(id) => self.remove_user(*id),
+            Event::UserLost(id) => self.lose_user(*id),
             Event::PasswordChanged { id, user_type, password } => {
                 self.replace_password(*id, *user_type, password);
             }
@@ -340,6 +344,7 @@ impl Hsm {
             cluster_type: self.cluster_type,
             tombstones: Tombstones::default(),
             sessions_closed: self.sessions_closed.clone(),
+            lost_shares: self.lost_shares.clone(),
             fences: Tombstones::default(),
             sessions: Sessions::default(),
             tokens: Tokens::default(),

@@ -1,9 +1,19 @@
 //! Removes a user or key from one HSM, so that tests can exercise the repair.
 
-use super::{Event, History, Hsm};
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use super::{Event, History, Hsm, User, UserName};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
-use protocol::user::UserType;
+use protocol::user::{UserId, UserType};
+
+/// For each key, the CUs that it was shared with when this HSM lost them.
+///
+/// Clients do not see these shares. They remain part of the key's version, because the other HSMs would
+/// otherwise replicate a revocation.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LostShares(OrdMap<KeyHandle, Vec<UserName>>);
 
 /// An object to remove from one HSM.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +37,7 @@ impl Hsm {
                 if self.keys.owns_any(id) {
                     Err(Refusal::UserOwnsKeys)
                 } else {
-                    Ok(vec![Event::UserDeleted(id)])
+                    Ok(vec![Event::UserLost(id)])
                 }
             }
             // Leave no tombstone, which would spread the deletion to the other HSMs.
@@ -36,5 +46,41 @@ impl Hsm {
                 Ok(vec![Event::KeyFollowed { handle: *handle, key: None, past: History::default() }])
             }
         }
+    }
+
+    pub(super) fn lose_user(&mut self, id: UserId) {
+        let Some(user) = self.users.get(&id) else { return };
+        for handle in self.keys.shared_with(id) {
+            self.lost_shares.0.entry(handle).or_default().push(user.name.clone());
+        }
+        self.erase_user(id);
+    }
+
+    /// Gives a new user the shares that were lost with a user of that name. The keys' versions stay the same.
+    pub(super) fn restore_shares(&mut self, id: UserId, user: &User) {
+        for (handle, names) in self.lost_shares.0.clone() {
+            let (own, others): (Vec<_>, Vec<_>) =
+                names.into_iter().partition(|name| user.has_name(UserType::Cu, name.as_str()));
+            if own.is_empty() {
+                continue;
+            }
+            self.keys.change(handle, |key| key.shared_with.extend([id]));
+            if others.is_empty() {
+                self.lost_shares.forget(handle);
+            } else {
+                self.lost_shares.0.insert(handle, others);
+            }
+        }
+    }
+}
+
+impl LostShares {
+    pub(super) fn of(&self, handle: KeyHandle) -> &[UserName] {
+        self.0.get(&handle).map_or(&[], Vec::as_slice)
+    }
+
+    /// Forgets the lost shares of a key that is replaced or deleted.
+    pub(super) fn forget(&mut self, handle: KeyHandle) {
+        self.0.remove(&handle);
     }
 }

@@ -18,7 +18,7 @@ impl Hsm {
         };
         let state = key
             .as_ref()
-            .map_or(Some(KeyState::DELETED), |key| Some(self.state_of(&self.resolve(key).ok()?)))?;
+            .map_or(Some(KeyState::DELETED), |key| Some(self.state_of(&self.resolve(key).ok()?, &[])))?;
         let changes = later.version.changes.saturating_add(1);
         let mut past = History { changes, operation: None, ..later.past.joined(&earlier.past) };
         past.add(earlier.version);

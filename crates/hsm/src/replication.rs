@@ -88,7 +88,7 @@ impl Hsm {
     pub fn offer(&self, handles: &[KeyHandle]) -> Vec<OfferedKey<CopiedKey>> {
         let offer = |handle: &KeyHandle| {
             let key = match self.keys.token(*handle) {
-                Ok(key) => Some(self.copied(*handle, key).ok()?),
+                Ok(key) => Some(self.copied_with_lost_shares(*handle, key)?),
                 Err(_) => None,
             };
             let past = self.histories.get(*handle).cloned().unwrap_or_default();
@@ -177,7 +177,15 @@ impl Hsm {
             }
             None => self.keys.remove(handle),
         }
+        self.lost_shares.forget(handle);
         self.histories.set(handle, past.clone());
+    }
+
+    fn copied_with_lost_shares(&self, handle: KeyHandle, key: &Key) -> Option<CopiedKey> {
+        let mut copied = self.copied(handle, key).ok()?;
+        let lost = self.lost_shares.of(handle).iter().map(|name| (UserType::Cu, name.as_str().to_owned()));
+        copied.shared_with.extend(lost);
+        Some(copied)
     }
 
     fn accept_key(

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::audit::AuditHead;
 use super::idempotency::{CommittedOperation, IdempotencyCache, RequestHash};
 use super::keys::Keys;
+use super::lost::LostShares;
 use super::quorum::MValues;
 use super::stored_certificate::StoredCertificates;
 use super::tombstones::Tombstones;
@@ -30,10 +31,10 @@ pub const EVENTS: u8 = 4;
 /// The current snapshot format: an [`Hsm`], the histories of its keys, the stored certificates, mutual TLS,
 /// the versions of certificates, and a list of tagged sections.
 ///
-/// Format 8 has no section of tombstones. Format 7 has the first four parts, then the key templates, the
-/// versions of certificates, and the cluster type with the unmodifiable keys. Format 6 lacks the last of
-/// these, format 5 the last two, and so on. Format 1 has two layouts.
-pub const SNAPSHOT: u8 = 9;
+/// Format 9 has no section of lost shares, and format 8 none of tombstones. Format 7 has the first four parts,
+/// then the key templates, the versions of certificates, and the cluster type with the unmodifiable keys.
+/// Format 6 lacks the last of these, format 5 the last two, and so on. Format 1 has two layouts.
+pub const SNAPSHOT: u8 = 10;
 
 /// A section of a snapshot. A missing section leaves its default, so a new one needs no new reader.
 ///
@@ -45,6 +46,7 @@ enum Section {
     KeyProperties(Vec<(KeyHandle, KeyProperties)>),
     SessionsClosed(imbl::OrdMap<UserId, u64>),
     Tombstones(Tombstones),
+    LostShares(LostShares),
 }
 
 /// An error from decoding stored events or a snapshot.
@@ -85,6 +87,9 @@ impl Hsm {
         if self.tombstones != Tombstones::default() {
             sections.push(Section::Tombstones(self.tombstones.clone()));
         }
+        if self.lost_shares != LostShares::default() {
+            sections.push(Section::LostShares(self.lost_shares.clone()));
+        }
         (self, &self.histories, &self.certificates, &self.mutual_tls, &self.certificates.changes, sections)
     }
 
@@ -98,6 +103,7 @@ impl Hsm {
             match section {
                 Section::ClusterType(cluster_type) => hsm.cluster_type = cluster_type,
                 Section::Tombstones(tombstones) => hsm.tombstones = tombstones,
+                Section::LostShares(shares) => hsm.lost_shares = shares,
                 Section::SessionsClosed(times) => hsm.sessions_closed = times,
                 Section::KeyProperties(all) => {
                     for (handle, properties) in all {
@@ -138,7 +144,7 @@ impl Hsm {
     /// Fails if the value is corrupt, or in a later format.
     pub fn read_snapshot(stored: &[u8]) -> Result<Self, StoredFormatError> {
         match stored.split_first() {
-            Some((&SNAPSHOT | 8, snapshot)) => Self::from_snapshot(snapshot),
+            Some((8..=SNAPSHOT, snapshot)) => Self::from_snapshot(snapshot),
             Some((6 | 7, snapshot)) => Self::from_format_6_or_7(snapshot),
             Some((5, snapshot)) => Self::take_format_5(snapshot).and_then(without_rest),
             Some((4, snapshot)) => Self::take_format_4(snapshot).and_then(without_rest),

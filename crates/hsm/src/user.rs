@@ -227,18 +227,21 @@ impl Hsm {
 
     pub(super) fn insert_user(&mut self, id: UserId, user: User) {
         self.next_user = self.next_user.max(id.0.saturating_add(1));
+        self.restore_shares(id, &user);
         self.users.insert(id, user);
     }
 
     pub(super) fn remove_user(&mut self, id: UserId) {
-        self.track_changes(&self.keys.shared_with(id), |hsm| {
-            hsm.users.remove(&id);
-            hsm.sessions_closed.remove(&id);
-            hsm.keys.forget_user(id);
-        });
+        self.track_changes(&self.keys.shared_with(id), |hsm| hsm.erase_user(id));
         // Do not record these changes under the operation's ID: an HSM that receives the keys by replication
         // has not deleted the user yet.
         self.histories.clear_touched();
+    }
+
+    pub(super) fn erase_user(&mut self, id: UserId) {
+        self.users.remove(&id);
+        self.sessions_closed.remove(&id);
+        self.keys.forget_user(id);
     }
 
     pub(super) fn replace_password(&mut self, id: UserId, user_type: UserType, password: &PasswordHash) {

@@ -14,10 +14,10 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::hash::sha256_of;
-use super::{Hsm, Key};
+use super::{Hsm, Key, UserName};
 use protocol::key::KeyHandle;
 use protocol::message::OperationId;
-use protocol::user::UserId;
+use protocol::user::{UserId, UserType};
 
 /// A hash of a key with its attributes, owner, sharing and quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
@@ -209,15 +209,16 @@ impl Hsm {
 
     fn state(&self, handle: KeyHandle) -> Option<KeyState> {
         match (self.keys.token(handle), self.histories.get(handle)) {
-            (Ok(key), _) => Some(self.state_of(key)),
+            (Ok(key), _) => Some(self.state_of(key, self.lost_shares.of(handle))),
             (Err(_), Some(_)) => Some(KeyState::DELETED),
             (Err(_), None) => None,
         }
     }
 
-    pub(super) fn state_of(&self, key: &Key) -> KeyState {
+    pub(super) fn state_of(&self, key: &Key, lost_shares: &[UserName]) -> KeyState {
         let name = |id: &UserId| self.users.get(id).map(|user| (user.user_type, user.name.folded()));
-        let mut shared_with_names: Vec<_> = key.shared_with.iter().map(name).collect();
+        let lost = lost_shares.iter().map(|name| Some((UserType::Cu, name.folded())));
+        let mut shared_with_names: Vec<_> = key.shared_with.iter().map(name).chain(lost).collect();
         shared_with_names.sort();
         let fields = (
             &key.attributes,
