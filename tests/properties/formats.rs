@@ -114,6 +114,7 @@ fn changes_keep_their_order() {
         (Event::KeyCameFrozen(KeyHandle(6)), "2406"),
         (Event::ValueMarked([7; 32]), format!("2b{}", "07".repeat(32)).as_str()),
         (Event::UserLost(UserId(5)), "2c05"),
+        (Event::KeyTimestamped { handle: KeyHandle(6), at: 9 }, "2d0609"),
     ] {
         assert_eq!(hex(&change), bytes);
     }

@@ -30,6 +30,7 @@ mod persistence;
 mod quorum;
 mod quotas;
 mod replication;
+mod restorations;
 mod retries;
 mod rules;
 mod second_factor;

@@ -139,6 +139,8 @@ pub enum Event {
     ValueMarked([u8; 32]),
     /// A user was lost on this HSM only. Unlike a deletion, that revokes nothing on the others.
     UserLost(UserId),
+    /// A key was deleted, or copied here on purpose, at this time in microseconds since the Unix epoch.
+    KeyTimestamped { handle: KeyHandle, at: u64 },
 }
 
 impl Event {
@@ -186,6 +188,7 @@ impl Event {
             | Self::HandleAssigned(_)
             | Self::ValueMarked(_)
             | Self::UserLost(_)
+            | Self::KeyTimestamped { .. }
             | Self::KeyFollowed { .. }
             | Self::DeletionsForgotten(_)
             | Self::KeyDeleted(_)

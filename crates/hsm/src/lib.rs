@@ -52,6 +52,7 @@ mod signature;
 mod stored;
 mod stored_certificate;
 mod template;
+mod timestamp;
 mod token;
 mod tombstones;
 mod totals;
@@ -264,6 +265,7 @@ impl Hsm {
             Event::KeyDeleted(handle) => self.apply_deletion(*handle),
             Event::HandleAssigned(handle) => self.keys.mark_latest(*handle),
             Event::ValueMarked(fingerprint) => self.mark_value(*fingerprint),
+            Event::KeyTimestamped { handle, at } => self.apply_timestamp(*handle, *at),
             Event::KeyFenced(key) => self.fence(*key),
             Event::KeyShared { handle, users, sharing } => {
                 self.track_changes(&[*handle], |hsm| hsm.keys.share(*handle, users, *sharing));

@@ -119,8 +119,8 @@ impl Hsm {
             let handle = offered.handle;
             let next = match self.order(handle, offered.version, Some(&offered.past)) {
                 VersionOrder::Known => continue,
-                VersionOrder::Unordered => self.deleted_again(&offered).or_else(|| self.merged(offered)),
-                VersionOrder::Newer => self.deleted_again(&offered).or(Some(offered)),
+                VersionOrder::Unordered => self.resolve_deletion(&offered).or_else(|| self.merged(offered)),
+                VersionOrder::Newer => self.resolve_deletion(&offered).or(Some(offered)),
             };
             let Some(OfferedKey { version, past, performed, key, .. }) = next else {
                 unordered.push(handle);

@@ -2,11 +2,12 @@
 //!
 //! A deletion spreads as a version of the key's handle, which is dropped once all members have seen it. The tombstone here
 //! outlasts that. It stops a creation that arrives late, and turns an old copy that a member offers into a deletion again.
-//! Only a deliberate copy, such as by syncKey, restores a deleted key.
+//! Only a deliberate copy, such as by syncKey, restores a deleted key; `timestamp` orders the two.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use super::timestamp::{Fate, Timestamp};
 use super::{
     Accepted, Context, CopiedKey, Decide, Event, History, Hsm, Key, KeyState, OfferedKey, RuleResult,
     SessionId, Version,
@@ -26,21 +27,51 @@ pub(super) struct Tombstones {
     by_key: OrdMap<KeyRef, u64>,
 }
 
+/// The tombstones by the time of their deletions. One without a time comes right after the latest before it.
 type Stored = OrdMap<u64, (KeyRef, u32)>;
 
+/// A deletion that an HSM knows of.
+#[derive(Clone, Copy)]
+struct Deletion {
+    changes: u32,
+    /// The time, in microseconds since the Unix epoch.
+    at: u64,
+}
+
 impl Tombstones {
+    /// Returns the time of the last deletion under a handle, or 0 if there is none.
+    pub(super) fn latest(&self, handle: KeyHandle) -> u64 {
+        self.of_handle(handle).map(|(_, deletion)| deletion.at).max().unwrap_or_default()
+    }
+
     fn get(&self, key: KeyRef) -> Option<u32> {
-        self.by_age.get(self.by_key.get(&key)?).map(|(_, changes)| *changes)
+        self.deletion(key).map(|deletion| deletion.changes)
+    }
+
+    fn deletion(&self, key: KeyRef) -> Option<Deletion> {
+        let at = *self.by_key.get(&key)?;
+        self.by_age.get(&at).map(|(_, changes)| Deletion { changes: *changes, at })
+    }
+
+    fn of_handle(&self, handle: KeyHandle) -> impl Iterator<Item = (KeyRef, Deletion)> {
+        let all = KeyRef { handle, identity: [0; 16] }..=KeyRef { handle, identity: [u8::MAX; 16] };
+        self.by_key.range(all).filter_map(|(key, _)| Some((*key, self.deletion(*key)?)))
     }
 
     fn insert(&mut self, key: KeyRef, changes: u32) {
+        self.remove(key);
+        let at = self.by_age.get_max().map_or(0, |(last, _)| last.saturating_add(1));
+        self.insert_at(key, Deletion { changes, at });
+    }
+
+    fn insert_at(&mut self, key: KeyRef, Deletion { changes, at }: Deletion) {
         self.remove(key);
         if self.by_age.len() >= MAX_TOMBSTONES
             && let Some((_, (oldest, _))) = self.by_age.get_min().copied()
         {
             self.remove(oldest);
         }
-        let age = self.by_age.get_max().map_or(0, |(last, _)| last.saturating_add(1));
+        let age = (at..u64::MAX).find(|age| !self.by_age.contains_key(age)).unwrap_or(at);
         self.by_age.insert(age, (key, changes));
         self.by_key.insert(key, age);
     }
@@ -49,15 +80,18 @@ impl Tombstones {
         self.by_age.remove(&self.by_key.remove(&key)?).map(|(_, changes)| changes)
     }
 
-    /// Raises the change count of a handle's tombstones. Members may have counted different changes before a
-    /// deletion, and a restored key must be newer for all of them.
-    fn raise(&mut self, handle: KeyHandle, changes: u32) {
-        let of_handle = KeyRef { handle, identity: [0; 16] }..=KeyRef { handle, identity: [u8::MAX; 16] };
-        for (_, age) in self.by_key.range(of_handle) {
-            if let Some((_, known)) = self.by_age.get_mut(age) {
-                *known = changes.max(*known);
-            }
+    /// Raises the change count and the time of a handle's tombstones. Members may have counted different changes
+    /// before a deletion, and a restored key must be newer for all of them.
+    fn raise(&mut self, handle: KeyHandle, to: Deletion) {
+        for (key, known) in self.of_handle(handle).collect::<Vec<_>>() {
+            self.insert_at(key, Deletion { changes: known.changes.max(to.changes), at: known.at.max(to.at) });
         }
+    }
+}
+
+impl Deletion {
+    fn version(self) -> Version {
+        Version { changes: self.changes, state: KeyState::DELETED }
     }
 }
 
@@ -90,18 +124,34 @@ impl Hsm {
         self.tombstones.get(key).or(self.fences.get(key)).is_some()
     }
 
-    /// Returns the deletion that succeeds an offered key, if the key was deleted here and not restored since.
-    pub(super) fn deleted_again(&self, offered: &OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
-        let deleted = self.tombstones.get(offered.key.as_ref()?.reference())?;
-        let is_restored = |past: &Version| past.state == KeyState::DELETED && past.changes >= deleted;
-        if offered.past.versions.iter().any(is_restored) || self.keys.token(offered.handle).is_ok() {
+    /// Returns a version that succeeds both a key and its deletion, if one is offered, this HSM has the other, and
+    /// their histories alone would not give the right result.
+    pub(super) fn resolve_deletion(&self, offered: &OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
+        let Some(key) = &offered.key else {
+            let own = self.offer(&[offered.handle]).pop().filter(|own| own.key.is_some())?;
+            let deletion = Deletion { changes: offered.version.changes, at: offered.past.decided_at() };
+            return OfferedKey { past: own.past.joined(&offered.past), ..own }.restored_after(deletion);
+        };
+        if self.keys.token(offered.handle).is_ok() {
             return None;
         }
-        let changes = deleted.max(offered.version.changes).saturating_add(1);
-        let mut past = History { changes, operation: None, ..offered.past.clone() };
-        past.add(offered.version);
-        let version = Version { changes, state: KeyState::DELETED };
-        Some(OfferedKey { handle: offered.handle, version, past, performed: None, key: None })
+        let tombstone = self.tombstones.deletion(key.reference());
+        let listed = self.histories.get(offered.handle).map(|past| Deletion {
+            changes: past.changes,
+            at: past.decided_at().max(tombstone.map_or(0, |tombstone| tombstone.at)),
+        });
+        let deletion = listed.or(tombstone)?;
+        let is_restored = |past: &Version| {
+            past.state == KeyState::DELETED && tombstone.is_some_and(|known| past.changes >= known.changes)
+        };
+        let is_deleted = match offered.past.restored_at() {
+            Some(at) if at > deletion.at => return offered.clone().restored_after(deletion),
+            // Otherwise the deletion may be that of another key with this handle.
+            Some(_) => tombstone.is_some() || offered.past.versions.contains(&deletion.version()),
+            None => tombstone.is_some() && !offered.past.versions.iter().any(is_restored),
+        };
+        let changes = deletion.changes.max(tombstone.map_or(0, |tombstone| tombstone.changes));
+        is_deleted.then(|| offered.deleted_again(Deletion { changes, ..deletion }))
     }
 
     /// Fences a key. A fence is not stored, because the messages that it stops end with their connections.
@@ -127,15 +177,19 @@ impl Hsm {
     }
 
     /// Applies an event that may create or delete the token key under a handle, and updates its tombstone.
-    fn with_tombstone(&mut self, handle: KeyHandle, apply: impl FnOnce(&mut Self)) {
+    pub(super) fn with_tombstone(&mut self, handle: KeyHandle, apply: impl FnOnce(&mut Self)) {
         let before = self.keys.token(handle).ok().cloned();
         apply(self);
         // Without a history, the key was lost on purpose and not deleted.
         let deleted = self.version(handle).filter(|version| version.state == KeyState::DELETED);
         if let Some(Version { changes, .. }) = deleted {
-            self.tombstones.raise(handle, changes);
-            if let Some(key) = before {
-                self.tombstones.insert(self.reference(handle, &key), changes);
+            let deletion =
+                Deletion { changes, at: self.histories.get(handle).map_or(0, History::decided_at) };
+            self.tombstones.raise(handle, deletion);
+            match before.map(|key| self.reference(handle, &key)) {
+                Some(key) if deletion.at == 0 => self.tombstones.insert(key, changes),
+                Some(key) => self.tombstones.insert_at(key, deletion),
+                None => {}
             }
         } else if let (None, Ok(key)) = (before, self.keys.token(handle)) {
             self.note_restored(self.reference(handle, key));
@@ -152,6 +206,31 @@ impl Hsm {
             self.histories
                 .set(key.handle, History { changes: changes.saturating_add(1), versions, operation: None });
         }
+    }
+}
+
+impl OfferedKey<CopiedKey> {
+    /// Returns the key in a version that succeeds a deletion, if it was restored later and is not in such a version yet.
+    fn restored_after(mut self, deletion: Deletion) -> Option<Self> {
+        if self.past.restored_at()? <= deletion.at || self.past.versions.contains(&deletion.version()) {
+            return None;
+        }
+        self.past.add(deletion.version());
+        let (version, past) = self.successor(deletion, self.version.state);
+        Some(Self { version, past, performed: None, ..self })
+    }
+
+    fn deleted_again(&self, deletion: Deletion) -> Self {
+        let (version, mut past) = self.successor(deletion, KeyState::DELETED);
+        past.set_timestamp(Timestamp { at: deletion.at, fate: Fate::Deleted });
+        Self { handle: self.handle, version, past, performed: None, key: None }
+    }
+
+    fn successor(&self, deletion: Deletion, state: KeyState) -> (Version, History) {
+        let changes = deletion.changes.max(self.version.changes).saturating_add(1);
+        let mut past = History { changes, operation: None, ..self.past.clone() };
+        past.add(self.version);
+        (Version { changes, state }, past)
     }
 }
 

@@ -6,7 +6,7 @@
 //! other's.
 //!
 //! A client makes a change on every HSM, so all get the same new version. Changes on different sides of a
-//! network partition are concurrent, and are merged.
+//! network partition are concurrent, and are merged. Only a deletion and a restoration are ordered by a `timestamp`.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use protocol::user::{UserId, UserType};
 
 /// A hash of a key with its attributes, owner, sharing and quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct KeyState([u8; 16]);
+pub struct KeyState(pub(super) [u8; 16]);
 
 impl KeyState {
     /// The state of a deleted key.
@@ -42,7 +42,8 @@ pub struct Version {
 pub struct History {
     /// The number of changes so far.
     pub changes: u32,
-    /// The first version and the most recent ones, oldest first.
+    /// The first version and the most recent ones, oldest first. An entry may also hold the time of a deletion or
+    /// a restoration.
     pub versions: Vec<Version>,
     /// The client's operation that made the last change, if it changed nothing else.
     pub operation: Option<OperationId>,

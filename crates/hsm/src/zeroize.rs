@@ -1,7 +1,7 @@
-//! Zeroization and rejoining. In both, an HSM keeps its identity and continues its audit log.
+//! Zeroization and joining. An HSM that is zeroized or rejoins keeps its identity and continues its audit log.
 
 use super::audit::Opcode;
-use super::{AuditedCommand, Event, Hsm, SessionId, User};
+use super::{AuditedCommand, Event, Hsm, Identity, SessionId, User};
 
 /// The opcode of the zeroization record. The command is this project's own.
 const OPCODE: Opcode = Opcode(0x1009);
@@ -27,15 +27,24 @@ impl Hsm {
         (hsm, record)
     }
 
+    /// Returns another member of this HSM's cluster. Unlike a [clone](Self::clone_as), it knows the keys' versions and
+    /// deletions, which it will compare with those of the others.
+    #[must_use]
+    pub fn new_member(&self, identity: Identity) -> Self {
+        Self {
+            histories: self.histories.clone(),
+            tombstones: self.tombstones.clone(),
+            ..self.clone_as(identity)
+        }
+    }
+
     /// Returns this HSM with the users, keys and settings of another member, and the audit record of that. It
     /// keeps its identity and its audit log, and reassigns no handle.
     #[must_use]
     pub fn rejoined(&self, member: &Self, now: u64) -> (Self, Event) {
         let record = self.owners_record(REJOIN, now);
-        let mut hsm = member.clone_as(self.identity.clone());
+        let mut hsm = member.new_member(self.identity.clone());
         hsm.keys.continue_after(&self.keys);
-        hsm.histories = member.histories.clone();
-        hsm.tombstones = member.tombstones.clone();
         hsm.reboots = self.reboots;
         hsm.apply(&record);
         (hsm, record)

@@ -162,12 +162,10 @@ impl Core {
 
     fn decide(&mut self, attempt: Box<Attempt>, sender: oneshot::Sender<Verdict>, batch: &mut Batch) {
         let hsm = batch.next.as_ref().unwrap_or(&self.hsm);
-        let decision = hsm.decide(
-            &attempt.request,
-            attempt.round,
-            attempt.caller,
-            &self.published.env(&self.members, &attempt),
-        );
+        let env = self.published.env(&self.members, &attempt);
+        let mut decision = hsm.decide(&attempt.request, attempt.round, attempt.caller, &env);
+        let timestamps = hsm.timestamps(&attempt.request, &decision, env.now);
+        decision.events.extend(timestamps);
         self.published.count_violations(hsm, &attempt, &decision);
         let Decision { verdict, mut events, by_stranger } = decision;
         if let (Some(command), Some(address)) = (by_stranger, self.open.get(&attempt.caller)) {

@@ -17,7 +17,7 @@ use crate::storage::settings::Settings;
 use crate::storage::store::Store;
 use crate::storage::vault::{CryptoError, random_key};
 use hsm::audit::AuditRecord;
-use hsm::{Event, Identity};
+use hsm::{Event, Hsm, Identity};
 use protocol::key::HANDLES_PER_NODE;
 
 /// The highest node id after which the key handles of a whole cluster still fit in 32 bits.
@@ -107,7 +107,8 @@ fn create_clone(
             let listen = options.listen_address(member)?;
             let members = members.clone();
             let settings = Settings { listen, members, ..backup.settings.clone() };
-            fill(&directory, &identity, &settings, backup, &manufacturer, hardware)?;
+            write_files(&directory, &settings, backup, &manufacturer, hardware)?;
+            create_store(&directory, backup, |source| source.clone_as(identity))?;
         }
         let ca = backup.files.get(CA).map(|ca| ca.as_slice());
         write(&staging.join(CA), ca.unwrap_or_default())?;
@@ -122,8 +123,8 @@ fn certify(hsms: &[Identity], backup: &Backup) -> Result<ManufacturerPki, InitEr
     ManufacturerPki::certify(hsms, key).map_err(|error| InitError::Key(error.to_string()))
 }
 
-/// Populates the directory of one cloned HSM.
-pub(super) fn fill_clone(
+/// Populates the directory of an HSM that joins the cluster of the backup.
+pub(super) fn fill_member(
     directory: &Path,
     identity: &Identity,
     settings: &Settings,
@@ -132,13 +133,13 @@ pub(super) fn fill_clone(
     let manufacturer = certify(std::slice::from_ref(identity), backup)?;
     let hardware =
         manufacturer.hardware.first().ok_or_else(|| InitError::Key("no certificate".to_owned()))?;
-    fill(directory, identity, settings, backup, &manufacturer, hardware)
+    write_files(directory, settings, backup, &manufacturer, hardware)?;
+    create_store(directory, backup, |donor| donor.new_member(identity.clone()))
 }
 
-/// Writes the shared files, a new master key, and a store with the keys encrypted under it.
-fn fill(
+/// Writes the settings, the certificates, and the files that the clone family shares.
+fn write_files(
     directory: &Path,
-    identity: &Identity,
     settings: &Settings,
     backup: &Backup,
     manufacturer: &ManufacturerPki,
@@ -149,10 +150,15 @@ fn fill(
     for (name, bytes) in &backup.files {
         write(&directory.join(name), bytes)?;
     }
+    Ok(())
+}
+
+/// Writes a new master key, and a store with the keys encrypted under it. `copy` makes the new HSM from the backup's.
+fn create_store(directory: &Path, backup: &Backup, copy: impl FnOnce(&Hsm) -> Hsm) -> Result<(), InitError> {
     let unusable = |error: CryptoError| InitError::Key(error.to_string());
     let master = random_key().map_err(unusable)?;
     write(&directory.join(MASTER), master.as_slice())?;
-    let mut hsm = backup.hsm_under(&master).map_err(unusable)?.clone_as(identity.clone());
+    let mut hsm = copy(&backup.hsm_under(&master).map_err(unusable)?);
     let first_record = AuditRecord::first(Clock::default().now()).into();
     hsm.apply(&first_record);
     Ok(Store::create_unsynced_from(&directory.join(STORE), &hsm, &first_record)?)

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::backup::Backup;
-use super::clone::fill_clone;
+use super::clone::fill_member;
 use super::init::{InitError, Names, NewCluster, NewHsm, fill, listen_address, make_pki, new_family};
 use super::pki::CaChoice;
 use crate::storage::directory::{CLUSTER_NAME, DirectoryError, SETTINGS, read_settings};
@@ -58,7 +58,7 @@ pub fn joining(
     let own = own.ok_or(InitError::FirstNode(identity.node_id))?;
     let settings =
         Settings { listen: listen_address(own)?, members: members.to_vec(), ..backup.settings.clone() };
-    create_directory(dir, |staging, _| fill_clone(staging, identity, &settings, backup))
+    create_directory(dir, |staging, _| fill_member(staging, identity, &settings, backup))
 }
 
 /// Writes the list of members to an HSM's settings. A running HSM reads it at its next start.

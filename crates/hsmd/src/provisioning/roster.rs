@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use super::backup::Backup;
-use super::clone::{MAX_FIRST_NODE, fill_clone};
+use super::clone::{MAX_FIRST_NODE, fill_member};
 use super::donor::{self, DonorError};
 use super::init::{InitError, MAX_NODES, Names, Options, identity};
 use super::member::{MembersError, set_cluster_name, set_members};
@@ -274,7 +274,7 @@ fn create(
     let settings = Settings { listen, members: read_settings(sibling)?.members, ..donor.settings.clone() };
     let name = read_cluster_name(sibling)?;
     create_directory(directory, |staging, _| {
-        fill_clone(staging, &identity, &settings, donor)?;
+        fill_member(staging, &identity, &settings, donor)?;
         Ok(set_cluster_name(staging, &name)?)
     })
 }

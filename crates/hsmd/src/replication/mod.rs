@@ -7,8 +7,9 @@
 //! [`peers`] is what an HSM knows of the others.
 //!
 //! No clock orders the versions of a key; its history does. Versions that have diverged merge to what both allow, so
-//! deletion and revocation win. The crate [`hsm`] makes these decisions. This module adds that no copy is merged while
-//! a client changes the key; the engine's `reservations` explain why.
+//! deletion and revocation win. Only a deliberate restoration and a deletion are ordered by their times. The crate
+//! [`hsm`] makes these decisions. This module adds that no copy is merged while a client changes the key; the engine's
+//! `reservations` explain why.
 
 pub mod deletions;
 mod membership;
