@@ -19,6 +19,7 @@ mod configure;
 mod daemon;
 mod data_directory;
 mod dev;
+mod drills;
 mod exec;
 mod exit_code;
 mod faults;

@@ -6,11 +6,13 @@ mod certificates;
 mod key;
 mod network;
 mod owner;
+mod restorer;
 mod rivals;
 pub(crate) mod scenarios;
 mod testbed;
 mod users;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
@@ -22,6 +24,7 @@ use crate::random::SeededRandom;
 use application::Application;
 use certificates::Certificates;
 use owner::Owner;
+use restorer::Restorer;
 use rivals::Rivals;
 use testbed::{Actor, Testbed};
 use users::Users;
@@ -88,6 +91,7 @@ fn create_roles(testbed: &Testbed, seed: u64) -> Vec<Box<dyn Role>> {
         Box::new(Users::new(actor("users", Co, "admin"))),
         Box::new(Certificates::new(actor("certificates", Cu, "alice"))),
         Box::new(Application::new(actor("application", Cu, "dave"), actor("closer", Co, "admin"))),
+        Box::new(Restorer::new(Arc::clone(&testbed.staying), SeededRandom::new(seed, "restorer"))),
     ]
 }
 

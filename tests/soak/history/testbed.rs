@@ -1,5 +1,6 @@
 //! The HSMs, the paths to them, and the faults of both.
 
+use std::fs;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::thread::sleep;
@@ -8,7 +9,11 @@ use std::time::{Duration, Instant};
 use client::cluster::Dial;
 use client::{Client, Settings};
 use files::config::Config;
+use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::member;
+use hsmd::storage::directory::{HsmDirectory, read_cluster_name};
 use protocol::Secret;
+use protocol::device::Member;
 use protocol::message::VERSION;
 use protocol::session::Login;
 use protocol::user::UserType;
@@ -41,6 +46,8 @@ pub(super) struct Testbed {
     servers: Vec<Value>,
     dials: Vec<Dial>,
     members: Vec<usize>,
+    /// The members that are not about to leave.
+    pub(super) staying: Arc<Mutex<Vec<Dial>>>,
     pub(super) is_mixed: bool,
 }
 
@@ -84,8 +91,10 @@ impl Testbed {
                 Handle::current().block_on(older_hsm(VERSION - 1, &nodes[OLDER].directory(), targets[OLDER]));
         }
         let config = Config::load(&cluster.config()).unwrap();
+        let dials: Vec<_> = config.servers().map(|server| Dial::new(server).unwrap()).collect();
         let testbed = Self {
-            dials: config.servers().map(|server| Dial::new(server).unwrap()).collect(),
+            staying: Arc::new(Mutex::new(dials[..3].to_vec())),
+            dials,
             servers: cluster.servers(),
             client_paths: Mutex::default(),
             members: vec![0, 1, 2],
@@ -167,8 +176,16 @@ impl Testbed {
         self.heal();
         let new = self.members[2] + 1;
         self.members.push(new);
+        self.staying.lock().unwrap().remove(0);
+        // Every other new member starts as a copy, and the others without keys.
+        if new % 2 == 1 {
+            // As in `add-member`, the lists come first, so that no later change is acknowledged without the new HSM.
+            self.members[..3].iter().for_each(|number| self.restart_member(*number));
+            self.copy(self.members[1], new);
+        }
         self.write_members(new);
         self.nodes[new].start_again();
+        self.staying.lock().unwrap().push(self.dials[new].clone());
         self.restart_members();
         // Several rounds of replication, for what only the oldest has.
         sleep(Duration::from_secs(4));
@@ -203,11 +220,24 @@ impl Testbed {
 
     /// Restarts the members one by one, each with the current list of members.
     fn restart_members(&self) {
-        for number in &self.members {
-            self.nodes[*number].end("-TERM");
-            self.write_members(*number);
-            self.nodes[*number].start_again();
-        }
+        self.members.iter().for_each(|number| self.restart_member(*number));
+    }
+
+    fn restart_member(&self, number: usize) {
+        self.nodes[number].end("-TERM");
+        self.write_members(number);
+        self.nodes[number].start_again();
+    }
+
+    /// Replaces a spare HSM with one that joins with the users and keys of a member.
+    fn copy(&self, donor: usize, spare: usize) {
+        let [donor, directory] = [donor, spare].map(|number| self.nodes[number].directory());
+        let identity = HsmDirectory::open(&directory).unwrap().hsm.identity().clone();
+        let node_id = identity.node_id;
+        let own = Member { node_id, hostname: self.cluster.address(node_id), port: self.cluster.port };
+        fs::remove_dir_all(&directory).unwrap();
+        member::joining(&directory, &identity, &[own], &Backup::of(&donor).unwrap()).unwrap();
+        member::set_cluster_name(&directory, &read_cluster_name(&donor).unwrap()).unwrap();
     }
 
     fn write_members(&self, number: usize) {
