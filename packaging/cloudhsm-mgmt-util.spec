@@ -3,6 +3,8 @@
 %global debug_package %{nil}
 %global _build_id_links none
 %global _build_name_fmt %%{NAME}-%%{VERSION}-%%{RELEASE}.%%{ARCH}.rpm
+# rpm 6 may default to a format that Amazon Linux and RHEL cannot read.
+%global _rpmformat 4
 # The rpm of RHEL 7 does not read zstd.
 %global _binary_payload w6.gzdio
 
