@@ -22,6 +22,7 @@ for_both_interfaces!(
     puts_the_reason_for_a_failure_on_the_error_queue,
     leaves_ordinary_keys_to_openssl,
     serves_tls_from_asynchronous_jobs,
+    serves_tls_in_a_process_that_may_start_no_thread,
     serves_tls_from_several_workers_of_nginx,
     recovers_in_a_long_running_program,
 );
@@ -113,12 +114,23 @@ fn leaves_ordinary_keys_to_openssl(interface: &str) {
 
 /// Such a job has a stack of 32 KiB. The cluster's type allows the raw RSA that TLS 1.3 needs.
 fn serves_tls_from_asynchronous_jobs(interface: &str) {
+    run(interface, "--hsm-type hsm2m.medium --mode FIPS", "new_key rsa; serves rsa -async");
+}
+
+/// That is HAProxy's state after it has changed its user. The lookup of a host name must not need a thread either.
+fn serves_tls_in_a_process_that_may_start_no_thread(interface: &str) {
     let script = r#"new_key rsa
-        hsm req -new -x509 -key rsa.pem -subj /CN=web -out crt
-        hsm s_server -async -www -naccept 1 -unix socket -key rsa.pem -cert crt >log &
-        until grep -s ACCEPT log; do sleep 0.1; kill -0 $!; done
-        echo 'GET /' | openssl s_client -quiet -unix socket -CAfile crt -verify_return_error | grep '200 ok'"#;
-    run(interface, "--hsm-type hsm2m.medium --mode FIPS", script);
+        new_key P-256
+        cc -shared -fPIC -o no_threads.so "$PROJECT/tests/applications/no_threads.c"
+        sed 's/"127.0.0.1"/"localhost"/' "$CLOUDHSM_CONFIG_FILENAME" >named.cfg
+        grep localhost named.cfg
+        export LD_PRELOAD=$PWD/no_threads.so
+        for CLOUDHSM_CONFIG_FILENAME in "$CLOUDHSM_CONFIG_FILENAME" named.cfg; do
+            serves rsa -async
+            serves P-256 -async
+            serves rsa
+        done"#;
+    run(interface, "", script);
 }
 
 /// The workers have no environment, and the configuration is gone when they first sign.
@@ -175,7 +187,9 @@ fn engine_has_its_name_and_generates_rsa_keys_in_the_hsms() {
     let script = r#"openssl engine -t cloudhsm | diff - <(printf '(cloudhsm) CloudHSM OpenSSL Engine\n     [ available ]\n')
         hsm genrsa -out new.pem 2048
         keys IsValidKeyHandlefile -f new.pem | grep 'has key handle'
-        cloudhsm-cli key generate-file --encoding pem --path new.pub --filter attr.label=openssl attr.class=public-key
+        cloudhsm-cli key generate-file --encoding pem --path new.pub --filter attr.label=openssl.pub
+        cloudhsm-cli key generate-file --encoding reference-pem --path same.pem --filter attr.label=openssl
+        signs same.pem new
         signs new.pem new
         fails openssl req -new -key new.pem -subj /CN=web
         fails_with 'cloudhsm:.*HSM operation failed' hsm genrsa 1024

@@ -51,6 +51,17 @@ signs() {
     hsm dgst -sign "$1" -out signature "${@:3}" data && openssl dgst -verify "$2.pub" -signature signature "${@:3}" data
 }
 
+# serves LABEL OPTION...: serves one TLS connection with the key in LABEL.pem, and connects to it.
+serves() {
+    rm -f log socket
+    hsm req -new -x509 -key "$1.pem" -subj /CN=web -out crt
+    hsm s_server -www -naccept 1 -unix socket -key "$1.pem" -cert crt "${@:2}" >log &
+    until grep -s ACCEPT log; do sleep 0.1 && kill -0 $! || return; done
+    echo 'GET /' | openssl s_client -quiet -unix socket -CAfile crt -verify_return_error >page || :
+    grep '200 ok' page
+    wait $!
+}
+
 # fails_with PATTERN COMMAND...
 fails_with() {
     if "${@:2}" >output 2>&1 || ! grep -- "$1" output; then

@@ -2,7 +2,8 @@
 //!
 //! A C program may call from places where the client cannot run: `atexit` handlers and the destructors of thread-specific
 //! data come after Rust's thread-local values are destroyed, and a thread's stack may be too small for a TLS handshake.
-//! Such a call moves to a new thread, while the caller waits.
+//! Such a call moves to a new thread, while the caller waits. If the process may start no thread, as HAProxy after it has
+//! dropped its privileges, the call stays on its thread and gets a new stack.
 #![expect(unsafe_code, reason = "a call with C pointers is lent to another thread, and libc knows the stack")]
 
 use std::ops::Range;
@@ -11,6 +12,7 @@ use std::thread::Builder;
 use std::time::Duration;
 use std::{mem, ptr};
 
+use corosensei::stack::DefaultStack;
 use tokio::runtime::Handle;
 
 /// A call stays on its thread if this much stack is left. Unoptimised code needs several times as much.
@@ -38,19 +40,24 @@ impl Lent {
     }
 }
 
-/// Runs a call on this thread if it can, and otherwise on a new one. Returns `None` if it panicked there.
+/// Runs a call on this thread if it can, and otherwise as [`on_new_thread`] does.
 pub fn on_capable_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
     if has_thread_locals() && has_stack() { Some(call()) } else { on_new_thread(call) }
 }
 
-/// Runs a call on a new thread, for a caller that knows its own stack to be too small. Returns `None` if it panicked there.
+/// Runs a call on a new thread, for a caller that knows its own stack to be too small. Returns `None` if it panicked there,
+/// or if there is no memory for a stack.
 pub fn on_new_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
     let mut call = Some(call);
     let mut result = None;
     let mut run = || result = call.take().map(|call| call());
-    // Without a new thread, this one is the only chance.
     if lend_to_new_thread(&mut run).is_none() {
-        run();
+        match DefaultStack::new(NEW_STACK) {
+            Ok(stack) => corosensei::on_stack(stack, run),
+            Err(error) => {
+                crate::log::or_standard_error(|| tracing::error!("cannot allocate a stack: {error}"))
+            }
+        }
     }
     result
 }

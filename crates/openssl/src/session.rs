@@ -15,8 +15,11 @@ use protocol::search::SearchKeys;
 use crate::error::OperationError;
 use crate::setup::Setup;
 
-/// The label of generated keys. OpenSSL has no way to choose one.
-const LABEL: &str = "openssl";
+/// The label of a generated private key. OpenSSL has no way to choose one.
+const PRIVATE_LABEL: &str = "openssl";
+
+/// Java's key store cannot return a key whose label another key has, too.
+const PUBLIC_LABEL: &str = "openssl.pub";
 
 static SESSION: ProcessLocal<Session> = ProcessLocal::empty();
 
@@ -69,18 +72,18 @@ impl Session {
 
     /// Generates an RSA key pair as token keys, and returns a reference to the private key.
     pub(crate) fn generate_rsa(&self, bits: u32, exponent: u32) -> Result<Reference, OperationError> {
-        let template = |flags| {
+        let template = |label: &str, flags| {
             let flags = Flags { destroyable: true, ..flags };
             KeyTemplate {
-                label: LABEL.to_owned(),
+                label: label.to_owned(),
                 id: String::new(),
                 flags,
                 extractable: true,
                 lifetime: Lifetime::Token,
             }
         };
-        let public = template(Flags { verify: true, ..Flags::default() });
-        let private = template(Flags { sign: true, ..Flags::default() });
+        let public = template(PUBLIC_LABEL, Flags { verify: true, ..Flags::default() });
+        let private = template(PRIVATE_LABEL, Flags { sign: true, ..Flags::default() });
         let spec = KeySpec::RsaWithExponent { bits, exponent };
         self.log_in()?;
         let [_, key] = self.client.generate_key_pair(spec, public.into(), private.into())?;

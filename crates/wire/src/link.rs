@@ -1,8 +1,8 @@
 //! A client's connection to one HSM.
 
-use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
+use std::{io, thread};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -10,6 +10,7 @@ use rustls::pki_types::{IpAddr, Ipv4Addr, ServerName};
 use rustls::{AlertDescription, ClientConfig};
 use serde::de::DeserializeOwned;
 use tokio::net::TcpStream;
+use tokio::sync::oneshot;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
@@ -236,8 +237,23 @@ impl Link {
 
 async fn connect(address: &Address) -> io::Result<TcpStream> {
     match address {
-        Address::Named(host, port) => TcpStream::connect((host.as_str(), *port)).await,
+        Address::Named(host, port) => TcpStream::connect(resolve(host, *port).await?.as_slice()).await,
         Address::Socket(socket) => TcpStream::connect(socket).await,
+    }
+}
+
+/// Looks a name up on a thread of its own, or else on this one. Tokio's resolver panics in a process that may start no thread.
+async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
+    if let Ok(address) = host.parse() {
+        return Ok(vec![SocketAddr::new(address, port)]);
+    }
+    let name = (host.to_owned(), port);
+    let look_up = move || name.to_socket_addrs().map(Vec::from_iter);
+    let (sender, receiver) = oneshot::channel();
+    let on_thread = look_up.clone();
+    match thread::Builder::new().spawn(move || drop(sender.send(on_thread()))) {
+        Ok(_) => receiver.await.map_err(io::Error::other)?,
+        Err(_) => look_up(),
     }
 }
 
