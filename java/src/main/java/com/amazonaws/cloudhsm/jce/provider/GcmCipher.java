@@ -8,6 +8,7 @@ import java.security.spec.AlgorithmParameterSpec;
 import java.util.Map;
 import javax.crypto.AEADBadTagException;
 import javax.crypto.BadPaddingException;
+import javax.crypto.IllegalBlockSizeException;
 import javax.crypto.spec.GCMParameterSpec;
 
 /**
@@ -79,6 +80,23 @@ final class GcmCipher extends HsmCipher {
   @Override
   BadPaddingException badCiphertext(String reason) {
     return new AEADBadTagException("Tag mismatch");
+  }
+
+  /**
+   * {@code CipherOutputStream.close} discards a checked exception, and would leave an empty file
+   * where the JDK's cipher succeeds. So a message that came in parts gets an unchecked one.
+   */
+  @Override
+  IllegalBlockSizeException badLength(RejectedException rejected, boolean isStreamed) {
+    RejectedException tooLong =
+        new RejectedException(
+            rejected.kind(),
+            "AES-GCM takes about 16,000 bytes; split the data, or use AES/CTR: "
+                + rejected.reason());
+    if (isStreamed) {
+      throw tooLong;
+    }
+    return super.badLength(tooLong, false);
   }
 
   @Override

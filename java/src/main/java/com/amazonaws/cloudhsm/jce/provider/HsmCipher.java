@@ -96,6 +96,13 @@ abstract class HsmCipher extends CipherSpi {
     return new BadPaddingException(reason);
   }
 
+  /**
+   * Returns the exception for input of a wrong length, which may all have come by {@code update}.
+   */
+  IllegalBlockSizeException badLength(RejectedException rejected, boolean isStreamed) {
+    return rejected.as(IllegalBlockSizeException::new);
+  }
+
   /** Starts a new message. */
   void reset() {
     pending.clear();
@@ -285,7 +292,7 @@ abstract class HsmCipher extends CipherSpi {
       reset();
       if (e instanceof RejectedException rejected
           && rejected.kind() == RejectedException.Kind.DATA_LENGTH) {
-        throw rejected.as(IllegalBlockSizeException::new);
+        throw badLength(rejected, length == 0);
       }
       if (e instanceof RejectedException rejected
           && rejected.kind() == RejectedException.Kind.BAD_CIPHERTEXT) {

@@ -19,10 +19,12 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.amazonaws.cloudhsm.jce.jni.exception.InternalException;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttribute;
 import com.amazonaws.cloudhsm.jce.provider.spec.GCMUnwrapKeySpec;
 import com.amazonaws.cloudhsm.jce.provider.spec.OAEPUnwrapKeySpec;
 import java.io.ByteArrayOutputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.security.InvalidAlgorithmParameterException;
 import java.security.InvalidKeyException;
@@ -42,6 +44,7 @@ import java.util.stream.Stream;
 import javax.crypto.AEADBadTagException;
 import javax.crypto.BadPaddingException;
 import javax.crypto.Cipher;
+import javax.crypto.CipherOutputStream;
 import javax.crypto.IllegalBlockSizeException;
 import javax.crypto.SecretKey;
 import javax.crypto.ShortBufferException;
@@ -143,6 +146,28 @@ class CipherTest {
     assertThrows(
         InvalidAlgorithmParameterException.class,
         () -> cipher(name, Cipher.ENCRYPT_MODE, key, new GCMParameterSpec(96, bytes(12))));
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 16_000, 16_001, 16_400, 65_000, 1_000_000})
+  void gcmStreamsWriteEverythingOrThrow(int length) throws Exception {
+    String name = "AES/GCM/NoPadding";
+    SecretKey software = softwareKey("AES");
+    SecretKey key = imported(software);
+    GCMParameterSpec spec = new GCMParameterSpec(128, bytes(12));
+    byte[] ciphertext = cipher(name, Cipher.ENCRYPT_MODE, software, spec).doFinal(bytes(length));
+    for (int mode : new int[] {Cipher.ENCRYPT_MODE, Cipher.DECRYPT_MODE}) {
+      boolean encrypts = mode == Cipher.ENCRYPT_MODE;
+      ByteArrayOutputStream file = new ByteArrayOutputStream();
+      try (OutputStream stream = new CipherOutputStream(file, cipher(name, mode, key, spec))) {
+        stream.write(encrypts ? bytes(length) : ciphertext);
+      } catch (InternalException e) {
+        assertTrue(length > 16_000, e::toString);
+        assertTrue(!encrypts || e.getMessage().contains("16,000 bytes"), e::toString);
+        continue;
+      }
+      assertEquals(encrypts ? ciphertext.length : length, file.size());
+    }
   }
 
   static Stream<String> oaepPaddings() {
