@@ -2,6 +2,7 @@ package com.amazonaws.cloudhsm.jce.provider;
 
 import com.amazonaws.cloudhsm.jce.jni.exception.ProviderException;
 import com.amazonaws.cloudhsm.jce.jni.exception.ProviderInitializationException;
+import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttribute;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttributesMap;
 import com.amazonaws.cloudhsm.jce.provider.attributes.ObjectClassType;
 import java.io.IOException;
@@ -16,6 +17,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Supplier;
 import javax.crypto.SecretKey;
 
 /**
@@ -125,16 +127,16 @@ final class Cluster {
 
   HsmKey unwrap(HsmKey key, Object mechanism, Ciphertext ciphertext, Template template) {
     Object wrapped = Map.of("bytes", ciphertext.bytes(), "iv", ciphertext.iv());
-    return create(
-        "Unwrap",
-        Map.of("key", key.reference(), "mechanism", mechanism, "wrapped", wrapped),
-        template);
+    Map<String, Object> arguments =
+        Map.of("key", key.reference(), "mechanism", mechanism, "wrapped", wrapped);
+    return needing(KeyAttribute.UNWRAP, key, () -> create("Unwrap", arguments, template));
   }
 
   SecretKey derive(HsmKey key, Object derivation, int length, Template template) {
     Map<String, Object> arguments =
         Map.of("key", key.reference(), "derivation", derivation, "length", length);
-    return (SecretKey) create("Derive", arguments, template);
+    return (SecretKey)
+        needing(KeyAttribute.DERIVE, key, () -> create("Derive", arguments, template));
   }
 
   /** Returns the keys that the user owns or shares, and that match all criteria. */
@@ -162,25 +164,36 @@ final class Cluster {
 
   Ciphertext wrap(HsmKey key, Object mechanism, HsmKey target) {
     return Ciphertext.of(
-        use(key, "Wrap", Map.of("mechanism", mechanism, "target", target.reference())));
+        use(
+            key,
+            KeyAttribute.WRAP,
+            "Wrap",
+            Map.of("mechanism", mechanism, "target", target.reference())));
   }
 
   /** Returns a signature or a MAC. */
   byte[] sign(HsmKey key, Object algorithm, byte[] data) {
-    return (byte[]) use(key, "Sign", Map.of("algorithm", algorithm, "data", data));
+    return (byte[])
+        use(key, KeyAttribute.SIGN, "Sign", Map.of("algorithm", algorithm, "data", data));
   }
 
   boolean verify(HsmKey key, Object algorithm, byte[] data, byte[] signature) {
     return (Boolean)
-        use(key, "Verify", Map.of("algorithm", algorithm, "data", data, "signature", signature));
+        use(
+            key,
+            KeyAttribute.VERIFY,
+            "Verify",
+            Map.of("algorithm", algorithm, "data", data, "signature", signature));
   }
 
   Ciphertext encrypt(HsmKey key, Object algorithm, byte[] data) {
-    return Ciphertext.of(use(key, "Encrypt", Map.of("algorithm", algorithm, "data", data)));
+    return Ciphertext.of(
+        use(key, KeyAttribute.ENCRYPT, "Encrypt", Map.of("algorithm", algorithm, "data", data)));
   }
 
   byte[] decrypt(HsmKey key, Object algorithm, byte[] data) {
-    return (byte[]) use(key, "Decrypt", Map.of("algorithm", algorithm, "data", data));
+    return (byte[])
+        use(key, KeyAttribute.DECRYPT, "Decrypt", Map.of("algorithm", algorithm, "data", data));
   }
 
   private HsmKey create(String creation, Map<String, Object> arguments, Template template) {
@@ -208,8 +221,21 @@ final class Cluster {
     };
   }
 
-  private Object use(HsmKey key, String operation, Map<String, Object> arguments) {
-    return use(key, Map.of(operation, arguments));
+  private Object use(
+      HsmKey key, KeyAttribute use, String operation, Map<String, Object> arguments) {
+    return needing(use, key, () -> use(key, Map.of(operation, arguments)));
+  }
+
+  /** Runs an operation. If it is rejected because the key may not be used so, says that. */
+  private static <T> T needing(KeyAttribute use, HsmKey key, Supplier<T> operation) {
+    try {
+      return operation.get();
+    } catch (RejectedException e) {
+      if (e.kind() == RejectedException.Kind.INVALID_REQUEST) {
+        key.requireUse(use);
+      }
+      throw e;
+    }
   }
 
   private Object use(HsmKey key, Object operation) {

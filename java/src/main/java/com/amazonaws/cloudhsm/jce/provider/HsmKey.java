@@ -1,11 +1,13 @@
 package com.amazonaws.cloudhsm.jce.provider;
 
+import com.amazonaws.cloudhsm.jce.jni.exception.KeyUsageException;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttribute;
 import java.io.IOException;
 import java.io.NotSerializableException;
 import java.io.ObjectOutputStream;
 import java.security.InvalidKeyException;
 import java.security.Key;
+import java.security.PrivateKey;
 import javax.security.auth.DestroyFailedException;
 import javax.security.auth.Destroyable;
 
@@ -49,8 +51,14 @@ abstract class HsmKey implements Key, Destroyable {
     }
     try {
       // The owner may have allowed the use since the attributes were read.
-      if (!hsmKey.info.isSet(use) && !hsmKey.refresh().isSet(use)) {
-        throw new InvalidKeyException("The key's attribute " + use + " is not true");
+      if (!hsmKey.info.isSet(use)) {
+        hsmKey.requireUse(use);
+      }
+    } catch (KeyUsageException e) {
+      // A provider of the JDK has refused a private key before, and the JCA would report only that.
+      // So the operation fails instead.
+      if (!(key instanceof PrivateKey && Jdk.isChoosingProvider())) {
+        throw new InvalidKeyException(e.getMessage(), e);
       }
     } catch (RejectedException e) {
       throw e.as(InvalidKeyException::new);
@@ -115,6 +123,13 @@ abstract class HsmKey implements Key, Destroyable {
   KeyInfo refresh() {
     info = cluster.describe(this);
     return info;
+  }
+
+  /** Reads the attributes again, and throws a {@link KeyUsageException} if they forbid a use. */
+  void requireUse(KeyAttribute use) {
+    if (!refresh().isSet(use)) {
+      throw new KeyUsageException("The key's attribute " + use + " is not true: " + this);
+    }
   }
 
   void persist() {

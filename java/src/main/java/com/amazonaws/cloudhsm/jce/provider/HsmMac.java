@@ -44,7 +44,9 @@ final class HsmMac extends MacSpi {
     if (parameters != null) {
       throw new InvalidAlgorithmParameterException("A MAC takes no parameters");
     }
-    this.key = HsmKey.of(cluster, key, keyAlgorithm, KeyAttribute.SIGN);
+    // HMAC takes an AES key, too.
+    boolean isAes = HsmKey.of(cluster, key).info().algorithm() == KeyAlgorithm.AES;
+    this.key = HsmKey.of(cluster, key, isAes ? KeyAlgorithm.AES : keyAlgorithm, KeyAttribute.SIGN);
     message.clear();
   }
 

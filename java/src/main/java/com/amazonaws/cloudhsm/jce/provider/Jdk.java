@@ -30,6 +30,28 @@ final class Jdk {
         });
   }
 
+  /** Returns whether the JCA is offering a key to each provider, because the caller named none. */
+  static boolean isChoosingProvider() {
+    return StackWalker.getInstance()
+        .walk(
+            frames ->
+                frames.anyMatch(
+                    frame ->
+                        frame.getClassName().startsWith("java")
+                            && frame.getMethodName().equals("chooseProvider")));
+  }
+
+  /** Returns whether the caller is keytool's main function, which imports certificates itself. */
+  static boolean isKeytoolImporting() {
+    return StackWalker.getInstance()
+        .walk(
+            frames ->
+                frames
+                    .filter(frame -> frame.getClassName().equals("sun.security.tools.keytool.Main"))
+                    .limit(1)
+                    .anyMatch(frame -> frame.getMethodName().equals("doCommands")));
+  }
+
   /** Returns the result of a call that cannot fail on a complete JDK. */
   static <T> T get(Call<T> call) {
     try {
