@@ -29,8 +29,26 @@ keytool -keystore store.p12 -storepass changeit -exportcert -alias 4341 -rfc -fi
 openssl req -in release.csr -verify -noout 2>&1 | grep 'verify OK'
 openssl verify -CAfile ca.crt release.crt
 
+# fails_with PATTERN ARGUMENT...
+fails_with() { ! keytool "${hsms[@]}" "${@:2}" >output 2>&1 </dev/null && grep "$1" output; }
+
+# What would have no effect fails.
+cloudhsm-cli key generate-asymmetric-pair ec --curve prime256v1 --public-label Cli.pub --private-label Cli
+fails_with 'Cli has no public key' -importcert -noprompt -alias Cli -file ca.crt
+for alias in Cli.pub Data; do fails_with 'already exists' -importcert -noprompt -alias $alias -file ca.crt; done
+fails_with 'does not delete keys' -delete -alias Release
+keytool "${hsms[@]}" -list >entries
+grep '^Cli, .*PrivateKeyEntry' entries
+grep '^Data, .*SecretKeyEntry' entries
+[ "$(grep --count trustedCertEntry entries)" -eq 0 ]
+
 jar --create --file app.jar ca.crt
 jarsigner "${hsms[@]}" app.jar Release
 jarsigner -verify -verbose -certs app.jar >verified
 grep 'jar verified' verified
 grep 'CN=ca' verified
+
+# The certificates of a deleted key stay until they are deleted, too.
+cloudhsm-cli key delete --filter attr.label=Release
+fails_with 'already exists' -importcert -alias Release -file release.crt
+keytool "${hsms[@]}" -delete -alias Release

@@ -2,6 +2,7 @@ package com.amazonaws.cloudhsm.jce.provider;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -11,6 +12,7 @@ import java.security.KeyStoreException;
 import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
 import java.security.PublicKey;
+import java.security.UnrecoverableKeyException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.interfaces.ECKey;
@@ -31,22 +33,39 @@ import java.util.List;
  * hexadecimal. Entries with other aliases are kept, but not shown.
  */
 final class CertificateFile {
-  private final KeyStore file = Jdk.get(() -> KeyStore.getInstance("PKCS12", "SUN"));
+  /** The password of a file that has none. With null, the JDK skips encrypted certificates. */
+  private static final char[] NO_PASSWORD = {};
+
+  private final KeyStore file;
   private final char[] password;
+
+  /** Whether the file has a password that was not given. The keys can still be used. */
+  private final boolean isLocked;
 
   /** Reads a file, or starts an empty one if the stream is null. */
   CertificateFile(InputStream stream, char[] password)
       throws IOException, NoSuchAlgorithmException, CertificateException {
-    this.password = password == null ? new char[0] : password.clone();
-    file.load(stream, password);
+    this.password = password == null ? NO_PASSWORD : password.clone();
+    byte[] bytes = stream == null ? null : stream.readAllBytes();
+    KeyStore opened = null;
+    try {
+      opened = read(bytes, this.password);
+    } catch (IOException e) {
+      if (!(e.getCause() instanceof UnrecoverableKeyException)) {
+        throw e;
+      }
+    }
+    // As in the JDK, a file with a password opens without it, and a file without one with any.
+    isLocked = opened == null && password == null;
+    file = opened != null ? opened : read(bytes, isLocked ? null : NO_PASSWORD);
   }
 
   void store(OutputStream stream, char[] password)
       throws IOException, NoSuchAlgorithmException, CertificateException {
     try {
-      file.store(stream, password == null ? this.password : password);
+      unlocked().store(stream, password == null ? NO_PASSWORD : password);
     } catch (KeyStoreException e) {
-      throw new IOException(e);
+      throw new IOException(e.getMessage(), e);
     }
   }
 
@@ -54,6 +73,8 @@ final class CertificateFile {
     return Collections.list(Jdk.get(file::aliases)).stream()
         .filter(alias -> alias.matches("(?:[0-9a-f]{2})++"))
         .map(alias -> new String(HexFormat.of().parseHex(alias), UTF_8))
+        // An alias such as "ca" is hexadecimal, but not UTF-8.
+        .filter(this::contains)
         .toList();
   }
 
@@ -78,20 +99,36 @@ final class CertificateFile {
   }
 
   void setTrustedCertificate(String label, Certificate certificate) throws KeyStoreException {
-    file.setCertificateEntry(alias(label), certificate);
+    unlocked().setCertificateEntry(alias(label), certificate);
   }
 
   /** Stores a chain. PKCS #12 needs a private key for that, so it gets a worthless placeholder. */
   void setChain(String label, Certificate[] chain, char[] password) throws KeyStoreException {
-    file.setKeyEntry(
-        alias(label),
-        placeholder(chain[0].getPublicKey()),
-        password == null ? this.password : password,
-        chain);
+    unlocked()
+        .setKeyEntry(
+            alias(label),
+            placeholder(chain[0].getPublicKey()),
+            password == null ? this.password : password,
+            chain);
   }
 
   void delete(String label) throws KeyStoreException {
-    file.deleteEntry(alias(label));
+    unlocked().deleteEntry(alias(label));
+  }
+
+  private static KeyStore read(byte[] bytes, char[] password)
+      throws IOException, NoSuchAlgorithmException, CertificateException {
+    KeyStore file = Jdk.get(() -> KeyStore.getInstance("PKCS12", "SUN"));
+    file.load(bytes == null ? null : new ByteArrayInputStream(bytes), password);
+    return file;
+  }
+
+  private KeyStore unlocked() throws KeyStoreException {
+    if (isLocked) {
+      throw new KeyStoreException(
+          "The key store was loaded without its password, so its certificates would be lost");
+    }
+    return file;
   }
 
   private static String alias(String label) {

@@ -16,6 +16,7 @@ import java.security.KeyStoreException;
 import java.security.KeyStoreSpi;
 import java.security.NoSuchAlgorithmException;
 import java.security.PrivateKey;
+import java.security.PublicKey;
 import java.security.UnrecoverableKeyException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
@@ -24,13 +25,15 @@ import java.util.Collections;
 import java.util.Date;
 import java.util.Enumeration;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import javax.crypto.SecretKey;
+import javax.security.auth.DestroyFailedException;
 
 /**
  * A key store whose keys are in the HSMs, and whose certificates are in a local file. An alias is a
@@ -40,7 +43,7 @@ final class HsmKeyStore extends KeyStoreSpi {
   private final Cluster cluster;
 
   /** The keys that were set, by label. The next {@code store} makes them token keys. */
-  private final Map<String, HsmKey> unstored = new LinkedHashMap<>();
+  private final Map<String, HsmKey> unstored = new ConcurrentHashMap<>();
 
   private volatile CertificateFile certificates;
 
@@ -74,7 +77,13 @@ final class HsmKeyStore extends KeyStoreSpi {
 
   @Override
   public Key engineGetKey(String alias, char[] password) throws UnrecoverableKeyException {
-    return single(labeled(alias));
+    List<HsmKey> keys = labeled(alias);
+    if (keys.size() > 1) {
+      throw new UnrecoverableKeyException(ambiguity(alias, keys));
+    }
+    // The object that was set, so that store knows if the application destroys it.
+    HsmKey set = unstored.get(alias);
+    return set != null && keys.contains(set) ? set : single(keys);
   }
 
   @Override
@@ -99,6 +108,7 @@ final class HsmKeyStore extends KeyStoreSpi {
   @Override
   public synchronized void engineSetKeyEntry(
       String alias, Key key, char[] password, Certificate[] chain) throws KeyStoreException {
+    requireAlias(alias);
     if (certificates.isTrustedCertificate(alias)) {
       throw new KeyStoreException("A trusted certificate has the alias " + alias);
     }
@@ -106,14 +116,11 @@ final class HsmKeyStore extends KeyStoreSpi {
       throw new KeyStoreException("Only X.509 certificates can be stored");
     }
     try {
-      HsmKey hsmKey =
-          key instanceof HsmKey
-              ? requireLabel(HsmKey.of(cluster, key), alias)
-              : importKey(key, alias);
-      if (chain != null && chain.length > 0) {
-        certificates.setChain(alias, chain, password);
+      if (key instanceof HsmKey) {
+        setKey(alias, requireLabel(HsmKey.of(cluster, key), alias), password, chain);
+      } else {
+        setImportedKey(alias, importKey(key, alias), password, chain);
       }
-      unstored.put(alias, hsmKey);
     } catch (InvalidKeyException | AddAttributeException e) {
       throw new KeyStoreException(e.getMessage(), e);
     } catch (RejectedException e) {
@@ -164,16 +171,43 @@ final class HsmKeyStore extends KeyStoreSpi {
     throw new KeyStoreException("The key " + alias + " has no certificate chain; use getKey");
   }
 
+  /** The inherited method calls every key without a certificate a secret key. */
+  @Override
+  public boolean engineEntryInstanceOf(String alias, Class<? extends KeyStore.Entry> entryClass) {
+    if (entryClass == KeyStore.TrustedCertificateEntry.class) {
+      // For any other alias, keytool would import nothing and succeed. Now it finds the alias
+      // taken.
+      return engineIsCertificateEntry(alias) || Jdk.isKeytoolImporting();
+    }
+    if (engineIsCertificateEntry(alias)) {
+      return false;
+    }
+    Stream<HsmKey> keys = labeled(alias).stream();
+    return entryClass == KeyStore.PrivateKeyEntry.class
+        ? keys.anyMatch(PrivateKey.class::isInstance)
+        : entryClass == KeyStore.SecretKeyEntry.class && keys.anyMatch(SecretKey.class::isInstance);
+  }
+
+  /** Unlike the JDK's key stores, AWS's replaces no certificate. */
   @Override
   public synchronized void engineSetCertificateEntry(String alias, Certificate certificate)
       throws KeyStoreException {
+    requireAlias(alias);
+    if (certificates.contains(alias)) {
+      throw new KeyStoreException("A certificate has the alias " + alias + "; delete it first");
+    }
+    // Certificates need no login.
+    if (cluster.isLoggedIn() && engineIsKeyEntry(alias)) {
+      throw new KeyStoreException(
+          "A key has the alias " + alias + "; use setKeyEntry for its chain");
+    }
     certificates.setTrustedCertificate(alias, certificate);
   }
 
   /** Deletes certificates. Only {@code destroy} deletes a key. */
   @Override
   public synchronized void engineDeleteEntry(String alias) throws KeyStoreException {
-    if (!certificates.contains(alias) && engineIsKeyEntry(alias)) {
+    if (engineIsKeyEntry(alias)) {
       throw new KeyStoreException("The key store does not delete keys; use destroy() on " + alias);
     }
     certificates.delete(alias);
@@ -213,19 +247,20 @@ final class HsmKeyStore extends KeyStoreSpi {
         .orElse(null);
   }
 
-  /** Makes the keys that were set token keys, and then writes the file, if there is a stream. */
+  /**
+   * Writes the file, if there is a stream, and makes the keys that were set token keys. That cannot
+   * be undone, so it comes last. The caller has also emptied the previous file already.
+   */
   @Override
   public synchronized void engineStore(OutputStream stream, char[] password)
       throws IOException, NoSuchAlgorithmException, CertificateException {
-    try {
-      unstored.values().stream().filter(key -> !key.isDestroyed()).forEach(HsmKey::persist);
-    } catch (RejectedException e) {
-      throw e.as(IOException::new);
-    }
-    unstored.clear();
     if (stream != null) {
       certificates.store(stream, password);
     }
+    unstored.values().removeIf(HsmKey::isDestroyed);
+    forEachUnstored(HsmKey::refresh);
+    forEachUnstored(HsmKey::persist);
+    unstored.clear();
   }
 
   @Override
@@ -244,6 +279,64 @@ final class HsmKeyStore extends KeyStoreSpi {
     cluster.find(Map.of()).forEach(key -> aliases.add(key.info().label()));
     aliases.remove("");
     return aliases;
+  }
+
+  /** JSSE gets the key of every alias, so the message must say which one is at fault. */
+  private static String ambiguity(String label, List<HsmKey> keys) {
+    boolean isPair =
+        keys.size() == 2 && keys.stream().filter(PublicKey.class::isInstance).count() == 1;
+    return "Expected one key, but %d match the label \"%s\". Give %s: cloudhsm-cli key set-attribute --filter %s --name label --value NEW_LABEL"
+        .formatted(
+            keys.size(),
+            label,
+            isPair ? "the public key another label" : "each key its own label",
+            isPair
+                ? "'attr.label=" + label + "' attr.class=public-key"
+                : "key-reference=REFERENCE");
+  }
+
+  private void forEachUnstored(Consumer<HsmKey> action) throws IOException {
+    for (Map.Entry<String, HsmKey> entry : unstored.entrySet()) {
+      try {
+        action.accept(entry.getValue());
+      } catch (RejectedException e) {
+        throw e.as(
+            reason -> new IOException("Cannot store the key " + entry.getKey() + ": " + reason));
+      }
+    }
+  }
+
+  private void setKey(String alias, HsmKey key, char[] password, Certificate[] chain)
+      throws KeyStoreException {
+    if (chain != null && chain.length > 0 && !(key instanceof SecretKey)) {
+      certificates.setChain(alias, chain, password);
+    } else if (certificates.contains(alias)) {
+      // The chain of an earlier key with this label.
+      certificates.delete(alias);
+    }
+    unstored.put(alias, key);
+  }
+
+  /** Sets a key that this call has imported. If that fails, the key must not keep the label. */
+  private void setImportedKey(String alias, HsmKey key, char[] password, Certificate[] chain)
+      throws KeyStoreException {
+    try {
+      setKey(alias, key, password, chain);
+    } catch (KeyStoreException | RuntimeException e) {
+      try {
+        key.destroy();
+      } catch (DestroyFailedException | RuntimeException failure) {
+        e.addSuppressed(failure);
+      }
+      throw e;
+    }
+  }
+
+  /** The empty label is that of all keys without one, so it is not listed. */
+  private static void requireAlias(String alias) throws KeyStoreException {
+    if (alias.isEmpty()) {
+      throw new KeyStoreException("An alias must not be empty");
+    }
   }
 
   private static HsmKey requireLabel(HsmKey key, String alias) throws KeyStoreException {

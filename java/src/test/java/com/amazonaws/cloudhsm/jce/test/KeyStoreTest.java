@@ -26,6 +26,7 @@ import com.amazonaws.cloudhsm.jce.provider.attributes.ObjectClassType;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -35,6 +36,7 @@ import java.security.Key;
 import java.security.KeyPair;
 import java.security.KeyStore;
 import java.security.KeyStoreException;
+import java.security.PrivateKey;
 import java.security.Security;
 import java.security.UnrecoverableKeyException;
 import java.security.cert.Certificate;
@@ -43,6 +45,7 @@ import java.security.interfaces.RSAPrivateCrtKey;
 import java.security.interfaces.RSAPrivateKey;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.FutureTask;
 import javax.crypto.SecretKey;
@@ -96,6 +99,57 @@ class KeyStoreTest {
     assertThrows(KeyStoreException.class, () -> store.setKeyEntry("other", key, null, null));
     generateAes(HSM, KeyAttribute.LABEL, "Runbook");
     assertThrows(UnrecoverableKeyException.class, () -> store.getKey("Runbook", null));
+  }
+
+  @Test
+  void aPairWithOneLabelStopsJsseUntilTheRemedyIsFollowed() throws Exception {
+    run(
+        "cloudhsm-cli key generate-asymmetric-pair ec --curve prime256v1 --public-label twin"
+            + " --private-label twin");
+    KeyStore store = keyStore(logIn(new CloudHsmProvider()));
+    KeyManagerFactory factory = KeyManagerFactory.getInstance("SunX509");
+    String message =
+        assertThrows(UnrecoverableKeyException.class, () -> factory.init(store, null)).getMessage();
+    assertTrue(message.contains("2 match the label \"twin\""), message);
+    run(new byte[0], "sh", "-c", message.substring(message.indexOf("cloudhsm-cli")));
+    factory.init(store, null);
+    assertInstanceOf(PrivateKey.class, store.getKey("twin", null));
+  }
+
+  @Test
+  void aMissingPasswordLosesNoCertificate() throws Exception {
+    Certificate certificate = selfSigned("EC").getCertificate();
+    // Certificates need no login.
+    KeyStore store = keyStore(new CloudHsmProvider());
+    store.load(null, PASSWORD);
+    store.setCertificateEntry("ca", certificate);
+    ByteArrayOutputStream open = new ByteArrayOutputStream();
+    store.store(open, null);
+    ByteArrayOutputStream locked = new ByteArrayOutputStream();
+    store.store(locked, PASSWORD);
+    for (char[] password : new char[][] {null, PASSWORD}) {
+      store.load(new ByteArrayInputStream(open.toByteArray()), password);
+      assertEquals(certificate, store.getCertificate("ca"));
+    }
+    store.load(new ByteArrayInputStream(locked.toByteArray()), null);
+    assertThrows(KeyStoreException.class, () -> store.setCertificateEntry("other", certificate));
+    assertThrows(IOException.class, () -> store.store(open, PASSWORD));
+  }
+
+  @Test
+  void aFailedStoreMakesNoTokenKey() throws Exception {
+    KeyStoreWithAttributes store = keyStore(logIn(new CloudHsmProvider()));
+    for (String alias : List.of("unstored 1", "unstored 2", "unstored 3")) {
+      store.setKeyEntry(alias, softwareKey("AES"), null, null);
+    }
+    OutputStream closed = OutputStream.nullOutputStream();
+    closed.close();
+    assertThrows(IOException.class, () -> store.store(closed, PASSWORD));
+    ((SecretKey) store.getKey(attributes(KeyAttribute.LABEL, "unstored 2"))).destroy();
+    String message = assertThrows(IOException.class, () -> store.store(null, null)).getMessage();
+    assertTrue(message.contains("unstored 2"), message);
+    assertFalse(
+        keyStore(HSM).containsAlias("unstored 1") || keyStore(HSM).containsAlias("unstored 3"));
   }
 
   @Test
