@@ -51,7 +51,10 @@ fn object(session: &Session, verb: &str, label: &str) -> Result<ObjectHandle, Er
     let label = Label(label.into());
     let token = Token(verb != "import-for-session");
     match verb {
-        "find" => session.find_objects(&[label])?.pop().ok_or(Error::InvalidValue),
+        "find" => session.find_objects(&[label])?.first().copied().ok_or(Error::InvalidValue),
+        "find-for-session" => {
+            session.find_objects(&[label, Token(false)])?.first().copied().ok_or(Error::InvalidValue)
+        }
         "generate" => session.generate_key(&Mechanism::AesKeyGen, &[label, token, ValueLen(32.into())]),
         "certify" => session.create_object(&[
             label,
@@ -65,6 +68,7 @@ fn object(session: &Session, verb: &str, label: &str) -> Result<ObjectHandle, Er
             token,
             Class(ObjectClass::SECRET_KEY),
             Attribute::KeyType(KeyType::AES),
+            Attribute::Sign(true),
             Value(vec![7; 16]),
         ]),
     }
@@ -129,6 +133,31 @@ fn a_reassigned_handle_never_refers_to_the_new_key() {
     second.expect("generate b, import same");
     first.expect("close, sign a: KeyHandleInvalid, destroy a: ObjectHandleInvalid, find b, sign b, sign a: KeyHandleInvalid");
     second.expect("find b, find same");
+}
+
+#[test]
+fn a_search_omits_the_session_keys_that_are_lost() {
+    for find in ["find", "find-for-session"] {
+        for restarts in [true, false] {
+            let (cluster, mut hsms) = start_separately(2, None);
+            let mut program = Application::on(&cluster);
+            program.expect(&format!("import-for-session s, import-for-session t, {find} s, sign s"));
+            hsms.remove(0).kill();
+            hsms.extend(restarts.then(|| cluster.run_hsm(0)));
+            program.expect(&format!("{find} t: none, import-for-session s, {find} s, sign s"));
+        }
+    }
+}
+
+#[test]
+fn a_search_returns_the_session_keys_of_a_silent_hsm_last() {
+    let (cluster, hsms) = start_separately(2, None);
+    let mut program = Application::on(&cluster);
+    program.expect("import-for-session s, import-for-session t");
+    hsms[0].signal("-STOP");
+    program.expect("find t, import-for-session s, find s, sign s");
+    hsms[0].signal("-CONT");
+    program.expect("sign t");
 }
 
 #[test]

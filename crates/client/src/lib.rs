@@ -47,7 +47,7 @@ pub mod tokens;
 pub mod transport;
 mod usage;
 
-pub use connection::{Connection, Coverage, Key};
+pub use connection::{Connection, Coverage, Key, Presence};
 #[expect(deprecated, reason = "it re-exports the earlier name")]
 pub use deprecated::ask;
 pub use error::{Error, Missed};

@@ -6,7 +6,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CK_SLOT_ID, CKR_KEY_FUNCTION_NOT_PERMITTED};
 
 use client::ops::LoadedKey;
-use client::{Client, Key, Restrictions};
+use client::{Client, Key, Presence, Restrictions};
 use files::config::KeyWrapMapping;
 use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::key::Lifetime;
@@ -124,14 +124,25 @@ impl Slot {
                 Err(error) => return Err(error),
             }
         }
-        // A session key whose HSM does not respond is lost with its connection.
-        let session_keys = self.objects().session_keys(|_| true);
-        found.extend(
-            session_keys
-                .into_iter()
-                .filter(|handle| self.object(*handle).is_ok_and(|key| criteria.matches(&key.attributes))),
-        );
+        found.extend(self.find_session_keys(criteria)?);
         Ok(found)
+    }
+
+    /// Returns the matching session keys that are not known to be lost. Those of a silent HSM come last, behind any key that
+    /// has replaced them.
+    fn find_session_keys(&self, criteria: &SearchCriteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
+        let mut found = Vec::new();
+        let handles = self.objects().session_keys(|_| true);
+        for handle in handles {
+            if let Ok(LoadedKey { key, attributes }) = self.object(handle)
+                && criteria.matches(&attributes)
+            {
+                found.push((self.client.run(async |cluster| Ok(cluster.presence(&key).await))?, handle));
+            }
+        }
+        found.retain(|(presence, _)| *presence != Presence::Lost);
+        found.sort_unstable();
+        Ok(found.into_iter().map(|(_, handle)| handle).collect())
     }
 
     /// Returns a key with its cached attributes.

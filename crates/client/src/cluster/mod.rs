@@ -115,7 +115,7 @@ pub struct Cluster {
     /// The only cluster that new connections may lead to.
     pub(crate) pinned: Option<ClusterIdentity>,
     /// Whether the current requests are [uncounted](Self::uncounted).
-    is_uncounted: bool,
+    pub(crate) is_uncounted: bool,
 }
 
 /// The outcome of reconnecting to a server.

@@ -34,6 +34,7 @@ use protocol::{Operation, Refusal};
 pub use change::Coverage;
 pub(crate) use create::Creation;
 pub use keys::Key;
+pub use session_keys::Presence;
 
 /// The cluster as one HSM, for one caller at a time. A [`Client`](crate::Client) has any number of them.
 ///

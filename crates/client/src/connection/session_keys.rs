@@ -1,15 +1,48 @@
-//! The placement of session keys.
+//! The placement and the loss of session keys.
 //!
 //! A session key exists on one HSM only, and an operation with two keys needs an HSM that has both. So all connections of
 //! a client create their session keys on the same member, the *home*. The home moves when it fails to create one.
 
-use super::Connection;
 use super::create::Creation;
 use super::keys::Key;
+use super::{Connection, request_for};
 use crate::Error;
-use protocol::key::KeyHandle;
+use crate::schedule::RetryPolicy;
+use protocol::key::{DescribeKey, KeyHandle};
+
+/// Whether a session key still exists. The variants are ordered from the most usable to the least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Presence {
+    /// Its HSM has it.
+    Present,
+    /// Its HSM is silent, and may come back with it.
+    Unknown,
+    /// Its HSM no longer has it, or is down.
+    Lost,
+}
 
 impl Connection {
+    /// Returns whether a session key still exists. It waits for a silent HSM no longer than the failover timeout.
+    pub async fn presence(&mut self, key: &Key) -> Presence {
+        if self.reaches(key).await
+            && let Ok(describe) = request_for(&[key], DescribeKey { handle: key.handle })
+        {
+            // An injected fault's `after N` denotes the same request whether or not a search matches a session key.
+            self.cluster.is_uncounted = true;
+            let described = self.fail_over(&[key], &describe, RetryPolicy::GiveUp).await;
+            self.cluster.is_uncounted = false;
+            match described {
+                Ok(_) => return Presence::Present,
+                Err(error) if error.is_gone() => return Presence::Lost,
+                Err(_) => {}
+            }
+        }
+        let membership = &self.shared.state().membership;
+        let is_running = |number: &usize| membership.is_up(*number) || membership.is_silent(*number);
+        if key.holders.iter().any(is_running) { Presence::Unknown } else { Presence::Lost }
+    }
+
     /// Creates keys like [`create`](Self::create), but session keys on the home if it can and has the keys `inputs`.
     pub(crate) async fn create_at_home(
         &mut self,
