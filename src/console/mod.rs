@@ -3,6 +3,7 @@
 //! Only this module and the programs write to the standard streams. Printing never fails for the caller: once output
 //! cannot be written, the console returns no more lines, and the session ends as it does at the end of input.
 
+mod brackets;
 mod complete;
 mod diagnostics;
 mod fold;
@@ -17,6 +18,7 @@ mod signals;
 mod stream;
 mod terminal;
 mod tty;
+mod tty_modes;
 mod utf8;
 
 use std::io::{self, IsTerminal, Read, Write};
@@ -62,6 +64,12 @@ pub trait Console {
     /// Prints `prompt` and reads an answer without echo. Echo is turned off first, because a program may answer as soon
     /// as it sees the prompt.
     fn secret(&mut self, prompt: &str) -> Input<Secret>;
+
+    /// Sets the state of the session, which a terminal with line editing shows beside the next command prompt.
+    fn show_state(&mut self, _state: String) {}
+
+    /// Discards the rest of a paste after one of its lines has failed. Only a terminal with line editing does this.
+    fn drop_paste(&mut self) {}
 
     /// Writes text to the session's output. The text need not end with a newline.
     fn print(&mut self, text: &str);

@@ -6,31 +6,35 @@
 use std::collections::VecDeque;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use std::{io, mem, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::process::{Signal, getpgrp, kill_current_process_group};
-use rustix::termios::{
-    InputModes, LocalModes, OptionalActions, SpecialCodeIndex, Termios, tcgetattr, tcgetpgrp, tcgetwinsize,
-    tcsetattr,
-};
+use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcgetwinsize, tcsetattr};
 use signal_hook::consts::SIGCONT;
 use zeroize::Zeroizing;
 
 use super::Screen;
+use super::brackets::{self, PasteFilter};
+use super::tty_modes::TtyPhase;
 use super::utf8::Utf8Decoder;
 
-/// The terminal, held from the start of the program to its end.
+/// The terminal, held from the first call of [`enter`](Self::enter) to the end of the program.
 ///
 /// While the console uses it, the kernel neither echoes nor edits, so that type-ahead stays invisible until its prompt
 /// appears. Output modes are never changed: a newline still returns the cursor to the first column.
 pub(super) struct Tty {
     input: OwnedFd,
     output: OwnedFd,
-    saved: Termios,
+    /// The shell's modes, once this program has changed them.
+    saved: OnceLock<Termios>,
+    filter: Mutex<PasteFilter>,
+    /// Set if the terminal is to mark pastes while this program reads it.
+    wants_brackets: AtomicBool,
+    has_brackets: AtomicBool,
     utf8: Mutex<Utf8Decoder>,
     phase: Mutex<TtyPhase>,
     continued: Arc<AtomicBool>,
@@ -40,55 +44,82 @@ pub(super) struct Tty {
     lost: AtomicBool,
 }
 
-/// The program's current phase, which decides what Ctrl-C does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum TtyPhase {
-    /// No prompt has been shown yet. Ctrl-C ends the program.
-    Starting,
-    /// A prompt is waiting for input. Ctrl-C is read as a byte, and discards the line.
-    Prompting,
-    /// A command is running. Ctrl-C interrupts it.
-    Running,
-    /// A child process, such as a pager, is using the terminal. Ctrl-C is meant for the child.
-    Delegated,
-    /// The terminal has been returned to the shell permanently.
-    Closed,
-}
-
 impl Tty {
-    /// Takes over standard input and output. From now on the kernel echoes nothing.
+    /// Opens standard input and output, and leaves their modes as they are.
     pub(super) fn open() -> io::Result<Self> {
         // Duplicate the descriptors, because the line editor temporarily replaces descriptor 0.
         let input = io::stdin().as_fd().try_clone_to_owned()?;
         let output = io::stdout().as_fd().try_clone_to_owned()?;
-        let saved = tcgetattr(&input)?;
+        // Fail now if this is not a terminal.
+        tcgetattr(&input)?;
         let continued = Arc::default();
         signal_hook::flag::register(SIGCONT, Arc::clone(&continued))?;
-        let tty = Self {
+        Ok(Self {
             input,
             output,
-            saved,
+            saved: OnceLock::new(),
+            filter: Mutex::default(),
+            wants_brackets: AtomicBool::new(false),
+            has_brackets: AtomicBool::new(false),
             utf8: Mutex::default(),
             phase: Mutex::new(TtyPhase::Starting),
             continued,
             sigint_pending: Arc::default(),
             interrupted: AtomicBool::new(false),
             lost: AtomicBool::new(false),
-        };
-        tty.set(&tty.mode(TtyPhase::Starting))?;
-        Ok(tty)
+        })
     }
 
     /// Switches to the terminal modes of `phase`. This has no effect once the terminal is closed.
     pub(super) fn enter(&self, phase: TtyPhase) {
+        if !self.is_held() && self.is_in_background() {
+            // The modes are now those of the shell's own line editor, and must not be saved.
+            self.stop(Signal::TTOU);
+        }
         let mut current = self.lock();
         if *current == TtyPhase::Closed {
             return;
         }
         *current = phase;
-        if self.set(&self.mode(phase)).is_err() {
+        if self.shell_modes().and_then(|shell| self.set(&phase.modes(shell))).is_err() {
             self.lost.store(true, Ordering::SeqCst);
         }
+        self.set_brackets(phase != TtyPhase::Delegated && self.wants_brackets.load(Ordering::SeqCst));
+    }
+
+    /// Returns whether this program has changed the modes. Until then, the input belongs to others.
+    pub(super) fn is_held(&self) -> bool {
+        self.saved.get().is_some()
+    }
+
+    fn shell_modes(&self) -> rustix::io::Result<Termios> {
+        if let Some(saved) = self.saved.get() {
+            return Ok(saved.clone());
+        }
+        tcgetattr(&self.input).map(|modes| self.saved.get_or_init(|| modes).clone())
+    }
+
+    /// Makes the terminal mark pastes from now on, except while another program uses it.
+    pub(super) fn enable_brackets(&self) {
+        let phase = self.lock();
+        self.wants_brackets.store(true, Ordering::SeqCst);
+        self.set_brackets(*phase != TtyPhase::Closed);
+    }
+
+    fn set_brackets(&self, are_on: bool) {
+        if self.has_brackets.swap(are_on, Ordering::SeqCst) != are_on {
+            self.write(if are_on { brackets::ENABLE } else { brackets::DISABLE });
+        }
+    }
+
+    /// Returns whether the end of a marked paste is still to be read.
+    pub(super) fn is_in_paste(&self) -> bool {
+        self.filter().is_open()
+    }
+
+    /// Returns whether the terminal has marked any paste.
+    pub(super) fn has_marked_a_paste(&self) -> bool {
+        self.filter().has_opened()
     }
 
     pub(super) fn phase(&self) -> TtyPhase {
@@ -104,15 +135,16 @@ impl Tty {
 
     /// Restores the shell's modes until the next call of [`enter`](Self::enter).
     pub(super) fn restore(&self) {
-        if !self.is_in_background() {
+        if let Some(saved) = self.saved.get().filter(|_| !self.is_in_background()) {
             // This fails only if the terminal is gone, and then there is nothing to restore.
-            let _ = self.set(&self.saved);
+            let _ = self.set(saved);
+            self.set_brackets(false);
         }
     }
 
     /// Returns whether another process group is in the foreground. The shell has then set its own modes, and changing
     /// them from the background would stop this process with SIGTTOU just as it is about to exit.
-    fn is_in_background(&self) -> bool {
+    pub(super) fn is_in_background(&self) -> bool {
         tcgetpgrp(&self.input).is_ok_and(|foreground| foreground != getpgrp())
     }
 
@@ -136,15 +168,20 @@ impl Tty {
     pub(super) fn suspend(&self) {
         // The shell's prompt needs the shell's modes, so restore them first.
         self.restore();
+        self.stop(Signal::TSTP);
+        self.enter(TtyPhase::Prompting);
+    }
+
+    /// Stops the whole job with this signal, and returns when it runs in the foreground.
+    fn stop(&self, signal: Signal) {
         self.continued.store(false, Ordering::SeqCst);
-        if kill_current_process_group(Signal::TSTP).is_ok() {
+        if kill_current_process_group(signal).is_ok() {
             // The signal may go to another thread, while this one briefly keeps running. Modes set in that interval
             // would end up applying to the shell, so wait for SIGCONT. The wait is bounded because an orphaned process
             // group is never stopped.
             wait_until(|| self.continued.load(Ordering::SeqCst));
             self.await_foreground();
         }
-        self.enter(TtyPhase::Prompting);
     }
 
     /// Waits until this job is in the foreground. `kill %1` also continues a job, but in the background, where setting
@@ -158,6 +195,8 @@ impl Tty {
     /// Records a Ctrl-C that arrived as a signal.
     pub(super) fn interrupt(&self) {
         self.interrupted.store(true, Ordering::SeqCst);
+        // The kernel has flushed its queue, and with it the end of any paste.
+        self.filter().close();
     }
 
     /// Returns whether [`interrupt`](Self::interrupt) has been called, and resets the flag.
@@ -165,15 +204,26 @@ impl Tty {
         self.interrupted.swap(false, Ordering::SeqCst)
     }
 
-    /// Waits for input and appends the bytes of complete characters. Returns `false` if the terminal has hung up.
+    /// Waits for input and appends the bytes of complete characters, without the marks of pastes. That may be nothing.
+    /// Returns `false` if the terminal has hung up.
     pub(super) fn read(&self, into: &mut VecDeque<u8>) -> bool {
+        let mut is_open = self.read_chunk(into);
+        // Within a paste, the rest of a mark is sure to follow. Elsewhere, this may be the Escape key.
+        while is_open && self.filter().is_undecided() && (self.is_in_paste() || self.has_input(MARK_GAP)) {
+            is_open = self.read_chunk(into);
+        }
+        self.filter().flush(into);
+        is_open
+    }
+
+    fn read_chunk(&self, into: &mut VecDeque<u8>) -> bool {
         let mut bytes = Zeroizing::new([0; CHUNK]);
         loop {
             match rustix::io::read(&self.input, bytes.as_mut_slice()) {
                 Ok(0) => return false,
                 Ok(count) => {
                     let mut utf8 = self.utf8.lock().unwrap_or_else(PoisonError::into_inner);
-                    into.extend(utf8.decode(bytes.get(..count).unwrap_or_default()).as_bytes());
+                    self.filter().push(utf8.decode(bytes.get(..count).unwrap_or_default()).as_bytes(), into);
                     return true;
                 }
                 Err(Errno::INTR) => {}
@@ -243,56 +293,13 @@ impl Tty {
         }
     }
 
-    fn mode(&self, phase: TtyPhase) -> Termios {
-        match phase {
-            TtyPhase::Starting | TtyPhase::Running => interruptible(self.raw()),
-            TtyPhase::Prompting => uninterruptible(self.raw()),
-            TtyPhase::Delegated => without_suspend(self.saved.clone()),
-            TtyPhase::Closed => self.saved.clone(),
-        }
-    }
-
-    /// Returns the modes for raw input: no echo, no line buffering, and no translation of CR and LF.
-    fn raw(&self) -> Termios {
-        let mut mode = self.saved.clone();
-        // IEXTEN and IXON are cleared too, because the line editor binds Ctrl-V, Ctrl-S and Ctrl-Q.
-        mode.local_modes -= LocalModes::ICANON | LocalModes::ECHO | LocalModes::ECHONL | LocalModes::IEXTEN;
-        mode.input_modes -= InputModes::ICRNL | InputModes::INLCR | InputModes::IGNCR | InputModes::IXON;
-        mode.input_modes -= InputModes::BRKINT | InputModes::INPCK | InputModes::ISTRIP;
-        mode.special_codes[SpecialCodeIndex::VMIN] = 1;
-        mode.special_codes[SpecialCodeIndex::VTIME] = 0;
-        mode
+    fn filter(&self) -> MutexGuard<'_, PasteFilter> {
+        self.filter.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, TtyPhase> {
         self.phase.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Makes Ctrl-C the only key that raises a signal. Ctrl-Z stays queued until the next prompt, where [`Tty::suspend`]
-/// handles it.
-fn interruptible(mut mode: Termios) -> Termios {
-    mode.local_modes |= LocalModes::ISIG;
-    mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
-    mode.special_codes[SpecialCodeIndex::VQUIT] = DISABLED;
-    mode
-}
-
-/// Disables Ctrl-Z, which might stop only one of this process and its pager.
-fn without_suspend(mut mode: Termios) -> Termios {
-    mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
-    mode
-}
-
-/// Disables all signal keys. rustyline binds these codes as keys even when they are disabled (NUL), so they are set to
-/// their usual values.
-fn uninterruptible(mut mode: Termios) -> Termios {
-    mode.local_modes -= LocalModes::ISIG;
-    mode.special_codes[SpecialCodeIndex::VINTR] = 3;
-    mode.special_codes[SpecialCodeIndex::VEOF] = 4;
-    mode.special_codes[SpecialCodeIndex::VSUSP] = 26;
-    mode.special_codes[SpecialCodeIndex::VQUIT] = 28;
-    mode
 }
 
 /// Pops the first byte and zeroes its slot in the queue, because it may be part of a password.
@@ -305,8 +312,8 @@ pub(super) fn pop_and_zeroize(bytes: &mut VecDeque<u8>) -> Option<u8> {
 /// The size of one read, in bytes.
 pub(super) const CHUNK: usize = 4096;
 
-/// `_POSIX_VDISABLE` on Linux.
-const DISABLED: u8 = 0;
+/// The longest time between two bytes of the mark that starts a paste.
+const MARK_GAP: Duration = Duration::from_millis(50);
 
 /// Waits up to two seconds for a signal to take effect.
 fn wait_until(is_done: impl Fn() -> bool) {

@@ -1,6 +1,6 @@
 //! `cloudhsm-cli` as a shell.
 
-use super::Shell;
+use super::{Shell, state};
 use crate::cli::{Command, Failure, Line, LineCommand, Session, parse, text};
 use crate::console::{Console, Input};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
@@ -10,6 +10,10 @@ use client::Coverage;
 impl Shell for Session<'_> {
     fn prompt(&self) -> String {
         Session::prompt(self)
+    }
+
+    fn state(&mut self) -> String {
+        state::summary(self.login_name(), &self.unavailable(), "server")
     }
 
     fn console(&mut self) -> &mut dyn Console {

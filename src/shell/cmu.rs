@@ -1,7 +1,7 @@
 //! The management console as a shell.
 
-use super::Shell;
 use super::misplaced::{self, Prompt};
+use super::{Shell, state};
 use crate::cmu::{COMMANDS, Session};
 use crate::command::split;
 use crate::console::{Console, Input, entered};
@@ -10,6 +10,11 @@ use crate::outcome::{CommandResult, ErrorKind, Outcome};
 impl Shell for Session<'_> {
     fn prompt(&self) -> String {
         Session::prompt(self)
+    }
+
+    fn state(&mut self) -> String {
+        let scope = self.scope();
+        state::of_servers(self, &scope, "server")
     }
 
     fn console(&mut self) -> &mut dyn Console {
@@ -43,7 +48,10 @@ impl Shell for Session<'_> {
             Err(unknown) => {
                 self.console.print(&format!("{unknown}\n").replacen(word, &redacted(word), 1));
                 self.fail(ErrorKind::UnknownCommand, &unknown.without_word());
-                if let Some(advice) = misplaced::advice(word, Prompt::Console)
+                // Without line editing, even the current prompt is not accepted.
+                let other_mode = self.console.screen().and_then(|_| misplaced::other_mode(word));
+                if let Some(advice) = other_mode
+                    .or_else(|| misplaced::advice(word, Prompt::Console))
                     .or_else(|| misplaced::from_cli(line, Prompt::Console))
                 {
                     self.console.hint(&advice);

@@ -1,7 +1,7 @@
 //! `key_mgmt_util` as a shell.
 
-use super::Shell;
 use super::misplaced::{self, Prompt};
+use super::{Shell, state};
 use crate::command::split;
 use crate::console::Console;
 use crate::kmu::{COMMANDS, Session, run_line};
@@ -10,6 +10,11 @@ use crate::outcome::{CommandResult, Outcome};
 impl Shell for Session<'_> {
     fn prompt(&self) -> String {
         "\nCommand:  ".to_owned()
+    }
+
+    fn state(&mut self) -> String {
+        let nodes = self.node_numbers();
+        state::of_servers(self, &nodes, "node")
     }
 
     fn console(&mut self) -> &mut dyn Console {

@@ -47,6 +47,14 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
     }
 }
 
+/// Returns a hint for a word that begins with the console's prompt of another mode. Leaving that prompt out would run
+/// the command on other servers.
+pub(super) fn other_mode(word: &str) -> Option<String> {
+    let (prompt, _) = word.split_once('>').filter(|_| is_after_prompt(word, ">"))?;
+    let step = prompt.strip_prefix("server").map_or("exit".to_owned(), |number| format!("server {number}"));
+    Some(format!("This line is for the prompt {prompt}>; to get there: {step}"))
+}
+
 /// Returns the arguments that run a command from the program's command line, or `None` if `word` is not a command.
 #[must_use]
 pub fn for_command_line(word: &str, at: Prompt) -> Option<String> {

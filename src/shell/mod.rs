@@ -8,6 +8,7 @@ mod kmu;
 mod masked;
 mod misplaced;
 mod startup;
+mod state;
 mod status;
 mod tool;
 
@@ -28,6 +29,11 @@ pub use tool::Tool;
 pub trait Shell {
     /// Returns the prompt. Only its last line is redrawn during line editing.
     fn prompt(&self) -> String;
+
+    /// Describes who is logged in and which servers are down, without sending a request. It may be empty.
+    fn state(&mut self) -> String {
+        String::new()
+    }
 
     /// Returns the session's input and output.
     fn console(&mut self) -> &mut dyn Console;
@@ -91,8 +97,7 @@ pub fn run_observed(
         observe(Event::Ran(result));
         let Some(latest) = SessionStatus::after(outcome) else { break };
         status = status.max(latest);
-        // `Without` is no error: the operator has allowed unreachable servers.
-        if latest > SessionStatus::AllDone && outcome != Outcome::Without && on_error == OnError::Stop {
+        if is_failure(outcome) && on_error == OnError::Stop {
             break;
         }
     }
@@ -113,7 +118,19 @@ pub fn step(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
 /// Runs one line as [`step`] does, and returns the command's full result.
 pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
     let outcome = read_and_run(shell)?;
+    if is_failure(outcome) {
+        shell.console().drop_paste();
+    }
     Some(shell.take_result(outcome))
+}
+
+/// Returns whether later lines cannot rely on a command that has ended like this.
+fn is_failure(outcome: Outcome) -> bool {
+    match outcome {
+        // With `Without`, the operator has allowed unreachable servers.
+        Outcome::Done | Outcome::Without | Outcome::Quit => false,
+        Outcome::Unreached | Outcome::Failed | Outcome::Partial | Outcome::Different => true,
+    }
 }
 
 fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
@@ -121,6 +138,8 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     let prompt = shell.prompt();
     let (above, prompt) = prompt.split_at(prompt.rfind('\n').map_or(0, |end| end.saturating_add(1)));
     shell.console().print(above);
+    let state = shell.state();
+    shell.console().show_state(state);
     match shell.read_line(prompt) {
         Input::Given(line) if line.trim_start().starts_with('#') => Some(Outcome::Done),
         Input::Given(line) => {

@@ -6,7 +6,7 @@ use std::path::Path;
 use testutils::cluster::Cluster;
 use testutils::process::PROMPT;
 use testutils::process::{Exited, console, run, utf8};
-use testutils::terminal::Session;
+use testutils::terminal::{Session, without_last_state};
 
 /// The way in which the console gets its input.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +23,7 @@ pub(crate) enum Mode {
     Typed,
     /// At a terminal, all at once and before the first prompt.
     Burst,
-    /// At a terminal, all at once after an editing key.
+    /// At a terminal, one line at each prompt after an editing key.
     Person,
 }
 
@@ -58,7 +58,7 @@ impl Mode {
                 result
             }
             Self::Json => play(cluster, &["--output", "json"], &input),
-            Self::Typed => typed(cluster, lines),
+            Self::Typed => typed(start(cluster), lines),
             Self::Burst => burst(cluster, lines, "\r"),
             Self::Person => person(cluster, lines),
         }
@@ -78,10 +78,11 @@ fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> SessionResult {
 }
 
 /// Types each line when its prompt appears.
-fn typed(cluster: &Cluster, lines: &[String]) -> SessionResult {
-    let mut session = start(cluster);
+fn typed(mut session: Session, lines: &[String]) -> SessionResult {
     for line in lines {
-        session.wait_until(|output| PROMPT_ENDINGS.iter().any(|ending| output.ends_with(ending)));
+        session.wait_until(|output| {
+            PROMPT_ENDINGS.iter().any(|ending| without_last_state(output).ends_with(ending))
+        });
         session.skip();
         session.send(&format!("{line}\r"));
         session.wait_for("\r\n");
@@ -102,8 +103,9 @@ pub(crate) fn burst(cluster: &Cluster, lines: &[String], line_end: &str) -> Sess
 fn person(cluster: &Cluster, lines: &[String]) -> SessionResult {
     let mut session = start(cluster);
     session.wait_for(PROMPT);
-    session.send(&format!("x\x7f{}\r", lines.join("\r")));
-    end(session)
+    session.send("x\x7f\r");
+    session.wait_for("\r\n");
+    typed(session, lines)
 }
 
 fn start(cluster: &Cluster) -> Session {

@@ -15,6 +15,8 @@ const CONSOLE: &str = "cloudhsm_mgmt_util";
 
 fn enter(session: &mut Session, line: &str) {
     session.send(&format!("{line}\r"));
+    // The editor repaints the prompt until the line ends.
+    session.wait_for("\n");
     session.wait_for(PROMPT);
 }
 
@@ -53,7 +55,9 @@ fn a_later_session_recalls_earlier_lines() {
     without.wait_for(PROMPT);
     without.send(&format!("{UP}listTokens"));
     without.wait_for_row("aws-cloudhsm>listTokens");
-    without.send("\rquit\r");
+    without.skip();
+    enter(&mut without, "");
+    without.send("quit\r");
     without.wait_for_end();
     assert_eq!(fs::read_to_string(file).unwrap(), "#V2\nlistUsers\ngetMValue 3\ninfo\n");
 }
@@ -80,11 +84,19 @@ fn no_file_holds_a_secret() {
     }
     session.wait_for_row(PROMPT);
     session.skip();
-    // Paste several lines at once.
-    session.send("loginHSM CO admin -hpswd\rsesame01\rcreateUser CU alice\rsesame02\rsesame03\r");
-    (0..2).for_each(|_| drop(session.wait_for(PROMPT)));
-    session.send("createUser CU alice -hpswd\rsesame01\rsesame02\r");
-    session.wait_for(PROMPT);
+    // Passwords that are pasted with their command are dropped, and then typed.
+    for (line, passwords) in [
+        ("loginHSM CO admin -hpswd", &["sesame01"][..]),
+        ("createUser CU alice", &["sesame02", "sesame03"]),
+        ("createUser CU alice -hpswd", &["sesame01", "sesame02"]),
+    ] {
+        session.send(&format!("{line}\r{}\r", passwords.join("\r")));
+        for password in passwords {
+            session.wait_for("password: ");
+            session.send(&format!("{password}\r"));
+        }
+        session.wait_for(PROMPT);
+    }
     session.send(&format!("listUsers{LEFT}\rquit\r"));
     session.wait_for_end();
     let kept = session.kept(CONSOLE);

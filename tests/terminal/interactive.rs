@@ -110,13 +110,14 @@ fn a_program_gets_no_status_line_and_typeahead_is_kept() {
     cluster.signal(0, "-STOP");
     program.send("listUsers\r\r");
     program.wait_for("listUsers\r\n");
-    person.send(&format!("listUsers\r{LOGIN}\rpassword\r"));
+    person.send("listUsers\r");
     // This session started its command later, and already shows the status line.
     person.wait_for("Waiting ");
+    person.send(&format!("{LOGIN}\r"));
     cluster.signal(0, "-CONT");
     let listed = without_wait_hint(&program.wait_for(PROMPT));
     assert!(listed.starts_with("Users on server 0("), "{listed}");
     assert_eq!(program.wait_for(PROMPT), "\r\n");
     person.wait_for(LOGIN);
-    person.wait_for("loginHSM success");
+    person.wait_for("Enter password: ");
 }

@@ -25,12 +25,15 @@ mod names;
 mod officers;
 mod operator;
 mod pager;
+mod paste;
 mod pasted_input;
 mod quorum_hints;
 mod recovery;
 mod retry;
 mod second_factor;
 mod secrets;
+mod state;
+mod tools;
 mod typing_detection;
 
 use std::fs;
@@ -191,10 +194,11 @@ fn the_history_recalls_lines() {
 #[test]
 fn a_line_typed_after_an_editing_key_is_not_lost() {
     let mut session = Session::at_prompt();
-    session.send(&format!("listUers{LEFT}{LEFT}{LEFT}s\r\n{LOGIN}\rpassword\rlistUsers\r"));
+    session.send(&format!("listUers{LEFT}{LEFT}{LEFT}s\r\n{LOGIN}\r"));
     let edited = session.wait_for(LOGIN);
     assert!(!edited.contains(&format!("{PROMPT}\r\n{PROMPT}")), "{edited:?}");
     session.wait_for("Enter password:");
+    session.send("password\rlistUsers\r");
     assert_eq!(without_status(&session.wait_for(LOGGED_IN)).trim(), "");
     session.wait_for(PROMPT);
     assert_echoed_once(&session.wait_for(PROMPT), "listUsers");

@@ -116,6 +116,11 @@ impl Membership {
         self.health(number) == Some(&Health::Up)
     }
 
+    pub(crate) fn unavailable_members(&self) -> Vec<usize> {
+        let is_unavailable = |number: &usize| self.health(*number).and_then(Health::reason).is_some();
+        self.members.iter().copied().filter(is_unavailable).collect()
+    }
+
     pub(crate) fn is_silent(&self, number: usize) -> bool {
         self.health(number).is_some_and(Health::is_silent)
     }

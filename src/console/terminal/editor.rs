@@ -9,17 +9,19 @@ use rustix::stdio::dup2_stdin;
 use rustyline::config::Configurer;
 use rustyline::error::ReadlineError;
 use rustyline::history::{History, MemHistory};
-use rustyline::{Cmd, ColorMode, CompletionType, Config, Editor, KeyEvent};
+use rustyline::{Cmd, ColorMode, CompletionType, Config, Editor, EventHandler, KeyEvent};
 use signal_hook::consts::SIGINT;
 use unicode_width::UnicodeWidthChar;
 
-use super::helper::{EditorHelper, YankGuard};
+use super::helper::{EditorHelper, LabelEraser, YankGuard};
 use super::history::{HistoryFile, MAX_ENTRIES};
 use super::secrets::Secrets;
 use super::signals::exit_by_signal;
+use super::state_label::StateLabel;
 use super::typed_line::TypedLine;
 use crate::console::pump::Pump;
-use crate::console::tty::{Tty, TtyPhase};
+use crate::console::tty::Tty;
+use crate::console::tty_modes::TtyPhase;
 use crate::console::{Input, Language};
 
 /// A rustyline editor with this session's history. The history file is added once a person has been detected.
@@ -98,10 +100,13 @@ impl LineEditor {
         typed: &TypedLine,
         keys: VecDeque<u8>,
         tty: &Arc<Tty>,
+        label: &StateLabel,
     ) -> io::Result<(Input<String>, VecDeque<u8>)> {
         self.open_history();
         let pump = Pump::start(tty, keys)?;
-        self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty))?;
+        self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty, label))?;
+        let eraser = LabelEraser(label.clone(), Arc::clone(tty));
+        self.rustyline.bind_sequence(KeyEvent::from('\t'), EventHandler::Conditional(Box::new(eraser)));
         tty.write(&back_to_prompt(prompt, &typed.visible(), tty.screen().columns));
         let line = self.rustyline.readline_with_initial(prompt, (typed.text(), ""));
         self.with_helper(EditorHelper::cancel_redirect)?;
@@ -112,8 +117,11 @@ impl LineEditor {
         // Stop the pump last, so that it returns every key typed up to now.
         let (interrupted, unread) = pump.stop();
         let input = to_input(line, interrupted, tty);
-        if matches!(input, Input::Interrupted) {
-            tty.write(&self.erase_hint());
+        // The editor has removed the hint from a line that it returns.
+        let hint = self.hint_column().filter(|_| matches!(input, Input::Interrupted));
+        if let Some(column) = hint.or(label.take_column()) {
+            // The line is now in the row above.
+            tty.write(&format!("\x1b[A\x1b[{column}C\x1b[J\n"));
         }
         self.secrets = self.reset_after_secrets();
         Ok((input, unread))
@@ -123,10 +131,8 @@ impl LineEditor {
         self.rustyline.helper_mut().map_or(Ok(()), change)
     }
 
-    /// Returns the escape sequence that erases the hint of an abandoned line, which is now in the row above.
-    fn erase_hint(&self) -> String {
-        let hint_column = self.rustyline.helper().and_then(EditorHelper::hint_column);
-        hint_column.map(|column| format!("\x1b[A\x1b[{column}C\x1b[K\n")).unwrap_or_default()
+    fn hint_column(&self) -> Option<usize> {
+        self.rustyline.helper().and_then(EditorHelper::hint_column)
     }
 
     /// Takes the secrets of the last line. If there were any, the editor is replaced, because Ctrl-Y must not paste
@@ -161,7 +167,7 @@ fn rustyline(language: &Language, history: MemHistory) -> Option<Editor<EditorHe
     let config = Config::builder()
         // Redaction happens in the highlighter, which rustyline calls only if colours are on.
         .color_mode(ColorMode::Forced)
-        // With bracketed paste, a pasted session of many commands would become one line.
+        // `Tty` handles bracketed paste.
         .bracketed_paste(false)
         .completion_type(CompletionType::List)
         .build();

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
-use std::env;
 use std::io;
 use std::os::fd::{BorrowedFd, OwnedFd};
 use std::sync::Arc;
@@ -19,6 +18,7 @@ use rustyline::{
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
 use super::secrets::Secrets;
+use super::state_label::{StateLabel, dim, has_colours};
 use crate::console::Language;
 use crate::console::complete::{Suggestion, candidates};
 use crate::console::fold::truncate;
@@ -35,6 +35,8 @@ pub(super) struct EditorHelper {
     position: Option<LinePosition>,
     /// The column of the hint on the screen, if there is one.
     hint_column: Cell<Option<usize>>,
+    /// Set while a search has replaced the prompt.
+    is_searching: Cell<bool>,
 }
 
 /// The position of the line on the screen.
@@ -42,6 +44,7 @@ struct LinePosition {
     tty: Arc<Tty>,
     /// The column after the prompt.
     start: usize,
+    label: StateLabel,
 }
 
 impl EditorHelper {
@@ -55,13 +58,21 @@ impl EditorHelper {
             redirect,
             position: None,
             hint_column: Cell::default(),
+            is_searching: Cell::default(),
         }
     }
 
     /// Prepares for a new line. The editor will read from `input` once it has set the terminal's modes.
-    pub(super) fn begin(&mut self, input: BorrowedFd<'_>, prompt: &str, tty: &Arc<Tty>) -> io::Result<()> {
+    pub(super) fn begin(
+        &mut self,
+        input: BorrowedFd<'_>,
+        prompt: &str,
+        tty: &Arc<Tty>,
+        label: &StateLabel,
+    ) -> io::Result<()> {
         self.redirect = RefCell::new(Some(input.try_clone_to_owned()?));
-        self.position = Some(LinePosition { tty: Arc::clone(tty), start: prompt.width() });
+        self.position =
+            Some(LinePosition { tty: Arc::clone(tty), start: prompt.width(), label: label.clone() });
         self.hint_column.take();
         Ok(())
     }
@@ -158,12 +169,19 @@ impl Hinter for EditorHelper {
 }
 
 impl EditorHelper {
-    /// Returns as much of the hint as fits after the line, leaving one column for the cursor.
+    /// Returns as much of the hint as fits between the line and the state, or else leaves one column for the cursor.
+    /// Without colours there is none, because it would look like typed text.
     fn fitted_hint(&self, line: &str) -> Option<String> {
         let hint = (self.language.hint)(line).filter(|_| has_colours())?;
-        let columns = self.position.as_ref()?.tty.screen().columns;
-        let available = columns.checked_sub(self.end_of(line)?.saturating_add(1))?;
+        let (label, end, columns) = self.layout(line)?;
+        let available = label.margin(end, columns).unwrap_or(columns.saturating_sub(1)).checked_sub(end)?;
         (available >= MIN_HINT_WIDTH.min(hint.width())).then(|| truncate(&hint, available))
+    }
+
+    /// Returns the state's label, the column after the line, and the width of the screen.
+    fn layout(&self, line: &str) -> Option<(&StateLabel, usize, usize)> {
+        let LinePosition { tty, label, .. } = self.position.as_ref()?;
+        Some((label, self.end_of(line)?, tty.screen().columns))
     }
 
     fn end_of(&self, line: &str) -> Option<usize> {
@@ -187,23 +205,39 @@ impl Hint for ArgumentHint {
     }
 }
 
-/// Returns whether the hint may be dimmed (<https://no-color.org>). Without that, it would look like typed text.
-fn has_colours() -> bool {
-    env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
-}
-
 impl Highlighter for EditorHelper {
     fn highlight<'l>(&self, line: &'l str, _pos: usize) -> Cow<'l, str> {
-        Cow::Owned(self.shown(line))
+        let label = self.layout(line).map(|(label, end, columns)| {
+            // A search needs the whole row.
+            label.draw(end, if self.is_searching.get() { 0 } else { columns })
+        });
+        Cow::Owned(self.shown(line) + &label.unwrap_or_default())
+    }
+
+    fn highlight_prompt<'b, 's: 'b, 'p: 'b>(&'s self, prompt: &'p str, default: bool) -> Cow<'b, str> {
+        self.is_searching.set(!default);
+        Cow::Borrowed(prompt)
     }
 
     fn highlight_hint<'h>(&self, hint: &'h str) -> Cow<'h, str> {
-        Cow::Owned(format!("\x1b[2m{hint}\x1b[22m"))
+        Cow::Owned(dim(hint))
     }
 
-    /// Returns whether the line must be repainted. Otherwise rustyline echoes an appended character unredacted.
+    /// Returns whether the line must be repainted. Otherwise rustyline echoes an appended character unredacted, and
+    /// erases the state along with a deleted one. It also repaints after the first `false`.
     fn highlight_char(&self, line: &str, _pos: usize, _kind: CmdKind) -> bool {
         self.shown(line) != line
+            || self.layout(line).is_some_and(|(label, end, columns)| label.margin(end, columns).is_some())
+    }
+}
+
+/// Erases the state before Tab takes effect, because a list of choices leaves the row behind.
+pub(super) struct LabelEraser(pub(super) StateLabel, pub(super) Arc<Tty>);
+
+impl ConditionalEventHandler for LabelEraser {
+    fn handle(&self, _: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
+        self.1.write(&self.0.erase());
+        None
     }
 }
 

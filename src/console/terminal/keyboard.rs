@@ -22,18 +22,26 @@ pub(super) enum Keystroke {
     HangUp,
 }
 
+/// A time in which nobody presses another key after Enter.
+const KEY_GAP: Duration = Duration::from_millis(15);
+
+/// The longest pause within a paste that the terminal has not marked.
+const PASTE_GAP: Duration = Duration::from_millis(100);
+
 /// A queue of keystrokes. Consumed bytes are zeroed, because they may be part of a password.
 pub(super) struct Keyboard {
     tty: Arc<Tty>,
     ahead: VecDeque<u8>,
     character: Zeroizing<Vec<u8>>,
     after_return: bool,
+    /// Set while `ahead` holds the rest of a paste, and nothing that was typed later.
+    is_pasting: bool,
 }
 
 impl Keyboard {
     pub(super) fn new(tty: Arc<Tty>) -> Self {
         let character = Zeroizing::new(Vec::with_capacity(4));
-        Self { tty, ahead: VecDeque::with_capacity(CHUNK), character, after_return: false }
+        Self { tty, ahead: VecDeque::with_capacity(CHUNK), character, after_return: false, is_pasting: false }
     }
 
     /// Waits for the next keystroke.
@@ -97,6 +105,37 @@ impl Keyboard {
         self.ahead.iter().any(|byte| matches!(byte, b'\r' | b'\n'))
     }
 
+    /// Marks the input that has arrived together with a line as the rest of a paste. Call it when the line has ended.
+    ///
+    /// Not every terminal marks pastes, so they are recognized by their speed.
+    pub(super) fn gather_paste(&mut self) {
+        if mem::replace(&mut self.is_pasting, true) {
+            return;
+        }
+        let gap = |ahead: &VecDeque<u8>| if ahead.is_empty() { KEY_GAP } else { PASTE_GAP };
+        while self.tty.has_input(gap(&self.ahead)) && self.tty.read(&mut self.ahead) {}
+    }
+
+    /// Returns whether the next input is the rest of a paste.
+    pub(super) fn is_pasting(&self) -> bool {
+        self.is_pasting && (!self.ahead.is_empty() || self.tty.is_in_paste())
+    }
+
+    /// Waits for the end of a marked paste, and returns the buffered text.
+    pub(super) fn rest_of_paste(&mut self) -> &str {
+        while self.tty.is_in_paste() && self.tty.read(&mut self.ahead) {}
+        // The buffer holds whole characters.
+        let text = str::from_utf8(self.ahead.make_contiguous()).unwrap_or_default();
+        text.strip_prefix('\n').filter(|_| self.after_return).unwrap_or(text)
+    }
+
+    /// Skips the spaces that are buffered next.
+    pub(super) fn skip_spaces(&mut self) {
+        while self.ahead.front() == Some(&b' ') {
+            self.ahead.pop_front();
+        }
+    }
+
     /// Skips the bytes that an arrow or function key sends after ESC. The terminal sends them together, so they are
     /// already buffered.
     pub(super) fn skip_sequence(&mut self) {
@@ -111,8 +150,7 @@ impl Keyboard {
         }
     }
 
-    /// Discards the input typed before Ctrl-C interrupted a command. The kernel has already flushed its own queue,
-    /// because NOFLSH is off.
+    /// Discards the buffered input.
     pub(super) fn clear(&mut self) {
         self.ahead.iter_mut().for_each(Zeroize::zeroize);
         self.ahead.clear();
@@ -126,22 +164,20 @@ impl Keyboard {
     /// Puts back the bytes that the line editor has not read.
     pub(super) fn put_back(&mut self, unread: VecDeque<u8>) {
         self.ahead = unread;
+        self.is_pasting = false;
         // The editor ends a line at CR, so a following LF belongs to the same line ending.
         self.after_return = true;
     }
 
     fn byte(&mut self) -> Option<u8> {
-        if self.ahead.is_empty() {
-            self.fill();
-        }
+        while self.ahead.is_empty() && self.fill() {}
         pop_and_zeroize(&mut self.ahead)
     }
 
-    fn fill(&mut self) {
-        if self.tty.is_lost() {
-            return;
-        }
-        self.tty.read(&mut self.ahead);
+    /// Reads into the empty buffer. Returns `false` if the terminal is gone.
+    fn fill(&mut self) -> bool {
+        self.is_pasting &= self.tty.is_in_paste();
+        !self.tty.is_lost() && self.tty.read(&mut self.ahead)
     }
 
     /// Returns the keystroke that this byte completes, if any.

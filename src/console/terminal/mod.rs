@@ -10,9 +10,10 @@
 //!
 //! After such a key, or after human-like typing (see `detector`), the user counts as a person for the rest of the
 //! session. Lines are then saved in the history, a pause in typing shows a hint, wide tables are narrowed, long lists
-//! go through a pager, and a slow command shows which servers it is waiting for. A [`TerminalMode`] overrides the
-//! detection.
+//! go through a pager, and a slow command shows which servers it is waiting for. The session's state stands beside
+//! the prompt, and a paste stops after a failure. A [`TerminalMode`] overrides the detection.
 
+mod command_line;
 mod detector;
 mod directives;
 mod editor;
@@ -21,8 +22,10 @@ mod hints;
 mod history;
 mod keyboard;
 mod mode;
+mod paste;
 mod secrets;
 mod signals;
+mod state_label;
 mod typed_line;
 mod typing;
 
@@ -38,10 +41,12 @@ use self::detector::HumanDetector;
 use self::directives::Directives;
 use self::editor::LineEditor;
 use self::keyboard::Keyboard;
-use self::typed_line::{Echo, TypedLine};
-use self::typing::{ESCAPE, TAB, TypingEnd};
+use self::paste::without_prompt;
+use self::state_label::StateLabel;
+use self::typed_line::Echo;
 use super::fold::{fit, rows, truncate};
-use super::tty::{Tty, TtyPhase};
+use super::tty::Tty;
+use super::tty_modes::TtyPhase;
 use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
 use crate::sanitize::printed;
 use client::interrupt::Interrupt;
@@ -58,6 +63,9 @@ pub struct Terminal {
     detector: HumanDetector,
     /// The status line of a waiting command, as currently shown in the cursor's row.
     status: String,
+    /// The session's state, until the next command prompt shows it in `label`.
+    state: String,
+    label: StateLabel,
     directives: Directives,
     /// Set once a hint has named the servers that the current command is waiting for.
     has_reported_wait: bool,
@@ -74,8 +82,8 @@ enum Audience {
 }
 
 impl Terminal {
-    /// Takes over the terminal. A program should do this first, because until then the kernel echoes everything that is
-    /// typed, including passwords.
+    /// Takes over the terminal for a session. A program should do this first, because until then the kernel echoes
+    /// everything that is typed, including passwords. A background job takes it over at its first prompt.
     ///
     /// Until the first prompt, Ctrl-C ends the program. Afterwards it raises `interrupt` while a command runs.
     ///
@@ -84,6 +92,19 @@ impl Terminal {
     /// Fails if standard input or output is not a terminal, if the process is out of descriptors or threads, or if
     /// `CLOUDHSM_TERMINAL` is invalid.
     pub fn open(language: Language, interrupt: Interrupt, history: Option<&Path>) -> io::Result<Self> {
+        let terminal = Self::open_lazily(language, interrupt, history)?;
+        if !terminal.tty.is_in_background() {
+            terminal.tty.enter(TtyPhase::Starting);
+        }
+        Ok(terminal)
+    }
+
+    /// Works like [`open`](Self::open), but leaves the terminal's modes and its input alone unless there is a prompt.
+    pub(super) fn open_lazily(
+        language: Language,
+        interrupt: Interrupt,
+        history: Option<&Path>,
+    ) -> io::Result<Self> {
         let mode = TerminalMode::from_env()?;
         let tty = Arc::new(Tty::open()?);
         let mut terminal = Self {
@@ -95,12 +116,13 @@ impl Terminal {
             reader: Audience::Unknown,
             detector: HumanDetector::new(),
             status: String::new(),
+            state: String::new(),
+            label: StateLabel::default(),
             has_reported_wait: false,
             directives: Directives::default(),
             ended: false,
         };
         terminal.set_mode(mode);
-        // `terminal` already exists, so if this fails, dropping it restores the modes.
         signals::watch(&terminal.tty, interrupt)?;
         Ok(terminal)
     }
@@ -114,9 +136,18 @@ impl Terminal {
         self.has_reported_wait = false;
         self.tty.enter(TtyPhase::Prompting);
         if self.tty.take_interrupt() {
+            self.stop_paste();
+            // The kernel has already flushed its own queue, because NOFLSH is off.
             self.keyboard.clear();
         }
+        if self.has_screen() {
+            self.tty.enable_brackets();
+        }
         let input = read(self);
+        self.label.set("", 0, 0);
+        if self.has_screen() && matches!(input, Input::Given(_)) {
+            self.keyboard.gather_paste();
+        }
         self.ended = matches!(input, Input::Ended);
         self.tty.enter(TtyPhase::Running);
         self.reject_invalid_text(input)
@@ -134,51 +165,16 @@ impl Terminal {
         }
     }
 
-    fn read_command(&mut self, prompt: &str) -> Input<String> {
-        let mut line = TypedLine::new(Echo::Redacted(self.redact));
-        self.tty.write(prompt);
-        self.detector.prompt_shown();
+    /// Reads the answer to a prompt, and runs the directives that come before it.
+    fn read_past_directives(&mut self, prompt: &str) -> Input<String> {
         loop {
-            let pause = self.has_screen().then_some(HINT_PAUSE);
-            match self.read_keys(prompt, &mut line, pause) {
-                TypingEnd::Enter => {
-                    self.query_terminal();
-                    return Input::Given(line.into_text());
-                }
-                TypingEnd::Interrupt => return Input::Interrupted,
-                TypingEnd::EndOfInput => return Input::Ended,
-                // If the whole line is already buffered, the Tab was pasted rather than pressed.
-                TypingEnd::Control(TAB) if self.keyboard.has_complete_line() => line.push(' '),
-                // A late reply to `query_terminal`, over a slow connection.
-                TypingEnd::Control(ESCAPE)
-                    if self.can_edit() && self.keyboard.await_reply(b"[0n", Duration::ZERO) =>
-                {
-                    self.reader = Audience::Person;
-                }
-                TypingEnd::Control(key) => {
-                    if !self.can_edit() {
-                        self.apply_editing_key(&mut line, key);
-                    } else if let Some(input) = self.edit(prompt, &line, Some(key)) {
-                        return input;
-                    }
-                }
-                TypingEnd::Pause => {
-                    if let Some(input) = self.edit(prompt, &line, None) {
-                        return input;
-                    }
-                }
+            // Redact the answer, because the line may have been meant as a command with a password.
+            let input =
+                self.prompting(|terminal| terminal.read_answer(prompt, Echo::Redacted(terminal.redact)));
+            if !self.directives.dispatch(&input) {
+                return input;
             }
-        }
-    }
-
-    /// Sends the terminal one status query (DSR) after a line has been typed by hand. A real terminal replies, which
-    /// confirms a person. A program does not, so a wrong guess costs it only this one escape sequence.
-    fn query_terminal(&mut self) {
-        if self.reader == Audience::Unknown && self.can_edit() && self.detector.detects_person() {
-            self.tty.write("\x1b[5n");
-            if self.keyboard.await_reply(b"\x1b[0n", QUERY_TIMEOUT) {
-                self.reader = Audience::Person;
-            }
+            self.stop_paste();
         }
     }
 
@@ -189,19 +185,6 @@ impl Terminal {
     /// Returns whether a person is using a terminal that understands escape sequences.
     fn has_screen(&self) -> bool {
         self.has_person() && self.can_edit()
-    }
-
-    /// Hands the line over to the editor, if there is one.
-    fn edit(&mut self, prompt: &str, line: &TypedLine, key: Option<u8>) -> Option<Input<String>> {
-        let editor = self.editor.as_mut()?;
-        self.reader = Audience::Person;
-        let mut keys = self.keyboard.take();
-        if let Some(key) = key {
-            keys.push_front(key);
-        }
-        let (input, unread) = editor.edit(prompt, line, keys, &self.tty).ok()?;
-        self.keyboard.put_back(unread);
-        Some(if self.tty.is_lost() { Input::Ended } else { input })
     }
 
     /// Replaces the status line in the cursor's row.
@@ -215,7 +198,14 @@ impl Terminal {
 
 impl Console for Terminal {
     fn line(&mut self, prompt: &str) -> Input<String> {
-        let input = self.prompting(|terminal| terminal.read_command(prompt));
+        let input = match self.prompting(|terminal| terminal.read_command(prompt)) {
+            // Plain typing has removed a pasted prompt before its echo, but the editor has not.
+            Input::Given(mut line) if self.has_screen() => {
+                line.drain(..line.len().saturating_sub(without_prompt(&line, prompt).len()));
+                Input::Given(line)
+            }
+            other => other,
+        };
         if let (Input::Given(line), Some(editor)) = (&input, &mut self.editor) {
             if self.mode == TerminalMode::Full {
                 editor.open_history();
@@ -227,14 +217,28 @@ impl Console for Terminal {
     }
 
     fn answer(&mut self, prompt: &str) -> Input<String> {
-        loop {
-            // Redact the answer, because the line may have been meant as a command with a password.
-            let input =
-                self.prompting(|terminal| terminal.read_answer(prompt, Echo::Redacted(terminal.redact)));
-            if !self.directives.dispatch(&input) {
-                return input;
-            }
+        self.stop_paste();
+        self.read_past_directives(prompt)
+    }
+
+    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        if !self.paste_confirms(prompt, is_answer) {
+            self.stop_paste();
         }
+        let input = self.read_past_directives(prompt);
+        // A paste that began at this prompt has failed, and its next line must not answer the repeated prompt.
+        if matches!(&input, Input::Given(line) if !is_answer(line)) {
+            self.stop_paste();
+        }
+        Some(input)
+    }
+
+    fn show_state(&mut self, state: String) {
+        self.state = state;
+    }
+
+    fn drop_paste(&mut self) {
+        self.stop_paste();
     }
 
     fn on_comment(&mut self, listener: OnComment) {
@@ -246,6 +250,7 @@ impl Console for Terminal {
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
+        self.stop_paste();
         match self.prompting(|terminal| terminal.read_answer(prompt, Echo::Nothing)) {
             Input::Given(secret) => Input::Given(Secret::new(secret)),
             Input::Interrupted => Input::Interrupted,
@@ -268,7 +273,11 @@ impl Console for Terminal {
         let Some(screen) = self.screen() else { return self.print(text) };
         let fitted = fit(&printed(text), screen.columns);
         let is_long = rows(&fitted, screen.columns) >= screen.rows;
-        if !is_long || self.keyboard.has_keys() || !self.tty.delegate(|| pager::show(&fitted)) {
+        if !is_long
+            || !self.tty.is_held()
+            || self.keyboard.has_keys()
+            || !self.tty.delegate(|| pager::show(&fitted))
+        {
             self.print(text);
         }
     }
@@ -325,7 +334,7 @@ impl Console for Terminal {
             return self.hint(&format!("Waiting for {}; press Ctrl-C to interrupt", names.join(", ")));
         }
         let text = format!("Waiting {} s for {}", waited.as_secs(), names.join(", "));
-        if self.keyboard.take_enter() {
+        if self.tty.is_held() && self.keyboard.take_enter() {
             self.print(&format!("{text}; press Ctrl-C to interrupt\n"));
         } else {
             self.show_status(truncate(&text, self.tty.screen().columns.saturating_sub(1)));
@@ -347,14 +356,8 @@ impl Drop for Terminal {
     }
 }
 
-/// The pause in typing after which the hint is shown. It is longer than the gap between the bytes of one key.
-const HINT_PAUSE: Duration = Duration::from_millis(60);
-
 /// The time after which a person sees which servers a command is waiting for.
 const STATUS_DELAY: Duration = Duration::from_secs(1);
-
-/// The time that the terminal has to reply to a status query.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time after which a hint names those servers, if there is no status line.
 const WAIT_HINT_DELAY: Duration = Duration::from_secs(2);

@@ -10,7 +10,8 @@ use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 use signal_hook::low_level::emulate_default_handler;
 
-use crate::console::tty::{Tty, TtyPhase};
+use crate::console::tty::Tty;
+use crate::console::tty_modes::TtyPhase;
 use client::interrupt::Interrupt;
 
 /// Starts the signal thread. Once the terminal is closed, signals terminate the program as usual.

@@ -54,6 +54,15 @@ impl TypedLine {
         take_unechoed
     }
 
+    /// Empties the line if it is a copy of the prompt that has not been echoed, and returns whether it was.
+    pub(super) fn take_prompt(&mut self, prompt: &str) -> bool {
+        let is_prompt = self.echoed == 0 && self.text.trim_start() == prompt.trim();
+        if is_prompt {
+            self.text.clear();
+        }
+        is_prompt
+    }
+
     /// Marks the whole line as not yet echoed.
     pub(super) fn reset_echo(&mut self) {
         self.echoed = 0;

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use super::Terminal;
+use unicode_width::UnicodeWidthStr;
+
 use super::keyboard::Keystroke;
 use super::typed_line::{Echo, TypedLine};
+use super::{Audience, Terminal};
 use crate::console::Input;
 
 /// The reason why plain typing ended.
@@ -44,23 +46,40 @@ impl Terminal {
         loop {
             // Input that arrived together is echoed in one write.
             if self.keyboard.is_empty() {
-                self.tty.write(&line.take_unechoed());
+                self.echo(prompt, line);
             }
             if !line.is_empty() && pause.is_some_and(|pause| self.keyboard.is_idle_for(pause)) {
                 return TypingEnd::Pause;
             }
-            match self.keyboard.next() {
+            let key = self.keyboard.next();
+            // Only a real terminal marks a paste.
+            if self.can_edit() && self.tty.has_marked_a_paste() {
+                self.reader = Audience::Person;
+            }
+            match key {
                 Keystroke::Text(character) => {
                     self.detector.key_pressed();
                     line.push(character);
+                    if self.has_screen() && !self.keyboard.is_empty() && line.take_prompt(prompt) {
+                        self.keyboard.skip_spaces();
+                    }
                 }
                 Keystroke::Control(CTRL_Z) => self.suspend(prompt, line),
                 key @ (Keystroke::Control(_) | Keystroke::Enter | Keystroke::HangUp) => {
-                    self.tty.write(&line.take_unechoed());
+                    self.tty.write(&(self.label.erase() + &line.take_unechoed()));
                     return self.typing_end(key, line);
                 }
             }
         }
+    }
+
+    /// Echoes the new characters, and first erases the state if they would reach it.
+    fn echo(&mut self, prompt: &str, line: &mut TypedLine) {
+        let end = prompt.width().saturating_add(line.text().width());
+        if self.label.margin(end, self.tty.screen().columns).is_none() {
+            self.tty.write(&self.label.erase());
+        }
+        self.tty.write(&line.take_unechoed());
     }
 
     fn typing_end(&mut self, key: Keystroke, line: &TypedLine) -> TypingEnd {
@@ -90,7 +109,7 @@ impl Terminal {
     }
 
     fn suspend(&mut self, prompt: &str, line: &mut TypedLine) {
-        self.tty.write(&line.take_unechoed());
+        self.tty.write(&(self.label.erase() + &line.take_unechoed()));
         self.tty.suspend();
         // The shell has written to the screen in the meantime, so show the prompt and the line again.
         line.reset_echo();

@@ -119,7 +119,28 @@ impl Session {
         self.cursor = self.output.lock().unwrap().len();
     }
 
-    /// Waits until the cursor's row on the emulated screen equals the text.
+    /// Sends text as a terminal with bracketed paste does.
+    pub fn paste(&mut self, text: &str) {
+        self.send(&format!("\x1b[200~{text}\x1b[201~"));
+    }
+
+    /// Returns whether the program has asked the terminal to mark pastes.
+    pub fn has_bracketed_paste(&self) -> bool {
+        self.emulate().screen().bracketed_paste()
+    }
+
+    /// Waits until the cursor's row has this text, and this state at its right end.
+    pub fn wait_for_state(&self, text: &str, state: &str) {
+        let found = poll(|| (self.row_and_state() == (text.to_owned(), state.to_owned())).then_some(()));
+        assert!(
+            found.is_some(),
+            "{:?}, not {text:?} and {state:?}, in {:?}",
+            self.row_and_state(),
+            self.screen()
+        );
+    }
+
+    /// Waits until the cursor's row on the emulated screen equals the text, apart from the state.
     pub fn wait_for_row(&self, text: &str) {
         if poll(|| (self.row() == text).then_some(())).is_none() {
             panic!("the row is {:?}, not {text:?}, in {:?}", self.row(), self.screen());
@@ -169,9 +190,18 @@ impl Session {
     }
 
     fn row(&self) -> String {
+        self.row_and_state().0
+    }
+
+    fn row_and_state(&self) -> (String, String) {
         let emulator = self.emulate();
         let (row, _) = emulator.screen().cursor_position();
-        emulator.screen().rows(0, COLUMNS.get()).nth(row.into()).unwrap().trim_end().to_owned()
+        let row = emulator.screen().rows(0, COLUMNS.get()).nth(row.into()).unwrap();
+        let row = row.trim_end();
+        let ends_at_margin = row.chars().count() + 1 == usize::from(COLUMNS.get());
+        let parts = row.strip_suffix(']').filter(|_| ends_at_margin).and_then(|row| row.rsplit_once("  ["));
+        let (text, state) = parts.unwrap_or((row, ""));
+        (text.trim_end().to_owned(), state.to_owned())
     }
 
     fn emulate(&self) -> vt100::Parser {
@@ -209,6 +239,11 @@ pub fn without_status(text: &str) -> String {
     let first = parts.next().unwrap_or_default();
     let rest = parts.map(|part| if part.starts_with("Waiting ") { "" } else { part });
     [first].into_iter().chain(rest).collect()
+}
+
+/// Removes the state that follows the last prompt, if that is the end of the output.
+pub fn without_last_state(text: &str) -> &str {
+    text.rsplit_once("\x1b[J").filter(|(_, state)| state.ends_with('G')).map_or(text, |(before, _)| before)
 }
 
 /// Removes the hint that a program gets when a busy machine takes seconds for a command.

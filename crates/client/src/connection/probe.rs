@@ -34,6 +34,12 @@ pub(super) struct ProbeOutcome {
 }
 
 impl Connection {
+    /// Returns the numbers of the members that were down or silent at the last attempt to reach them.
+    #[must_use]
+    pub fn unavailable_members(&self) -> Vec<usize> {
+        self.shared.state().membership.unavailable_members()
+    }
+
     pub(super) fn is_ready(&self, number: usize) -> bool {
         let state = self.shared.state();
         let has_link =

@@ -1,0 +1,87 @@
+//! Bracketed paste, in which the terminal marks the start and the end of pasted text.
+//!
+//! rustyline would insert a whole paste as one line, so the marks are removed before anything else reads the input.
+
+use std::collections::VecDeque;
+
+/// The escape sequences that make a terminal start and stop marking pastes.
+pub(super) const ENABLE: &str = "\x1b[?2004h";
+pub(super) const DISABLE: &str = "\x1b[?2004l";
+
+const START: &[u8] = b"\x1b[200~";
+const END: &[u8] = b"\x1b[201~";
+
+const CTRL_C: u8 = 3;
+
+/// Removes the marks from a terminal's input, and keeps pasted control characters from acting as editing keys.
+#[derive(Default)]
+pub(super) struct PasteFilter {
+    /// The last bytes, while they may be the beginning of a mark.
+    partial: Vec<u8>,
+    is_open: bool,
+    has_opened: bool,
+}
+
+impl PasteFilter {
+    /// Appends the input to `keys`, except for marks and for what may yet become one.
+    pub(super) fn push(&mut self, input: &[u8], keys: &mut VecDeque<u8>) {
+        for &byte in input {
+            if !self.continues_mark(byte) {
+                self.flush(keys);
+            }
+            if !self.continues_mark(byte) {
+                self.pass(byte, keys);
+                continue;
+            }
+            self.partial.push(byte);
+            if self.partial == START || self.partial == END {
+                self.is_open = self.partial == START;
+                self.has_opened |= self.is_open;
+                self.partial.clear();
+            }
+        }
+    }
+
+    /// Returns whether the input so far ends with the beginning of a mark.
+    pub(super) fn is_undecided(&self) -> bool {
+        !self.partial.is_empty()
+    }
+
+    /// Appends the bytes that have turned out not to be a mark, such as the Escape key.
+    pub(super) fn flush(&mut self, keys: &mut VecDeque<u8>) {
+        for byte in std::mem::take(&mut self.partial) {
+            self.pass(byte, keys);
+        }
+    }
+
+    /// Returns whether a paste has started, and its end has not arrived.
+    pub(super) fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    /// Returns whether any paste has started.
+    pub(super) fn has_opened(&self) -> bool {
+        self.has_opened
+    }
+
+    /// Stops expecting the end of a paste.
+    pub(super) fn close(&mut self) {
+        self.is_open = false;
+    }
+
+    fn continues_mark(&self, byte: u8) -> bool {
+        let continues =
+            |mark: &&[u8]| mark.starts_with(&self.partial) && mark.get(self.partial.len()) == Some(&byte);
+        [START, END].iter().any(continues)
+    }
+
+    fn pass(&mut self, byte: u8, keys: &mut VecDeque<u8>) {
+        // Ctrl-C is the way out if the end mark never arrives.
+        self.is_open &= byte != CTRL_C;
+        match byte {
+            b'\t' if self.is_open => keys.push_back(b' '),
+            _ if self.is_open && byte.is_ascii_control() && !matches!(byte, b'\r' | b'\n') => {}
+            _ => keys.push_back(byte),
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! The terminal modes of each phase of the program.
+
+use rustix::termios::{InputModes, LocalModes, SpecialCodeIndex, Termios};
+
+/// The program's current phase, which decides what Ctrl-C does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum TtyPhase {
+    /// No prompt has been shown yet. Ctrl-C ends the program.
+    Starting,
+    /// A prompt is waiting for input. Ctrl-C is read as a byte, and discards the line.
+    Prompting,
+    /// A command is running. Ctrl-C interrupts it.
+    Running,
+    /// A child process, such as a pager, is using the terminal. Ctrl-C is meant for the child.
+    Delegated,
+    /// The terminal has been returned to the shell permanently.
+    Closed,
+}
+
+impl TtyPhase {
+    /// Returns the modes of this phase, given those of the shell.
+    pub(super) fn modes(self, shell: Termios) -> Termios {
+        match self {
+            Self::Starting | Self::Running => interruptible(raw(shell)),
+            Self::Prompting => uninterruptible(raw(shell)),
+            Self::Delegated => without_suspend(shell),
+            Self::Closed => shell,
+        }
+    }
+}
+
+/// Returns the modes for raw input: no echo, no line buffering, and no translation of CR and LF.
+fn raw(mut mode: Termios) -> Termios {
+    // IEXTEN and IXON are cleared too, because the line editor binds Ctrl-V, Ctrl-S and Ctrl-Q.
+    mode.local_modes -= LocalModes::ICANON | LocalModes::ECHO | LocalModes::ECHONL | LocalModes::IEXTEN;
+    mode.input_modes -= InputModes::ICRNL | InputModes::INLCR | InputModes::IGNCR | InputModes::IXON;
+    mode.input_modes -= InputModes::BRKINT | InputModes::INPCK | InputModes::ISTRIP;
+    mode.special_codes[SpecialCodeIndex::VMIN] = 1;
+    mode.special_codes[SpecialCodeIndex::VTIME] = 0;
+    mode
+}
+
+/// Makes Ctrl-C the only key that raises a signal. Ctrl-Z stays queued until the next prompt, where [`Tty::suspend`]
+/// handles it.
+fn interruptible(mut mode: Termios) -> Termios {
+    mode.local_modes |= LocalModes::ISIG;
+    mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
+    mode.special_codes[SpecialCodeIndex::VQUIT] = DISABLED;
+    mode
+}
+
+/// Disables Ctrl-Z, which might stop only one of this process and its pager.
+fn without_suspend(mut mode: Termios) -> Termios {
+    mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
+    mode
+}
+
+/// Disables all signal keys. rustyline binds these codes as keys even when they are disabled (NUL), so they are set to
+/// their usual values.
+fn uninterruptible(mut mode: Termios) -> Termios {
+    mode.local_modes -= LocalModes::ISIG;
+    mode.special_codes[SpecialCodeIndex::VINTR] = 3;
+    mode.special_codes[SpecialCodeIndex::VEOF] = 4;
+    mode.special_codes[SpecialCodeIndex::VSUSP] = 26;
+    mode.special_codes[SpecialCodeIndex::VQUIT] = 28;
+    mode
+}
+
+/// `_POSIX_VDISABLE` on Linux.
+const DISABLED: u8 = 0;

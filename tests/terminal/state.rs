@@ -1,0 +1,83 @@
+//! With line editing, the login and the servers that are down stand beside the prompt until the line ends.
+
+use testutils::process::PROMPT;
+
+use crate::LEFT;
+use crate::tools::{CLI, CONSOLE, KEYS, TOOLS};
+
+#[test]
+fn every_tool_shows_the_login_and_an_outage() {
+    for (tool, user, outage) in [
+        (CONSOLE, "admin(CO)", "server 1 down"),
+        (KEYS, "alice(CU)", "node 1 down"),
+        (CLI, "alice(crypto-user)", "server 1 down"),
+    ] {
+        let mut session = tool.start("full");
+        session.wait_for_state(tool.prompt.trim_end(), "");
+        for (lines, state) in [
+            (&[tool.login][..], user),
+            (&["#! server 1 is down", tool.list], &format!("{user}; {outage}")),
+            (&[tool.logout], outage),
+        ] {
+            for line in lines {
+                tool.enter(&mut session, line);
+            }
+            session.wait_for_state(tool.prompt.trim_end(), state);
+        }
+    }
+}
+
+#[test]
+fn a_login_on_some_servers_names_them() {
+    let mut session = CONSOLE.start("full");
+    session.paste("server 1\rloginHSM CU alice password1\r");
+    session.wait_for_state("server1>", "alice(CU)");
+    session.paste("exit\rserver 0\r");
+    session.wait_for_state("server0>", "");
+    session.paste("loginHSM CO admin password1\rexit\r");
+    session.wait_for_state(PROMPT, "admin(CO) on server 0; alice(CU) on server 1");
+}
+
+#[test]
+fn the_state_yields_to_the_line_and_never_stays_behind() {
+    let mut session = CONSOLE.start("full");
+    CONSOLE.enter(&mut session, CONSOLE.login);
+    let long = "#".repeat(60);
+    let row = |line: &str| format!("{PROMPT}{line}");
+    for (keys, text, state, end) in [
+        (String::new(), row(""), "admin(CO)", "\r"),
+        (String::new(), row(""), "admin(CO)", "\x03"),
+        ("# a".to_owned(), row("# a"), "admin(CO)", "\r"),
+        (format!("# bd{LEFT}c"), row("# bcd"), "admin(CO)", "\r"),
+        ("deleteUser ".to_owned(), row("deleteUser <user-type> <user-name>"), "admin(CO)", "\x03"),
+        ("# abc\x7f".to_owned(), row("# ab"), "admin(CO)", "\r"),
+        (long.clone(), row(&long), "", "\r"),
+        (format!("x\x7f{long}"), row(&long), "", "\x03"),
+        (format!("{long}{}", "\x7f".repeat(20)), row(&long[20..]), "admin(CO)", "\r"),
+        ("\x12bc".to_owned(), "(reverse-i-search)`bc': # bcd".to_owned(), "", "\r"),
+        ("list\t\tU\t".to_owned(), row("listUsers [<word>]"), "admin(CO)", "\x03"),
+    ] {
+        session.send(&keys);
+        session.wait_for_state(&text, state);
+        session.skip();
+        session.send(end);
+        session.wait_for("\n");
+        session.wait_for(PROMPT);
+        session.wait_for_state(PROMPT, "admin(CO)");
+        assert_eq!(session.screen().matches("[admin(CO)]").count(), 1, "{keys:?}: {}", session.screen());
+    }
+    session.send("x\x7f\x04");
+    session.wait_for("disconnecting");
+    assert!(!session.screen().contains("[admin(CO)]"), "{}", session.screen());
+}
+
+#[test]
+fn a_program_sees_no_state() {
+    for tool in TOOLS {
+        let mut session = tool.start("auto");
+        tool.enter(&mut session, tool.login);
+        session.send("\x04");
+        session.wait_for_end();
+        assert!(!session.everything().contains('\x1b'), "{:?}", session.everything());
+    }
+}
