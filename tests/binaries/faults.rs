@@ -127,10 +127,10 @@ fn every_fault_has_its_effect(start: &str) {
         let output =
             run_tool(start, &console(&[]), "--timeout 2", &format!("{directives}listUsers\nlistUsers\n"));
         assert!(output.stdout.contains(effect), "{faults}: {}{}", output.stdout, output.stderr);
+        assert!(!output.stderr.contains("ignored"), "{faults}: {}", output.stderr);
         // A server that trickles prints what a healthy one does.
-        for warning in ["ignored", "never fired"] {
-            assert!(!output.stderr.contains(warning), "{faults}: {}", output.stderr);
-        }
+        let is_cancelled = faults.contains("after 0; is back");
+        assert_eq!(output.stderr.contains("never fired"), is_cancelled, "{faults}: {}", output.stderr);
     }
 }
 
