@@ -9,6 +9,7 @@ import static com.amazonaws.cloudhsm.jce.test.Fixtures.generateAes;
 import static com.amazonaws.cloudhsm.jce.test.Fixtures.hex;
 import static com.amazonaws.cloudhsm.jce.test.Fixtures.imported;
 import static com.amazonaws.cloudhsm.jce.test.Fixtures.keyStore;
+import static com.amazonaws.cloudhsm.jce.test.Fixtures.run;
 import static com.amazonaws.cloudhsm.jce.test.Fixtures.sign;
 import static com.amazonaws.cloudhsm.jce.test.Fixtures.softwareKey;
 import static com.amazonaws.cloudhsm.jce.test.Fixtures.softwarePair;
@@ -259,6 +260,29 @@ class CipherTest {
     expected[0] ^= 1;
     assertThrows(
         InvalidKeyException.class, () -> unwrap.unwrap(expected, "HmacSHA256", Cipher.SECRET_KEY));
+  }
+
+  @Test
+  void aDataKeyWorksBeforeAndAfterATrustedKeyHasWrappedIt() throws Exception {
+    SecretKey trusted = generateAes(HSM, KeyAttribute.LABEL, "trusted", KeyAttribute.TOKEN, true);
+    String listed = run("cloudhsm-cli key list --filter attr.label=trusted");
+    run(
+        "env CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cloudhsm-cli key set-attribute --name"
+            + " trusted --value true --filter key-reference="
+            + listed.replaceAll("(?s).*\"key-reference\": \"(\\w+)\".*", "$1"));
+    SecretKey key = generateAes(HSM, KeyAttribute.WRAP_WITH_TRUSTED, true);
+    Cipher encrypt = cipher("AES/GCM/NoPadding", Cipher.ENCRYPT_MODE, key, null);
+    byte[] ciphertext = encrypt.doFinal(bytes(40));
+    String wrap = "AESWrap/ECB/ZeroPadding";
+    byte[] wrapped = cipher(wrap, Cipher.WRAP_MODE, trusted, null).wrap(key);
+    Key unwrapped =
+        cipher(wrap, Cipher.UNWRAP_MODE, trusted, attributes(KeyAttribute.EXTRACTABLE, false))
+            .unwrap(wrapped, "AES", Cipher.SECRET_KEY);
+    GCMParameterSpec spec = new GCMParameterSpec(128, encrypt.getIV());
+    assertArrayEquals(
+        bytes(40),
+        cipher("AES/GCM/NoPadding", Cipher.DECRYPT_MODE, unwrapped, spec).doFinal(ciphertext));
+    trusted.destroy();
   }
 
   @Test

@@ -115,6 +115,10 @@ class SignatureTest {
     mac.init(imported(secret));
     assertEquals(expected.getMacLength(), mac.getMacLength());
     assertArrayEquals(expected.doFinal(MESSAGE), mac.doFinal(MESSAGE));
+    SecretKey aes = softwareKey("AES");
+    expected.init(aes);
+    mac.init(imported(aes));
+    assertArrayEquals(expected.doFinal(MESSAGE), mac.doFinal(MESSAGE));
     assertArrayEquals(expected.doFinal(), mac.doFinal());
   }
 
