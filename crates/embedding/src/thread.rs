@@ -55,7 +55,7 @@ pub fn on_new_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
         match DefaultStack::new(NEW_STACK) {
             Ok(stack) => corosensei::on_stack(stack, run),
             Err(error) => {
-                crate::log::or_standard_error(|| tracing::error!("cannot allocate a stack: {error}"))
+                crate::log::or_standard_error(|| tracing::error!("cannot allocate a stack: {error}"));
             }
         }
     }

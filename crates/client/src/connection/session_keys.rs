@@ -14,11 +14,11 @@ use protocol::key::{DescribeKey, KeyHandle};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Presence {
-    /// Its HSM has it.
+    /// The HSM has the key.
     Present,
-    /// Its HSM is silent, and may come back with it.
+    /// The HSM is silent, and may come back with the key.
     Unknown,
-    /// Its HSM no longer has it, or is down.
+    /// The HSM no longer has the key, or is down.
     Lost,
 }
 
