@@ -12,6 +12,8 @@ pub fn json_error(text: &str, error: &serde_json::Error, message: &impl ToString
         '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => {
             ("an invisible character", "delete it")
         }
+        '\'' => ("a single quote", "use a double one"),
+        '`' => ("a backtick", "remove the Markdown around the JSON"),
         _ => ("a character outside ASCII", "JSON allows it only in strings"),
     };
     format!("{message}: found {name} (U+{:04X}); {advice}", u32::from(character))
@@ -24,7 +26,8 @@ fn cause(text: &str, error: &serde_json::Error) -> Option<char> {
     // Columns count bytes. Column 0 is the line break before the line.
     let start: usize = text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
     let (before, rest) = text.split_at(text.floor_char_boundary((start + error.column()).saturating_sub(1)));
-    let found = rest.chars().next().filter(|character| !character.is_ascii());
+    let found =
+        rest.chars().next().filter(|character| !character.is_ascii() || matches!(character, '\'' | '`'));
     found.or_else(|| closing_curly_quote(before.rsplit('\n').next()?))
 }
 

@@ -149,10 +149,15 @@ fn decode(label: &str, body: &str) -> Option<Pem> {
 /// of UTF-16, and comments in any encoding.
 #[must_use]
 pub fn pem_lines(content: &[u8]) -> Zeroizing<String> {
-    let is_kept = |byte: &&u8| byte.is_ascii() && **byte != 0;
+    let to_ascii = |byte: &u8| match byte {
+        // The last byte of a non-breaking space, in any encoding.
+        0xa0 => Some(' '),
+        0 | 0x80.. => None,
+        _ => Some(char::from(*byte)),
+    };
     // Allocate once: a growing string would leave copies of a private key in freed memory.
     let mut ascii = Zeroizing::new(String::with_capacity(content.len()));
-    ascii.extend(content.iter().filter(is_kept).map(|byte| char::from(*byte)));
+    ascii.extend(content.iter().filter_map(to_ascii));
     let mut lines = Zeroizing::new(String::with_capacity(ascii.len().saturating_add(1)));
     for line in ascii.lines() {
         lines.push_str(line.trim());
