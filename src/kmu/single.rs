@@ -21,6 +21,9 @@ pub enum SingleError {
     /// A word is empty or contains whitespace, so it would not survive being joined into a line and split again.
     #[error("singlecmd: {0:?} is empty or contains whitespace, which separates words")]
     Blank(String),
+    /// The password ends in a line break. The message does not show it.
+    #[error("singlecmd: {0} A script can pass it with loginHSM -env NAME.")]
+    LineBreak(&'static str),
 }
 
 /// The number of words in a login: the command, and three options with their values.
@@ -36,6 +39,10 @@ impl SingleCommand {
     ///
     /// Fails if there is no command, or if a word is empty or contains whitespace.
     pub fn parse(words: &[String]) -> Result<Self, SingleError> {
+        let password = words.iter().skip_while(|word| *word != "-p").nth(1);
+        if let Some(note) = password.and_then(|password| files::line_break_note(password)) {
+            return Err(SingleError::LineBreak(note));
+        }
         let is_split = |word: &&String| word.is_empty() || word.contains(|at: char| at.is_ascii_whitespace());
         if let Some(word) = words.iter().find(is_split) {
             return Err(SingleError::Blank(word.clone()));

@@ -71,7 +71,7 @@ final class Login {
       cluster.logIn(user, bytes);
     } catch (RejectedException e) {
       throw switch (e.kind()) {
-        case WRONG_CREDENTIALS -> wrongCredentials();
+        case WRONG_CREDENTIALS -> e.as(reason -> wrongCredentials());
         case LOCKED_OUT -> new AccountLockedException(e.reason());
         default -> e.as(LoginException::new);
       };
