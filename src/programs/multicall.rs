@@ -23,24 +23,24 @@ const PROGRAMS: [(&str, Main); 11] = [
     ("configure-jce", || configure_component::main(Component::Jce)),
     ("configure-openssl-provider", || configure_component::main(Component::OpensslProvider)),
     ("configure-pkcs11", || configure_component::main(Component::Pkcs11)),
-    ("hsmd", hsmd::main),
+    ("hsmd", || hsmd::main(None)),
     ("key_mgmt_util", key_mgmt_util::main),
 ];
 
 /// Runs the program that the first argument names, or else the one that the executable's file is named after, which
 /// also finds the target of a symbolic link. Any other name is `hsmd`.
 pub fn main() -> ExitCode {
-    named_program().unwrap_or(hsmd::main)()
+    named_program().map_or_else(|| hsmd::main(Some(&unknown_name())), |main| main())
 }
 
-/// Explains why `hsmd` is running, if that is only because the executable has no program's name.
-pub(super) fn unknown_name() -> Option<String> {
-    let name = names().next().filter(|_| named_program().is_none())?;
+/// Explains why `hsmd` is running.
+fn unknown_name() -> String {
+    let name = names().next().unwrap_or_default();
     let programs = PROGRAMS.map(|(program, _)| program).join(", ");
-    Some(format!(
+    format!(
         "{name} runs as hsmd, because this executable holds several programs and chooses one by its file name.\n\
          To run another, give it a name that begins with that program's: {programs}\n"
-    ))
+    )
 }
 
 /// A name only has to begin with the program's, because a wrapper script moves the original to a name such as

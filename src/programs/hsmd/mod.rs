@@ -171,8 +171,11 @@ enum Command {
     },
 }
 
-pub(super) fn main() -> ExitCode {
-    let arguments = Arguments::try_parse().unwrap_or_else(|usage| exit_with_usage(&usage));
+/// Runs the program. `explanation` precedes a usage error.
+pub(super) fn main(explanation: Option<&str>) -> ExitCode {
+    let usage_error =
+        |kind, reason: &str| exit_with_usage(&Arguments::command().error(kind, reason), explanation);
+    let arguments = Arguments::try_parse().unwrap_or_else(|usage| exit_with_usage(&usage, explanation));
     // `exec` leaves the output to its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
     start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
@@ -213,14 +216,8 @@ fn dispatch(command: Command) -> Result<(), String> {
     }
 }
 
-fn usage_error(kind: ErrorKind, reason: &str) -> ! {
-    exit_with_usage(&Arguments::command().error(kind, reason))
-}
-
-fn exit_with_usage(usage: &clap::Error) -> ! {
-    if let Some(explanation) = super::multicall::unknown_name().filter(|_| usage.use_stderr()) {
-        console::report(&explanation);
-    }
+fn exit_with_usage(usage: &clap::Error, explanation: Option<&str>) -> ! {
+    explanation.filter(|_| usage.use_stderr()).into_iter().for_each(console::report);
     console::exit_with_usage("hsmd", usage)
 }
 
