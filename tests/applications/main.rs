@@ -5,6 +5,7 @@ mod certificates;
 mod cluster_types;
 mod conformance;
 mod error_messages;
+mod every_program;
 mod failover_timeout;
 mod failures;
 mod jce;

@@ -1,0 +1,40 @@
+# shellcheck shell=bash disable=SC2016,SC2154
+create_keys
+printf '%s\n' 'createUser CU app password1' 'loginHSM CU app password1' 'genSymKey -t 31 -s 32 -l aes' 'genSymKey -t 31 -s 32 -l other' >setup
+dev() { printf '%s\n' "${@:2}" | "$1" --dev 2 --setup ../setup; }
+
+# Whether the new content is secret, and a command line that writes key.pem.
+table=(
+    no 'dev cloudhsm_mgmt_util "loginHSM CO admin password1" "findAllKeys 3 0 key.pem"'
+    yes 'dev key_mgmt_util "loginHSM -u CU -s app -p password1" "exSymKey -k 7 -w 6 -out key.pem"'
+    no 'cmu "getAttribute 6 512 key.pem"'
+    no 'kmu exportPubKey -k 7 -out key.pem'
+    yes 'kmu exportPrivateKey -k 8 -w 6 -out key.pem'
+    no 'cloudhsm-cli key generate-file --encoding pem --path key.pem --filter key-reference=0x7'
+)
+for ((row = 0; row < ${#table[@]}; row += 2)); do
+    line=${table[row + 1]}
+    mkdir "$row" && cd "$row" || exit
+    : >key.pem
+    expect 0 '!renamed' "$line"
+    install -m 600 "$rsa" key.pem
+    expect 0 '^key.pem: .* renamed to key-old.pem$' "$line"
+    cmp "$rsa" key-old.pem
+    [ "$(stat -c %a key-old.pem)" = 600 ]
+    fails cmp -s "$rsa" key.pem
+    echo notes >key.pem
+    if [ "${table[row]}" = yes ]; then
+        expect 0 'renamed to key-old2.pem$' "$line"
+        [ "$(<key-old2.pem)" = notes ]
+    else
+        expect 0 '!renamed' "$line"
+        [ "$(echo *)" = 'key-old.pem key.pem' ]
+    fi
+    fails grep -q notes key.pem
+    cmp "$rsa" key-old.pem
+    cd ..
+done
+
+# On any other cluster, a file is replaced as with AWS's tools.
+cp "$rsa" key.pem
+expect 0 '!renamed' 'unset CLOUDHSM_CLUSTER_DIR; kmu exSymKey -k 9 -w 6 -out key.pem'
