@@ -20,6 +20,19 @@ mod list_users_2e34779;
 #[path = "programs/91ca691_make_key.rs"]
 pub(crate) mod make_key_91ca691;
 
+#[rustfmt::skip]
+#[expect(dead_code, reason = "it is only compiled")]
+#[path = "programs/c224223_list_users.rs"]
+mod list_users_c224223;
+
+#[rustfmt::skip]
+#[allow(dead_code, unreachable_pub, reason = "it is only compiled")]
+#[path = "programs/c224223_make_key.rs"]
+mod make_key_c224223;
+
+#[path = "programs/variants.rs"]
+mod variants;
+
 use cloudhsm::cluster::config::Config;
 use cloudhsm::cluster::{Cluster, Dial, Question};
 use cloudhsm::interrupt::Interrupt;

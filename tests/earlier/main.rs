@@ -5,6 +5,7 @@
 
 mod damage;
 mod library;
+mod manuals;
 mod releases;
 mod trust;
 mod versions;

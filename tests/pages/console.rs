@@ -6,7 +6,7 @@
 use cloudhsm::cmu::COMMANDS;
 use cloudhsm::transcript::markdown::split_prompt;
 
-use crate::page::Block;
+use super::page::Block;
 
 /// Shell functions that drive the sessions. `shown` counts the bytes of each session's output that have been printed.
 pub(crate) const FUNCTIONS: &str = r#"

@@ -14,11 +14,10 @@ mod page;
 mod play;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::process::Command;
 
-use cloudhsm::transcript::diff;
-use cloudhsm::transcript::markdown::as_shown;
-use libtest_mimic::{Arguments, Failed, Trial};
+use libtest_mimic::{Arguments, Trial};
 use page::Page;
 
 /// The lines that are not run, each with the reason.
@@ -87,22 +86,6 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("cargo mutants --in-diff target/change.diff", "takes minutes"),
 ];
 
-/// A page whose commands contain this text needs this tool of tests/tools.txt.
-const TOOLS: &[(&str, &str)] = &[
-    ("aws cloudhsmv2", "aws"),
-    ("curl ", "curl"),
-    ("-engine ", "engine"),
-    ("expect ", "expect"),
-    ("keytool ", "java"),
-    ("jq ", "jq"),
-    ("nginx ", "nginx"),
-    ("p11tool ", "p11tool"),
-    ("pkcs11-tool ", "pkcs11-tool"),
-    ("python3 ", "python"),
-    ("pytest ", "pytest"),
-    ("ssh-", "ssh"),
-];
-
 /// A page, and a check of its output.
 type Output = (&'static str, fn(&str));
 
@@ -143,28 +126,15 @@ fn main() {
 fn page_trial(number: usize, page: Page) -> Trial {
     Trial::test(page.path.clone(), move || {
         let runs = |line: &str| NOT_RUN.iter().all(|(except, _)| *except != line);
-        let lines = || page.blocks.iter().flat_map(|block| block.script.lines()).filter(|line| runs(line));
-        let uses = |word| lines().any(|line| line.contains(word));
-        if TOOLS.iter().any(|(word, tool)| uses(word) && !testutils::tools::is_installed(tool)) {
+        if !play::has_tools(&page, runs) {
             return Ok(());
         }
-        let printed = play::play(number, &page, runs);
-        for (block, printed) in page.blocks.iter().zip(&printed) {
-            if let Some(shown) = &block.shown {
-                compare_output(shown, printed)?;
-            }
-        }
+        let printed = play::Sandbox::new(number).play(&page, Path::new("."), runs)?;
         for (_, check) in OUTPUT_CHECKS.iter().filter(|(path, _)| *path == page.path) {
             check(&printed.concat());
         }
         Ok(())
     })
-}
-
-/// Compares the output with the page, allowing for omitted lines.
-fn compare_output(shown: &str, printed: &str) -> Result<(), Failed> {
-    let actual = as_shown(shown, printed);
-    if actual == shown { Ok(()) } else { Err(diff(shown, &actual, "page").into()) }
 }
 
 fn every_exception_is_needed(pages: &[Page]) {
@@ -182,7 +152,7 @@ fn links_lead_somewhere(pages: &[Page]) {
     for page in pages {
         for link in page.links() {
             let (path, anchor) = link.split_once('#').unwrap_or((&link, ""));
-            assert!(std::path::Path::new(path).exists(), "{}: {link}", page.path);
+            assert!(Path::new(path).exists(), "{}: {link}", page.path);
             let target = pages.iter().find(|page| page.path == path);
             let is_there = anchor.is_empty() || target.is_some_and(|page| page.anchors().contains(anchor));
             assert!(is_there, "{}: {link}", page.path);

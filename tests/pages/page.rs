@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 
 use cloudhsm::transcript::markdown::code_blocks;
 
-use crate::console;
+use super::console;
 
 /// A Markdown file.
 #[derive(Clone)]
@@ -19,7 +19,7 @@ pub(crate) struct Page {
 }
 
 /// Commands, and what the page shows of their output.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(crate) struct Block {
     pub(crate) script: String,
     pub(crate) shown: Option<String>,
@@ -36,6 +36,10 @@ impl Page {
 
     fn read(path: String) -> Self {
         let text = fs::read_to_string(&path).unwrap();
+        Self::parse(path, text)
+    }
+
+    pub(crate) fn parse(path: String, text: String) -> Self {
         let mut page = Self { path, text, blocks: Vec::new() };
         let mut blocks: Vec<Block> = Vec::new();
         let mut last = String::new();
@@ -46,7 +50,7 @@ impl Page {
                 "sh" => blocks.push(Block { script: content, shown: None }),
                 "text" if last == "sh" => blocks.last_mut().unwrap().shown = Some(content),
                 // tests/applications/pytest.rs runs the Python.
-                "python" if page.path == "docs/testing.md" => {}
+                "python" if ["docs/testing.md", "docs/pytest.md"].contains(&page.path.as_str()) => {}
                 "rust" | "diagram" => {}
                 _ if language.split(' ').next() == Some("console") => {
                     blocks.push(console::block(language["console".len()..].trim(), &content));

@@ -4,8 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::console::FUNCTIONS;
-use crate::page::Page;
+use cloudhsm::transcript::diff;
+use cloudhsm::transcript::markdown::as_shown;
+use tempfile::TempDir;
+
+use super::console::FUNCTIONS;
+use super::page::Page;
 
 /// The programs that the pages run.
 pub(crate) const PROGRAMS: [&str; 7] = [
@@ -42,27 +46,33 @@ const LEAVES_NO_STATE: &str = r#"
 [ -z "$(jobs -rp)" ] || { echo "the page leaves a job running: $(jobs -r)" >&2; exit 1; }
 "#;
 
-/// Runs the lines of a page that `runs` selects, and returns the output of each block.
-pub(crate) fn play(number: usize, page: &Page, runs: impl Fn(&str) -> bool) -> Vec<String> {
-    let home = tempfile::tempdir().unwrap();
-    let sandbox = Sandbox { home: home.path().display().to_string(), number: sandbox_number(number) };
-    let scripts = page.blocks.iter().map(|block| {
-        let lines = block.script.lines().filter(|line| runs(line));
-        sandbox.localized(&lines.map(|line| format!("{line}\n")).collect::<String>())
-    });
-    let script: String =
-        scripts.enumerate().map(|(block, script)| format!("{script}echo {}", end(block))).collect();
-    let mut printed = sandbox.documented(&run(&format!("{script}{LEAVES_NO_STATE}")));
-    let mut left = fs::read_dir(home.path()).unwrap().map(|entry| entry.unwrap().path());
-    let left = left.find(|path| path.is_dir() && !path.ends_with("opt"));
-    assert!(left.is_none(), "{}: leaves a directory behind: {left:?}", page.path);
-    let mut blocks = Vec::new();
-    for block in 0..page.blocks.len() {
-        let (before, after) = printed.split_once(&end(block)).unwrap();
-        blocks.push(before.to_owned());
-        printed = after.to_owned();
-    }
-    blocks
+/// A page whose commands contain this text needs this tool of tests/tools.txt.
+const TOOLS: &[(&str, &str)] = &[
+    ("aws cloudhsmv2", "aws"),
+    ("curl ", "curl"),
+    ("-engine ", "engine"),
+    ("expect ", "expect"),
+    ("keytool ", "java"),
+    ("jq ", "jq"),
+    ("nginx ", "nginx"),
+    ("p11tool ", "p11tool"),
+    ("pkcs11-tool ", "pkcs11-tool"),
+    ("python3 ", "python"),
+    ("pytest ", "pytest"),
+    ("ssh-", "ssh"),
+];
+
+/// Returns whether the tools for the lines that `runs` selects are installed. If not, the test is reported as skipped.
+pub(crate) fn has_tools(page: &Page, runs: impl Fn(&str) -> bool) -> bool {
+    let lines = || page.blocks.iter().flat_map(|block| block.script.lines()).filter(|line| runs(line));
+    let uses = |word| lines().any(|line| line.contains(word));
+    TOOLS.iter().all(|(word, tool)| !uses(word) || testutils::tools::is_installed(tool))
+}
+
+/// Compares the output with the page, allowing for omitted lines.
+fn compare_output(shown: &str, printed: &str) -> Result<(), String> {
+    let actual = as_shown(shown, printed);
+    if actual == shown { Ok(()) } else { Err(diff(shown, &actual, "page")) }
 }
 
 fn end(block: usize) -> String {
@@ -75,12 +85,46 @@ fn sandbox_number(page: usize) -> u32 {
 }
 
 /// The directory and addresses that replace those of the documentation.
-struct Sandbox {
+pub(crate) struct Sandbox {
+    directory: TempDir,
     home: String,
     number: u32,
 }
 
 impl Sandbox {
+    pub(crate) fn new(page: usize) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        Self { home: directory.path().display().to_string(), directory, number: sandbox_number(page) }
+    }
+
+    /// Runs the lines of a page that `runs` selects, in the directory `root`. Returns the output of each block, or its
+    /// difference from what the page shows.
+    pub(crate) fn play(
+        &self,
+        page: &Page,
+        root: &Path,
+        runs: impl Fn(&str) -> bool,
+    ) -> Result<Vec<String>, String> {
+        let scripts = page.blocks.iter().map(|block| {
+            let lines = block.script.lines().filter(|line| runs(line));
+            self.localized(&lines.map(|line| format!("{line}\n")).collect::<String>())
+        });
+        let script: String =
+            scripts.enumerate().map(|(block, script)| format!("{script}echo {}", end(block))).collect();
+        let mut printed = self.documented(&run(&format!("{script}{LEAVES_NO_STATE}"), root));
+        let mut left = fs::read_dir(&self.directory).unwrap().map(|entry| entry.unwrap().path());
+        let left = left.find(|path| path.is_dir() && !path.ends_with("opt"));
+        assert!(left.is_none(), "{}: leaves a directory behind: {left:?}", page.path);
+        let mut blocks = Vec::new();
+        for (number, block) in page.blocks.iter().enumerate() {
+            let (before, after) = printed.split_once(&end(number)).unwrap();
+            block.shown.as_ref().map_or(Ok(()), |shown| compare_output(shown, before))?;
+            blocks.push(before.to_owned());
+            printed = after.to_owned();
+        }
+        Ok(blocks)
+    }
+
     /// Rewrites a script to use this sandbox's networks and paths.
     fn localized(&self, script: &str) -> String {
         let mut localized = script.replace("cargo console", "cloudhsm_mgmt_util");
@@ -127,12 +171,13 @@ fn with_net(line: &str) -> String {
 }
 
 /// Runs a script with the programs in the path, and returns what it prints.
-fn run(script: &str) -> String {
+fn run(script: &str, root: &Path) -> String {
     let path = format!("{}:{}", program_directory().display(), std::env::var("PATH").unwrap());
     // A leftover daemon would hold the output open and hang the test. `kill %1` needs job control.
     let script =
         format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\nbegan_in=$PWD\n{FUNCTIONS}{script}");
-    let ran = Command::new("bash").args(["-emc", &script]).env("PATH", path).output().unwrap();
+    let ran =
+        Command::new("bash").args(["-emc", &script]).env("PATH", path).current_dir(root).output().unwrap();
     let stdout = String::from_utf8(ran.stdout).unwrap();
     let stderr = String::from_utf8(ran.stderr).unwrap();
     assert!(ran.status.success(), "{script}\n{stdout}{stderr}");

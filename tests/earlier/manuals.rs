@@ -1,0 +1,125 @@
+//! The manuals and examples of earlier releases still work, also a second time in the same directory. Each archive has a
+//! release's examples, and its pages that run the programs, byte for byte: never edit them.
+
+#[path = "../pages/console.rs"]
+mod console;
+#[path = "../pages/page.rs"]
+#[expect(dead_code, reason = "the links of earlier pages are not checked")]
+mod page;
+#[path = "../pages/play.rs"]
+#[expect(dead_code, reason = "the options that earlier pages name are not checked")]
+mod play;
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::sync::Mutex;
+use std::thread;
+
+use page::Page;
+use play::Sandbox;
+use tempfile::TempDir;
+use testutils::process::utf8;
+
+/// The beginnings of lines that build, install or change the machine.
+const NOT_RUN: [&str; 11] = [
+    "cargo build",
+    "export PATH=",
+    "tests/run",
+    "pip ",
+    "packaging/",
+    "systemctl ",
+    "/opt/cloudhsm/bin/hsmd cluster init --dir /var/lib/hsmd",
+    "docker ",
+    "    --publish ",
+    "    localhost/cloudhsm-mgmt-util",
+    "    --listen 0.0.0.0:4225",
+];
+
+/// Text of the pages, and what it stands for here.
+const ADAPTATIONS: [(&str, &str); 2] = [
+    // The library under test.
+    ("target/release/lib", "target/debug/lib"),
+    // A bundle has gained files.
+    ("cloudhsm-cli.cfg\ncloudhsm-pkcs11.cfg\n", "cloudhsm-cli.cfg\n…\ncloudhsm-pkcs11.cfg\n"),
+];
+
+/// Runs the examples that no page does.
+const EXAMPLES: &str = r#"```sh
+hsmd exec --nodes 3 -- python3 examples/test_faults.py
+hsmd exec -- sh -ec 'cloudhsm-cli key generate-symmetric aes --label old --key-length-bytes 16
+    examples/cloudhsm_cli/key_users.py | grep "old app"
+    examples/cloudhsm_cli/delete_by_label.sh old | jq -R . | grep 0x'
+hsmd cluster init --dir /tmp/new --nodes 2
+hsmd run /tmp/new &
+hsmd wait /tmp/new
+CLOUDHSM_CONFIG_FILENAME=/tmp/new/cloudhsm-pkcs11.cfg ADMIN_PASSWORD=officer123 APP_PASSWORD=crypto123 \
+    examples/cloudhsm_cli/first_key.sh
+kill %1
+wait
+rm -r /tmp/new
+PYTHONPATH=$PLUGIN python3 -m pytest -p pytest_cloudhsm examples/pytest
+```"#;
+
+#[test]
+fn the_manual_of_cc0d525_works_twice() {
+    let root = unpack("cc0d525");
+    play_all(root.path(), &pages(root.path()), 0, 2);
+}
+
+#[test]
+fn the_manual_of_c224223_works() {
+    let root = unpack("c224223");
+    let mut pages = pages(root.path());
+    // tests/pages runs those that have not changed.
+    let today = Page::all();
+    pages.retain(|page| today.iter().all(|current| current.blocks != page.blocks));
+    play_all(root.path(), &pages, 32, 1);
+}
+
+#[test]
+fn the_other_examples_work_twice() {
+    let root = unpack("cc0d525");
+    let examples = EXAMPLES.replace("$PLUGIN", concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/python"));
+    play_all(root.path(), &[Page::parse("examples".to_owned(), examples)], 63, 2);
+}
+
+fn unpack(release: &str) -> TempDir {
+    let root = tempfile::tempdir().unwrap();
+    let archive = format!("tests/earlier/{release}-manual.tar.gz");
+    let unpacked = Command::new("tar").args(["-xzf", &archive, "-C", utf8(root.path())]).status();
+    assert!(unpacked.unwrap().success(), "{archive}");
+    root
+}
+
+fn pages(root: &Path) -> Vec<Page> {
+    let docs = fs::read_dir(root.join("docs")).unwrap();
+    let paths = docs.map(|entry| format!("docs/{}", entry.unwrap().file_name().display()));
+    let read = |path: String| {
+        let text = fs::read_to_string(root.join(&path)).unwrap();
+        Page::parse(path, ADAPTATIONS.iter().fold(text, |text, (old, new)| text.replace(old, new)))
+    };
+    paths.chain(["README.md".to_owned()]).map(read).collect()
+}
+
+/// Plays a few pages at a time, because they mostly wait. `first` numbers their sandboxes apart from other tests'.
+fn play_all(root: &Path, pages: &[Page], first: usize, rounds: usize) {
+    // tests/aws/main.rs runs today's version of the excluded script, which takes long.
+    let runs = |line: &str| {
+        line != "examples/recovery/with-aws.sh" && !NOT_RUN.iter().any(|start| line.starts_with(start))
+    };
+    let pages: Vec<_> = (first..).zip(pages).filter(|(_, page)| play::has_tools(page, runs)).collect();
+    let pages = Mutex::new(pages);
+    let next = || pages.lock().unwrap().pop();
+    let work = || {
+        while let Some((number, page)) = next() {
+            let sandbox = Sandbox::new(number);
+            for round in 1..=rounds {
+                if let Err(difference) = sandbox.play(page, root, runs) {
+                    panic!("{}, round {round}:\n{difference}", page.path);
+                }
+            }
+        }
+    };
+    thread::scope(|scope| (0..4).for_each(|_| drop(scope.spawn(work))));
+}
