@@ -40,6 +40,11 @@ pub trait Stage {
     fn is_cancelled(&self) -> bool {
         false
     }
+
+    /// Returns whether the transcript is of a person's session, and so shows the hints.
+    fn has_person(&self) -> bool {
+        false
+    }
 }
 
 /// Plays a transcript.
@@ -336,9 +341,19 @@ impl<S: Stage> Console for Player<S> {
         self.journal.print(text);
     }
 
+    fn advise(&mut self, message: &str) {
+        if self.has_person() {
+            self.print(&format!("{message}\n"));
+        }
+    }
+
+    fn has_person(&self) -> bool {
+        self.stage.has_person()
+    }
+
     fn expects_the_original(&self) -> bool {
         match self.form {
-            Form::Session => true,
+            Form::Session => !self.has_person(),
             Form::Script => false,
             Form::Page => self
                 .rest()

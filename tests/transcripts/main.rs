@@ -1,20 +1,23 @@
-//! Plays every transcript below `tests/transcripts` on a real cluster, and compares the output.
+//! Plays every transcript below `tests/transcripts` as `check` does, but compares the output byte for byte.
 //!
-//! The format is that of `check`, with the additional directives of [`stage`]. The first line describes the transcript.
+//! The first line describes the transcript. [`stage`] lists the few directives that users do not have.
 //! `TRANSCRIPTS=overwrite` writes the actual output into the file, and keeps the wildcards that still match.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
-mod keys;
-mod officers;
-mod play;
+mod elsewhere;
 mod stage;
 
 use std::fs;
 use std::path::Path;
 
-use cloudhsm::transcript::diff;
+use cloudhsm::transcript::{Strictness, UnplayedReason, diff, replay_staged};
 use libtest_mimic::{Arguments, Failed, Trial};
+
+use stage::Stage;
+
+/// The start of a comment above a fault that shows, by not firing, that a server gets no request.
+const NEVER_FIRES: &str = "# This fault must not fire";
 
 fn main() {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts");
@@ -32,7 +35,7 @@ fn main() {
 
 fn check(path: &Path) -> Result<(), Failed> {
     let expected = fs::read_to_string(path)?;
-    let printed = play::play(&expected)?;
+    let printed = play(&expected)?;
     if std::env::var("TRANSCRIPTS").is_ok_and(|value| value == "overwrite") {
         return Ok(fs::write(path, printed)?);
     }
@@ -40,4 +43,21 @@ fn check(path: &Path) -> Result<(), Failed> {
         return Ok(());
     }
     Err(diff(&expected, &printed, "transcript").into())
+}
+
+/// Plays a transcript, and returns it as it should read.
+fn play(transcript: &str) -> Result<String, String> {
+    assert!(transcript.starts_with("# "), "the first line says what the transcript shows");
+    let stage = Stage::start(transcript);
+    let played = replay_staged(transcript, stage.testbed(), &stage, Strictness::Exact)?;
+    let marks = (2..).zip(transcript.lines()).filter(|(_, line)| line.starts_with(NEVER_FIRES));
+    let expected: Vec<_> = marks.map(|(number, _)| (number, UnplayedReason::NeverFired)).collect();
+    let unplayed: Vec<_> = played.unplayed.iter().map(|line| (line.number, line.reason)).collect();
+    if unplayed != expected {
+        return Err(format!(
+            "lines without effect: {unplayed:?}, not {expected:?}\n{}",
+            played.diff("transcript")
+        ));
+    }
+    Ok(played.text)
 }
