@@ -34,6 +34,7 @@ mod signing;
 mod soft_hsm;
 mod subject;
 mod test_suite;
+mod transcripts;
 
 use rounds::Row;
 
@@ -54,6 +55,7 @@ const COMPARISONS: &[Named] = &[
     ("openssl", openssl::compare),
     ("objects", objects::compare),
     ("test_suite", test_suite::compare),
+    ("transcripts", transcripts::compare),
 ];
 
 fn main() {
