@@ -59,11 +59,15 @@ pub(super) fn without_secrets(line: &str) -> String {
 }
 
 fn resembles_secret(line: &str) -> bool {
+    // Every line is tested, so the costly comparison comes last.
     let is_like = |word: &str, name: &str| {
-        word.starts_with(name)
-            || word.len().abs_diff(name.len()) <= 1 && strsim::damerau_levenshtein(word, name) <= 1
+        let is_near = word.len().abs_diff(name.len()) <= 1 && word.get(..1) == name.get(..1);
+        word.starts_with(name) || is_near && strsim::osa_distance(word, name) <= 1
     };
-    let names_one = |word: &str| WITH_PASSWORD.iter().any(|name| is_like(&word.to_lowercase(), name));
+    let names_one = |word: &str| {
+        let word = word.to_ascii_lowercase();
+        WITH_PASSWORD.iter().any(|name| is_like(&word, name))
+    };
     // Global options and their values may come first.
     line.split_whitespace().take(5).any(names_one)
         || line.split(|it: char| it.is_whitespace() || it == '=').any(is_password_flag)

@@ -49,27 +49,32 @@ impl<A: ?Sized> Table<A> {
     ///
     /// Fails if no command matches, or more than one does.
     pub fn find(&self, word: &str) -> Result<&'static Command<A>, LookupError> {
-        // Try full names first, because scripts use them and each line is looked up several times.
-        if let Some(command) = self.named(word) {
-            return Ok(command);
-        }
-        if word == "?" {
-            return Ok(self.help);
-        }
-        let matching: Vec<_> = match self.names {
-            Names::Exact(aliases) => {
-                let matches = aliases.iter().filter(|(alias, _)| *alias == word);
-                matches.filter_map(|(_, name)| self.named(name)).collect()
-            }
-            Names::Prefix => self.beginning_with(word),
-        };
-        match matching.as_slice() {
+        match self.matching(word).as_slice() {
             [only] => Ok(only),
             [] => Err(LookupError::Nothing { word: word.to_owned(), nearest: self.nearest(word) }),
             several => {
                 let names = several.iter().map(|command| command.name).collect();
                 Err(LookupError::Ambiguous { word: word.to_owned(), names })
             }
+        }
+    }
+
+    /// Works like [`find`](Self::find), without the costly search for a similar name.
+    pub(crate) fn get(&self, word: &str) -> Option<&'static Command<A>> {
+        if let [only] = self.matching(word).as_slice() { Some(only) } else { None }
+    }
+
+    fn matching(&self, word: &str) -> Vec<&'static Command<A>> {
+        // Try full names first, because scripts use them and each line is looked up several times.
+        if let Some(command) = self.named(word).or((word == "?").then_some(self.help)) {
+            return vec![command];
+        }
+        match self.names {
+            Names::Exact(aliases) => {
+                let matches = aliases.iter().filter(|(alias, _)| *alias == word);
+                matches.filter_map(|(_, name)| self.named(name)).collect()
+            }
+            Names::Prefix => self.beginning_with(word),
         }
     }
 

@@ -145,6 +145,12 @@ impl<A: ?Sized> Table<A> {
         args.surplus().map_or(Ok(action), |_| Err(UsageError::TooMany))
     }
 
+    /// Returns whether the line is a command with valid arguments.
+    pub(crate) fn accepts(&self, line: &str) -> bool {
+        let (word, arguments) = split(line).unwrap_or_default();
+        self.get(word).is_some_and(|command| self.read(command, arguments).is_ok())
+    }
+
     /// Returns the user IDs in a command's arguments.
     pub(crate) fn user_ids(&self, command: &Command<A>, arguments: &str) -> Vec<protocol::user::UserId> {
         let Ok(args) = ParsedArgs::read(self.layout, command.arguments, arguments) else { return Vec::new() };

@@ -43,11 +43,6 @@ impl<A: ?Sized> Table<A> {
         names.any(|known| nearest == Some(known) || name.starts_with(known))
     }
 
-    fn accepts(&self, line: &str) -> bool {
-        let (word, arguments) = split(line).unwrap_or_default();
-        self.find(word).is_ok_and(|command| self.read(command, arguments).is_ok())
-    }
-
     /// Returns whether a word is a user type, or a flag without its dashes.
     fn knows(&self, word: &str) -> bool {
         let arguments = self.iter().flat_map(|command| command.arguments).flat_map(Argument::choices);

@@ -62,7 +62,8 @@ impl Tool {
     #[must_use]
     pub fn accepts(self, line: &str) -> bool {
         match self {
-            Self::Console | Self::Keys => self.validate(line).is_ok(),
+            Self::Console => cmu::COMMANDS.accepts(line),
+            Self::Keys => kmu::COMMANDS.accepts(line),
             Self::Cli => cli::accepts(line),
         }
     }
@@ -80,8 +81,8 @@ impl Tool {
     pub(crate) fn command(self, line: &str) -> Option<&'static str> {
         let (word, _) = split(line)?;
         match self {
-            Self::Console => cmu::COMMANDS.find(word).ok().map(|command| command.name),
-            Self::Keys => kmu::COMMANDS.find(word).ok().map(|command| command.name),
+            Self::Console => cmu::COMMANDS.get(word).map(|command| command.name),
+            Self::Keys => kmu::COMMANDS.get(word).map(|command| command.name),
             Self::Cli => None,
         }
     }
