@@ -2,6 +2,7 @@
 //!
 //! [`config`] parses the configuration files.
 
+mod access_log;
 pub mod config;
 mod deprecated;
 mod json;
@@ -25,6 +26,7 @@ use rustix::fs::{Access, OFlags, access};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
+pub use access_log::{AccessLog, Accesses};
 pub use json::json_error;
 pub use line::read_line;
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
@@ -112,6 +114,7 @@ pub enum OverwriteError {
 pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
     let path = path.as_ref();
     if fs::metadata(path).is_ok_and(|file| pipe::is_pipe(&file)) {
+        access_log::note_read(path, path);
         return pipe::read(path, limit);
     }
     read_regular(path, limit)
@@ -165,7 +168,9 @@ pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, AccessErr
 ///
 /// Returns the operating system's error.
 pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
-    pipe::open(&scratch::to_read(path.as_ref()), OFlags::empty())
+    let found = scratch::to_read(path.as_ref());
+    access_log::note_read(path.as_ref(), &found);
+    pipe::open(&found, OFlags::empty())
 }
 
 /// Returns whether a path, such as `/dev/stdin`, refers to standard input while that is not a terminal.
@@ -284,6 +289,7 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 ///
 /// Fails if the file cannot be written. It then has its old content.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
+    access_log::note_write(path.as_ref());
     let path = scratch::to_write(path.as_ref());
     let target = if is_standard_output(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
