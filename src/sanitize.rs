@@ -46,7 +46,7 @@ pub fn printed(text: &str) -> Cow<'_, str> {
 #[must_use]
 pub fn escaped(json: &str) -> Cow<'_, str> {
     let is_unsafe = |character: char| !character.is_ascii() && is_unsafe(character);
-    if !json.contains(is_unsafe) {
+    if json.is_ascii() || !json.contains(is_unsafe) {
         return json.into();
     }
     let mut escaped = String::with_capacity(json.len());
