@@ -3,8 +3,9 @@
 use std::mem;
 
 use protocol::Secret;
-use protocol::key::KeyHandle;
+use protocol::key::{KeyHandle, SignScheme};
 use protocol::user::UserType;
+use protocol::wrapping::WrapMechanism;
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,6 +92,24 @@ pub enum Unstable {
     },
     /// The number after this label depends on the time, on other programs, or on the length of a random value.
     Measured(&'static str),
+    /// What the command's random values, files and keys follow from. Without this, it may have drawn randomness.
+    Origin(Origin),
+}
+
+/// Something that determines a command's results, together with its arguments and the files that it reads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Origin {
+    /// Nothing but those.
+    Input,
+    /// The value of this key.
+    Key(KeyHandle),
+    /// The handles and values of all keys.
+    AllKeys,
+    /// The cluster's own keys and certificates.
+    Cluster,
+    /// This key alone determines this one printed value.
+    Attribute(KeyHandle, String),
 }
 
 impl Outcome {
@@ -126,12 +145,33 @@ impl CommandResult {
 
     /// Records a random value as it is printed, possibly on several lines.
     pub(crate) fn random(&mut self, name: &'static str, text: &str) {
-        let text = text.trim();
-        // Base64 may begin with 0x, too.
-        let is_hexadecimal = |digits: &&str| digits.chars().all(|it| it.is_ascii_hexdigit() || it == '\n');
-        let text = text.strip_prefix("0x").filter(is_hexadecimal).unwrap_or(text);
-        if !text.is_empty() {
-            self.unstable.push(Unstable::Random { name, text: text.to_owned() });
+        self.unstable.extend(bare(text).map(|text| Unstable::Random { name, text }));
+    }
+
+    /// Records a [random](Self::random) value that is an attribute of a key.
+    pub(crate) fn attribute(&mut self, key: KeyHandle, name: &'static str, text: &str) {
+        self.random(name, text);
+        self.unstable.extend(bare(text).map(|text| Unstable::Origin(Origin::Attribute(key, text))));
+    }
+
+    /// Records that the command draws no randomness, and what its results follow from.
+    pub(crate) fn follows_from(&mut self, origin: Origin) {
+        self.unstable.push(Unstable::Origin(origin));
+    }
+
+    /// Records the origin of a signature, unless its scheme draws randomness.
+    pub(crate) fn signs(&mut self, scheme: SignScheme, key: KeyHandle) {
+        use SignScheme::{Ed25519, Ed25519ph, RsaPkcs, RsaPkcsAny, RsaRaw};
+        if matches!(scheme, RsaPkcs | RsaPkcsAny | RsaRaw | Ed25519 | Ed25519ph) {
+            self.follows_from(Origin::Key(key));
+        }
+    }
+
+    /// Records the origin of a wrapped key, unless its mechanism draws randomness.
+    pub(crate) fn wraps(&mut self, mechanism: &WrapMechanism, keys: [KeyHandle; 2]) {
+        use WrapMechanism::{AesWrap, AesWrapPad, AesWrapPkcs5};
+        if matches!(mechanism, AesWrap | AesWrapPad | AesWrapPkcs5) {
+            self.unstable.extend(keys.map(Origin::Key).map(Unstable::Origin));
         }
     }
 
@@ -158,4 +198,13 @@ impl CommandResult {
         }
         result
     }
+}
+
+/// Returns a printed value without `0x`, unless it is empty.
+fn bare(text: &str) -> Option<String> {
+    let text = text.trim();
+    // Base64 may begin with 0x, too.
+    let is_hexadecimal = |digits: &&str| digits.chars().all(|it| it.is_ascii_hexdigit() || it == '\n');
+    let text = text.strip_prefix("0x").filter(is_hexadecimal).unwrap_or(text);
+    (!text.is_empty()).then(|| text.to_owned())
 }

@@ -14,6 +14,7 @@ use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::waiting::watched;
 use client::cluster::{Cluster, Dial, authenticated_users};
 use client::interrupt::Interrupt;
+use files::{AccessLog, Protection};
 use protocol::user::UserId;
 use wire::Limits;
 
@@ -115,6 +116,12 @@ impl<'a> SessionCore<'a> {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
         let (sender, receiver) = oneshot::channel();
+        // The work uses files on this thread's behalf.
+        let protection = Protection::current();
+        let work = move || {
+            let files = AccessLog::start();
+            (protection.apply(work), files.take())
+        };
         // A thread that blocks in a read cannot be cancelled. After an interrupt it is detached, and its result is
         // dropped.
         thread::spawn(move || sender.send(work()).ok());
@@ -122,7 +129,9 @@ impl<'a> SessionCore<'a> {
             tokio::select! { done = receiver => done.ok(), () = self.interrupt.raised() => None }
         };
         let report = |waited| self.console.still_waiting(waited, &mut || vec![what.to_owned()]);
-        watched(&self.runtime, done, report)
+        let (done, accesses) = watched(&self.runtime, done, report)?;
+        accesses.adopt();
+        Some(done)
     }
 
     /// Runs work on the cluster and the console to completion, without progress messages.

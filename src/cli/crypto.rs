@@ -295,6 +295,12 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<SignOptions>) -> CliResu
         mechanism.parse()?;
     let key = load_key(session, &key_filter)?;
     approval_option.submit(session)?;
+    if let SignatureAlgorithm::Hashed(scheme, _)
+    | SignatureAlgorithm::Prehashed(scheme, _)
+    | SignatureAlgorithm::Raw(scheme) = algorithm
+    {
+        session.result.signs(scheme, key.key.handle);
+    }
     let signature = session.run(async |cluster| cluster.sign(key.signer(algorithm)?, &data).await)?;
     let signature = BASE64.encode(&signature);
     session.result.random("signature", &signature);

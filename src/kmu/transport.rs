@@ -9,6 +9,7 @@ use super::frame::line;
 use super::template::Template;
 use super::{Code, CommandOutput, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
+use crate::outcome::Origin;
 use client::dispatch::{holders_of_all, send_to_first};
 use client::transport::{
     ExportError, MECHANISM as MECHANISM_OF_VALUES, PlaintextSide, UnwrapValueError, WrapValueError, Wrapped,
@@ -46,6 +47,7 @@ pub(super) struct Export {
 impl Export {
     /// Exports the key's value, and prints the result lines of both steps.
     pub(super) fn value(&self, session: &mut Session<'_>) -> Result<SecretBytes, Stop> {
+        session.result.follows_from(Origin::Key(self.handle));
         // Check first, so that no approvals are spent on a key that cannot be written.
         check_writable(&self.out)?;
         if let Some(path) = &self.local {
@@ -121,6 +123,7 @@ pub(super) struct Import {
 impl Import {
     /// Imports the key, and copies it to all HSMs.
     pub(super) fn run(self, session: &mut Session<'_>, details: fn(&[KeyHandle]) -> String) -> CommandOutput {
+        session.result.follows_from(Origin::Input);
         let local = self.local.as_deref().map(local_key).transpose()?;
         let plain = local.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
         let value = SecretBytes::new(self.value);

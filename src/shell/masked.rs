@@ -24,7 +24,8 @@ fn without_arguments(line: &str) -> String {
     while let Some(piece) = rest.split_inclusive(char::is_whitespace).next() {
         let word = piece.trim_end();
         if UserType::parse(word) != UserType::Unknown && is_like_secret(before) {
-            let (redact, line) = (Tool::Console.redact(), format!("{LOGIN}{rest}"));
+            let redact = Tool::Console.redact();
+            let line = format!("{LOGIN}{rest}");
             let is_named = WITH_PASSWORD.iter().any(|name| before.ends_with(name));
             let arguments = if is_named { entered(redact, &line) } else { redact(&line) };
             return shown + arguments.strip_prefix(LOGIN).unwrap_or_default();

@@ -6,6 +6,7 @@ mod error;
 mod faults;
 mod file;
 mod options;
+mod origins;
 mod piped;
 mod programs;
 mod session;
@@ -33,6 +34,7 @@ pub use error::TestbedError;
 pub(crate) use file::{ShownFile, is_encoded};
 pub(crate) use options::SessionArguments;
 pub use options::SessionOptions;
+pub(crate) use origins::{Origins, Printed};
 pub(crate) use piped::Ending;
 pub use piped::{Driver, Piped};
 pub use session::Site;
@@ -61,6 +63,7 @@ pub struct Testbed {
     /// The tool that is connected now.
     tool: Cell<Option<Tool>>,
     pub(crate) environment: Environment,
+    pub(crate) origins: Origins,
     /// The options of the `#! options` directives so far.
     stated: Cell<SessionArguments>,
     accounts: RefCell<setup::Accounts>,
@@ -85,6 +88,7 @@ impl Testbed {
             home: None,
             tool: Cell::default(),
             environment: Environment::default(),
+            origins: Origins::default(),
             stated: Cell::default(),
             accounts: RefCell::default(),
             setup_file: Cell::default(),

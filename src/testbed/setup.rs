@@ -9,10 +9,10 @@ use super::session::Sites;
 use super::{Environment, PinUse, SessionOptions, Testbed, TestbedError, directive};
 use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
-use crate::outcome::{Account, Effect};
+use crate::outcome::{Account, CommandResult, Effect};
 use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool, masked};
 use files::Protection;
-use hsm::Hsm;
+use hsm::{FIRST_PASSWORD, Hsm};
 use protocol::Secret;
 use protocol::user::UserType;
 
@@ -174,35 +174,62 @@ impl Testbed {
         let is_activation = words.starts_with(&["cluster", "activate"])
             || matches!(words.as_slice(), [_, kind, ..] if UserType::parse(kind) == UserType::PreCo)
                 && tool.command(line) != Some("createUser");
-        if !is_activation {
+        // Most set-ups begin with a user, and a session of its own would make the activation as costly as all the rest.
+        let also_activates = tool.command(line) == Some("createUser")
+            && self.dev.is_some()
+            && self.injected.borrow().is_empty()
+            && !self.is_activated();
+        if !is_activation && !also_activates {
             self.activate()?;
         }
         let mut accounts = self.accounts.borrow_mut();
         let is_login = tool.command(line) == Some("loginHSM") || words.first() == Some(&"login");
         let login =
             accounts.login.as_ref().filter(|_| !is_login).and_then(|account| login_lines(account, tool));
+        let login = if also_activates { Some(activation_lines()) } else { login };
         let script = format!("{}{line}\n", login.unwrap_or_default());
-        let sites = Sites { original: self.dials.clone(), clone: None, environment: Environment::default() };
-        let protection = self.protection.apply(Protection::current);
-        // Use a thread: the directive may arrive while a command waits for the servers, inside another runtime.
-        let ran = thread::spawn(move || protection.apply(|| run(sites, tool, &script))).join();
-        let effects = ran.map_err(|_| io::Error::other("the set-up crashed"))??;
-        effects.into_iter().for_each(|effect| accounts.note(effect));
+        self.run_script(tool, script, &mut accounts)?;
         if self.tool.get().is_none() {
             self.end_session();
         }
         Ok(())
     }
+
+    fn run_script(&self, tool: Tool, script: String, accounts: &mut Accounts) -> Result<(), TestbedError> {
+        let sites = Sites { original: self.dials.clone(), clone: None, environment: Environment::default() };
+        let protection = self.protection.apply(Protection::current);
+        let origins = self.origins.clone();
+        let work = move || {
+            let tracer = origins.tracer();
+            let mut effects = Vec::new();
+            let observe = |result: CommandResult| {
+                tracer.trace(&result);
+                effects.extend(result.effects);
+            };
+            let ran = console::capture_reports(|| protection.apply(|| run(sites, tool, &script, observe)));
+            (ran, effects)
+        };
+        // Use a thread: the directive may arrive while a command waits for the servers, inside another runtime.
+        let ((ran, reports), effects) =
+            thread::spawn(work).join().map_err(|_| io::Error::other("the set-up crashed"))?;
+        reports.lines().for_each(console::report);
+        effects.into_iter().for_each(|effect| accounts.note(effect));
+        ran
+    }
 }
 
-/// Returns the effects of the script's last command.
-fn run(sites: Sites, tool: Tool, script: &str) -> Result<Vec<Effect>, TestbedError> {
+/// Runs a script, and passes each command's result to `on_result`.
+fn run(
+    sites: Sites,
+    tool: Tool,
+    script: &str,
+    mut on_result: impl FnMut(CommandResult),
+) -> Result<(), TestbedError> {
     let mut printed = Vec::new();
     let mut console = Script::new(script.as_bytes(), &mut printed, tool.redact(), EchoedBy::Console);
     let options = SessionOptions { caution: Caution::Taken, ..SessionOptions::default() };
-    let mut effects = Vec::new();
     let observe = |event| match event {
-        Event::Ran(result) => effects = result.effects,
+        Event::Ran(result) => on_result(result),
         Event::Ending => {}
     };
     let work =
@@ -210,7 +237,7 @@ fn run(sites: Sites, tool: Tool, script: &str) -> Result<Vec<Effect>, TestbedErr
     if sites.session((tool, None), &mut console, options, PinUse::Ignored, work)?
         == Some(SessionStatus::AllDone)
     {
-        return Ok(effects);
+        return Ok(());
     }
     let printed = String::from_utf8_lossy(&printed);
     let command = tool.redact()(script.lines().last().unwrap_or_default());
@@ -240,6 +267,11 @@ impl Accounts {
 
 fn is_user(account: &Account, user_type: UserType, name: &str) -> bool {
     account.user_type == user_type && account.name.eq_ignore_ascii_case(name)
+}
+
+/// Returns the console's lines that activate the cluster, and leave its CO logged in.
+fn activation_lines() -> String {
+    format!("loginHSM PRECO admin {FIRST_PASSWORD}\nchangePswd PRECO admin {DEFAULT_PASSWORD}\n")
 }
 
 /// Returns the lines that log in with a tool; `None` if the tool is not for this user.

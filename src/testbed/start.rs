@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use clap::Args;
 
+use super::origins::{NextRun, Origins};
 use super::setup::FileState;
 use super::{Directive, Setup, Testbed, TestbedError};
 use crate::console;
@@ -165,6 +166,9 @@ impl Testbed {
         let directory = directory.filter(|directory| config.parent() == Some(directory));
         let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
         let mut testbed = Self::existing(dials);
+        if env::var_os(CLUSTER_VARIABLE).is_none() {
+            testbed.origins = Origins::new(NextRun::SameCluster);
+        }
         let home = directory.as_deref().and_then(temporary_parent);
         testbed.protection = home.map(|_| Protection::keeping_keys()).unwrap_or_default();
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= testbed.dials.len()) {
@@ -206,7 +210,10 @@ impl Testbed {
         testbed.injectors = dev.injectors().into();
         testbed.protection = protection.unwrap_or_default();
         match storage {
-            Storage::None => testbed.template = Some(dev.backup(&directory)?).into(),
+            Storage::None => {
+                testbed.template = Some(dev.backup(&directory)?).into();
+                testbed.origins = Origins::new(NextRun::NewCluster);
+            }
             Storage::Kept(_) => testbed.directory = Some(directory),
             Storage::ForPrograms(violations) => {
                 dev.serve_programs(&violations);

@@ -6,9 +6,9 @@ use std::rc::Rc;
 
 use super::line::{directive, redacted};
 use super::{Stage, UnplayedLine, UnplayedReason};
-use crate::outcome::{CommandResult, ErrorKind, Outcome};
+use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::shell::{self, Event, OnError, SessionStatus, Shell};
-use crate::testbed::{Directive, ShownFile, Testbed};
+use crate::testbed::{Directive, Origins, ShownFile, Testbed};
 use hsmd::faults::FaultSpec;
 
 /// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
@@ -34,6 +34,8 @@ pub(super) struct Log {
     pub(super) checks_startup: bool,
     /// Whether a command has failed under `--on-error stop`, so that no later session may run.
     pub(super) has_stopped: bool,
+    /// The testbed's knowledge of which values are random.
+    pub(super) origins: Origins,
     /// The index of the command whose result is pending. A blank line is not a command.
     running: Option<usize>,
     /// Whether the current session has no entry yet.
@@ -66,8 +68,12 @@ impl Journal {
             self.log().checks_startup = true;
             return;
         };
+        let tracer = self.log().origins.tracer();
         let status = shell::run_observed(shell, on_error, |event| match event {
-            Event::Ran(result) => self.log().end_command(result),
+            Event::Ran(result) => {
+                tracer.trace(&result);
+                self.log().end_command(result);
+            }
             // Collect these now: disconnecting would trigger a fault that waits for the next request.
             Event::Ending => self.log().unfired = Some(testbed.unfired()),
         });
@@ -77,8 +83,10 @@ impl Journal {
     /// Runs commands as [`run`](Self::run) does, but leaves the session connected. Returns the outcome of the command
     /// that has ended it, or `None` if the input has.
     pub(super) fn run_commands(&self, shell: &mut dyn Shell, on_error: OnError) -> Option<Outcome> {
+        let tracer = self.log().origins.tracer();
         loop {
             let result = shell::next_result(shell)?;
+            tracer.trace(&result);
             let outcome = result.outcome;
             let mut log = self.log();
             log.end_command(result);
@@ -120,7 +128,10 @@ impl Journal {
             Ok(Directive::Fault(fault)) => self.log().faults.push((number, fault)),
             Ok(_) | Err(_) => {}
         }
-        match stage.direct(text) {
+        let tracer = self.log().origins.tracer();
+        let directed = stage.direct(text);
+        tracer.trace(&CommandResult::default());
+        match directed {
             Ok(shown) => self.print(&shown),
             Err(reason) => {
                 let error = || format!("line {number}: {}: {reason}", redacted(line));
@@ -188,7 +199,9 @@ impl Log {
     }
 
     fn show_file(&mut self, number: usize, path: &str) {
+        let tracer = self.origins.tracer();
         let mut result = CommandResult::default();
+        result.follows_from(Origin::Input);
         match ShownFile::read(path) {
             Ok(ShownFile { text, random }) => {
                 self.printed.push_str(&text);
@@ -200,6 +213,7 @@ impl Log {
                 result.outcome = Outcome::Failed;
             }
         }
+        tracer.trace(&result);
         self.commands.push(Command { number, result });
     }
 }

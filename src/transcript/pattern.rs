@@ -1,7 +1,10 @@
 //! The wildcards of an expected line: `[..]` matches any text, `[=name]` the same text everywhere, and `[\]` no text.
-//! A [numbered](super::numbered) name has further conditions.
+//! A [numbered](super::numbered) name has further conditions. `[sha256:DIGEST]` matches the text with that digest.
 
 use std::collections::HashMap;
+
+use aws_lc_rs::digest::{SHA256, digest};
+use data_encoding::HEXLOWER;
 
 use super::numbered::{self, Numbered};
 
@@ -9,6 +12,8 @@ use super::numbered::{self, Numbered};
 pub(super) const ESCAPE: &str = "[\\]";
 
 pub(super) const ANY: &str = "[..]";
+
+const DIGEST: &str = "sha256:";
 
 /// The number of places at which a wildcard may end. The limit keeps matching linear.
 const MAX_SPLITS: usize = 100;
@@ -26,6 +31,7 @@ enum Token<'a> {
     Text(&'a str),
     Any,
     Named(&'a str),
+    Digest(&'a str),
 }
 
 impl Bindings {
@@ -93,7 +99,7 @@ impl Bindings {
     fn known<'a>(&'a self, token: &Token<'a>) -> Option<&'a str> {
         match token {
             Token::Text(text) => Some(text),
-            Token::Any => None,
+            Token::Any | Token::Digest(_) => None,
             Token::Named(name) => self.values.get(*name).map(String::as_str),
         }
     }
@@ -101,13 +107,18 @@ impl Bindings {
 
 impl Token<'_> {
     fn has_form(&self) -> bool {
-        matches!(self, Self::Named(name) if numbered::is_numbered(name))
+        match self {
+            Self::Text(_) | Self::Any => false,
+            Self::Named(name) => numbered::is_numbered(name),
+            Self::Digest(_) => true,
+        }
     }
 
     fn may_be(&self, value: &str) -> bool {
         match self {
             Self::Text(_) | Self::Any => true,
             Self::Named(name) => numbered::has_form(name, value),
+            Self::Digest(expected) => labelled_digest(value) == *expected,
         }
     }
 }
@@ -131,9 +142,19 @@ pub(super) fn literal(text: &str) -> String {
     let mut pieces = text.split('[');
     let first = pieces.next().unwrap_or_default().to_owned();
     pieces.fold(first, |pattern, piece| {
-        let is_syntax = ["..]", "=", "\\]", "caution]"].iter().any(|syntax| piece.starts_with(syntax));
+        let is_syntax =
+            ["..]", "=", "\\]", "caution]", DIGEST].iter().any(|syntax| piece.starts_with(syntax));
         pattern + "[" + if is_syntax { ESCAPE } else { "" } + piece
     })
+}
+
+/// Returns the pattern that matches exactly this text, without showing it.
+pub(super) fn digest_of(text: &str) -> String {
+    format!("[{}]", labelled_digest(text))
+}
+
+fn labelled_digest(text: &str) -> String {
+    DIGEST.to_owned() + &HEXLOWER.encode(digest(&SHA256, text.as_bytes()).as_ref())
 }
 
 fn tokens(pattern: &str) -> Vec<Token<'_>> {
@@ -145,6 +166,9 @@ fn tokens(pattern: &str) -> Vec<Token<'_>> {
             Some(("\\", rest)) => [Token::Text(""), Token::Text(rest)],
             Some((inner, rest)) if inner.starts_with('=') => {
                 [Token::Named(inner.trim_start_matches('=')), Token::Text(rest)]
+            }
+            Some((inner, rest)) if inner.strip_prefix(DIGEST).is_some_and(|digits| digits.len() == 64) => {
+                [Token::Digest(inner), Token::Text(rest)]
             }
             Some(_) | None => [Token::Text("["), Token::Text(piece)],
         });

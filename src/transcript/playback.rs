@@ -107,7 +107,7 @@ impl Playback {
         unplayed.sort_by_key(|line| line.number);
         let failures = failures(&log, &compared);
         // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
-        let mut wildcards = Wildcards::new(&comparison.bindings);
+        let mut wildcards = Wildcards::new(&comparison.bindings, &log.origins.stable());
         let mut changes = Vec::new();
         for (entry, compared) in log.entries.iter().zip(compared) {
             if let Some(result) = result_of(entry, &log) {

@@ -78,6 +78,7 @@ pub fn replay_with<S: Stage>(
     let mut player = Player::new(transcript, stage);
     player.strictness = strictness;
     let journal = player.journal();
+    journal.log().origins = testbed.origins.clone();
     for section in sections(&lines) {
         player.play_until(section.end());
         player.read_comments();
@@ -122,6 +123,7 @@ pub(super) fn record_with(
     let script = script.replace("\r\n", "\n").replace('\r', "\n");
     let lines: Vec<&str> = script.lines().collect();
     let journal = Journal::default();
+    journal.log().origins = testbed.origins.clone();
     let mut has_skipped_prompts = false;
     for mut section in sections(&lines) {
         section.start_at_first_fault();

@@ -1,10 +1,11 @@
 //! Writes printed lines as expected lines that the next run matches, too: with wildcards for the values that commands
-//! have named as unstable, and with nothing that could be read as syntax.
+//! have named as unstable, and with nothing that could be read as syntax. Such a value is written out if its
+//! [origin](crate::testbed::Origins) is stable, or as a digest if it may be secret.
 
 use std::collections::{HashMap, HashSet};
 
 use super::line::{answer, command, is_comment, is_password_prompt};
-use super::pattern::{ANY, Bindings, ESCAPE, literal};
+use super::pattern::{ANY, Bindings, ESCAPE, digest_of, literal};
 use super::release::without_release;
 use crate::outcome::Unstable;
 use crate::testbed::is_encoded;
@@ -12,11 +13,16 @@ use crate::testbed::is_encoded;
 /// Shorter random values, such as the last line of a long one, are often equal by chance, and get no name.
 const SHORTEST_NAMED: usize = 6;
 
+/// The kinds of values that tell nothing about a key or a plaintext.
+const PUBLIC: [&str; 4] = ["hash", "iv", "kcv", "signature"];
+
 /// Chooses the wildcards of one transcript.
 #[derive(Default)]
 pub(super) struct Wildcards {
     /// The kind of each random value of the run, such as `kcv`.
     kinds: HashMap<String, &'static str>,
+    /// The values that the next run prints, too.
+    stable: HashSet<String>,
     /// The name of each value that has one.
     names: HashMap<String, String>,
     taken: HashSet<String>,
@@ -30,8 +36,9 @@ pub(super) struct Wildcards {
 
 impl Wildcards {
     /// Continues with the names that the transcript has.
-    pub(super) fn new(bindings: &Bindings) -> Self {
-        let mut wildcards = Self::default();
+    pub(super) fn new(bindings: &Bindings, stable: &HashSet<String>) -> Self {
+        let mut wildcards =
+            Self { stable: stable.iter().flat_map(|text| forms(text)).collect(), ..Self::default() };
         for (name, value) in bindings.iter() {
             wildcards.taken.insert(name.to_owned());
             wildcards.names.entry(value.to_owned()).or_insert_with(|| name.to_owned());
@@ -44,20 +51,18 @@ impl Wildcards {
         self.labels.clear();
         for value in unstable {
             match value {
-                Unstable::Random { name, text } => {
-                    self.add_random(name, &joined(text));
-                    text.lines().for_each(|line| self.add_random(name, line.trim()));
-                }
+                Unstable::Random { name, text } => forms(text).for_each(|form| self.add_random(name, form)),
                 Unstable::Measured(label) => self.labels.push(label),
+                Unstable::Origin(_) => {}
             }
         }
     }
 
-    fn add_random(&mut self, kind: &'static str, value: &str) {
+    fn add_random(&mut self, kind: &'static str, value: String) {
         if value.len() < SHORTEST_NAMED {
-            self.short.insert(value.to_owned());
+            self.short.insert(value);
         } else {
-            self.kinds.entry(value.to_owned()).or_insert(kind);
+            self.kinds.entry(value).or_insert(kind);
         }
     }
 
@@ -68,7 +73,12 @@ impl Wildcards {
         }
         let whole = printed.trim();
         if self.short.contains(whole) {
-            return printed.replacen(whole, ANY, 1);
+            let wildcard = if self.stable.contains(whole) { digest_of(whole) } else { ANY.to_owned() };
+            return printed.replacen(whole, &wildcard, 1);
+        }
+        // `#! file` has already replaced this file's content by a digest.
+        if whole.strip_prefix("sha256:").is_some_and(|digest| self.stable.contains(digest)) {
+            return printed.to_owned();
         }
         if let Some(wildcard) = self.wildcard(whole) {
             return printed.replacen(whole, &wildcard, 1);
@@ -93,6 +103,9 @@ impl Wildcards {
 
     fn wildcard(&mut self, value: &str) -> Option<String> {
         let kind = *self.kinds.get(value)?;
+        if self.stable.contains(value) {
+            return Some(if PUBLIC.contains(&kind) { value.to_owned() } else { digest_of(value) });
+        }
         let name = self.names.entry(value.to_owned()).or_insert_with(|| {
             let number = self.numbers.entry(kind).or_default();
             loop {
@@ -116,8 +129,13 @@ pub(super) fn with_joined_values(expected: &str, printed: &str, unstable: &[Unst
         {
             printed.replace(text, &joined(text))
         }
-        Unstable::Random { .. } | Unstable::Measured(_) => printed,
+        Unstable::Random { .. } | Unstable::Measured(_) | Unstable::Origin(_) => printed,
     })
+}
+
+/// Returns a value as it can appear: on one line, or line by line.
+fn forms(text: &str) -> impl Iterator<Item = String> {
+    text.lines().map(|line| line.trim().to_owned()).chain([joined(text)])
 }
 
 fn joined(text: &str) -> String {

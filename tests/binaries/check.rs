@@ -10,6 +10,7 @@ mod pipes;
 mod reports;
 mod scenarios;
 mod sessions;
+mod world;
 
 use std::fs;
 use std::path::PathBuf;

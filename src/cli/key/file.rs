@@ -12,6 +12,7 @@ use super::create::{CreationOptions, create_keys};
 use super::view::KeyView;
 use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
+use crate::outcome::Origin;
 use files::{Readers, write};
 use key_file::encoding::public_key_of;
 use key_file::{encode, fake_pem, key_reference, public_key};
@@ -48,6 +49,7 @@ impl GenerateFile {
         let attributes = session.run(async |cluster| cluster.attributes(&key).await)?;
         let text = match self.encoding {
             Encoding::Pem if attributes.class == KeyClass::Public => {
+                session.result.follows_from(Origin::Key(handle));
                 let spki = session.run(async |cluster| cluster.public_key(&key).await)?;
                 Some(encode("PUBLIC KEY", &spki))
             }
@@ -129,6 +131,7 @@ pub(super) struct KeyAndMessage {
 
 impl Import {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        session.result.follows_from(Origin::Input);
         let Self::Pem(ImportPem { path, label, key_type_class, attributes }) = self;
         let spki = public_key(&path).map_err(|error| CliError(format!("{path}: {error}")))?;
         if let Some(unsupported) = key_file::UnsupportedKeyError::of_public_key(&spki) {

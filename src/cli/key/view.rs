@@ -290,7 +290,7 @@ pub(super) fn view(
         copies.first().map(|copy| AttributesView::from(&copy.attributes))
     {
         for (name, value) in [("kcv", check_value), ("modulus", modulus), ("point", ec_point)] {
-            session.result.random(name, &value.unwrap_or_default());
+            session.result.attribute(key.handle, name, &value.unwrap_or_default());
         }
     }
     Ok(copies.first().map(|Replica { attributes, .. }| KeyView {

@@ -14,6 +14,7 @@ use super::{Condition, KeyFilter};
 use crate::cli::approval::{ApprovalOption, submit};
 use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
+use crate::outcome::Origin;
 use client::ops::WrappedKey;
 use protocol::key::{KeyClass, KeyType};
 use protocol::wrap::WrappedBytes;
@@ -65,6 +66,7 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
     }
     let handle = payload.handle;
     let wrapping = wrapper.handle;
+    session.result.wraps(&mechanism, [handle, wrapping]);
     let is_by_rsa = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
     let WrappedBytes { bytes, iv } =
         session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
@@ -153,6 +155,7 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
     let key = new_key(class, &options.label, options.creation.lifetime(), &options.attributes)?;
     let wrapping = options.key_filter.find(session)?;
     options.approval_option.submit(session)?;
+    session.result.follows_from(Origin::Input);
     let wrapped = WrappedKey { mechanism, wrapped: WrappedBytes { bytes, iv }, class, key_type };
     let created = create_keys(
         session,

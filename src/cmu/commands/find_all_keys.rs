@@ -11,6 +11,7 @@ use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::common::OutputFile;
+use crate::outcome::Origin;
 use client::cluster::Server;
 use protocol::key::{KeyHandle, KeyList, KeyRelation, ListKeys};
 use protocol::user::UserId;
@@ -86,6 +87,7 @@ impl Action for FindAllKeys {
             lists.request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
         let responses = scope.iter().copied().zip(session.execute(&scope, &request)).collect();
         let responses = filter_responses::<ListKeys>(session, responses, keep);
+        session.result.follows_from(Origin::AllKeys);
         for hash in responses.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
             session.result.random("hash", &HEXLOWER.encode(&hash));
         }

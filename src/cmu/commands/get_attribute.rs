@@ -7,6 +7,7 @@ use crate::cmu::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::common::{OutputFile, printed, random_attributes, wrap_digits};
+use crate::outcome::Origin;
 use crate::sanitize::shown;
 use client::cluster::Server;
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, Value};
@@ -37,6 +38,7 @@ struct GetAttribute {
 
 impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        session.result.follows_from(Origin::Key(self.handle));
         let Self { handle, wanted, file } = *self;
         let report = Report { name: COMMAND.name, between: "\n", file };
         let responses = send_to_all(session, ReadAttributes { handle })?;

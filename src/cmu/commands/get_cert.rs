@@ -5,6 +5,7 @@ use crate::cmu::read::send_to_all;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};
+use crate::outcome::Origin;
 use protocol::certificate::{CertificateKind, GetCertificate};
 
 pub(super) static COMMAND: Command = Command {
@@ -45,6 +46,7 @@ struct GetCert {
 
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        session.result.follows_from(Origin::Cluster);
         if session.pinned.is_none() {
             return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
         }

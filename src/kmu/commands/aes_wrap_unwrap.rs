@@ -11,6 +11,7 @@ use crate::kmu::transport::{
 };
 use crate::kmu::wrapping::DEFAULT_IV;
 use crate::kmu::{Action, Code, Command, Session};
+use crate::outcome::Origin;
 use files::{exists, read};
 use protocol::SecretBytes;
 use protocol::key::KeyHandle;
@@ -96,6 +97,7 @@ impl Mode {
 
 impl Action for AesWrapUnwrap {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        session.result.follows_from(Origin::Key(self.wrapping));
         let out = self.out.as_deref().unwrap_or_else(|| self.mode.default_file());
         let warning = iv_warning(self.iv.as_deref())?;
         let input = read(&self.file, self.mode.limit())

@@ -5,6 +5,7 @@ use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{check_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
+use crate::outcome::Origin;
 use protocol::key::{KeyHandle, PublicKeyInfo, ReadPublicKey};
 
 pub(super) static COMMAND: Command = Command {
@@ -31,6 +32,7 @@ const CALL: &str = "ExportPubKey";
 
 impl Action for ExportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        session.result.follows_from(Origin::Key(self.handle));
         check_writable(&self.out)?;
         // Any node's response will do, because they all hold the same key.
         let responses = session.execute(&session.node_numbers(), ReadPublicKey { handle: self.handle });

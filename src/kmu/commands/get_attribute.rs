@@ -8,6 +8,7 @@ use crate::kmu::attest::{ATTEST, attest};
 use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session};
+use crate::outcome::Origin;
 use crate::sanitize::shown;
 use files::{Readers, write};
 use protocol::Refusal;
@@ -47,6 +48,7 @@ const CALL: &str = "GetAttribute";
 
 impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        session.result.follows_from(Origin::Key(self.handle));
         let responses = session.execute(&session.node_numbers(), ReadAttributes { handle: self.handle });
         let build = session.build;
         let failed = |code| Stop::returned(code, build.returned(CALL, code));

@@ -6,6 +6,7 @@ use crate::kmu::frame::line;
 use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
+use crate::outcome::Origin;
 use protocol::certificate::{CertificateKind, GetCertificate};
 
 pub(super) static COMMAND: Command = Command {
@@ -37,6 +38,7 @@ struct GetCert {
 
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        session.result.follows_from(Origin::Cluster);
         let responses = session.execute(&session.node_numbers(), GetCertificate { kind: self.kind });
         let certificate = first(responses).map_err(failed)?;
         let certificate = certificate.checked().map_err(|error| Stop::Failed(line(&error.to_string())))?;

@@ -6,6 +6,7 @@ use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Command, Session};
+use crate::outcome::Origin;
 use client::dispatch::logged_in_first;
 use key_file::{UnsupportedKeyError, public_key};
 use protocol::key::{self, CreatePublicKey, KeyHandle, PublicKeyInfo};
@@ -31,6 +32,7 @@ struct ImportPubKey {
 
 impl Action for ImportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        session.result.follows_from(Origin::Input);
         let key = public_key(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
         let unsupported = UnsupportedKeyError::of_public_key(&key);
         let operation = |template: key::Template| CreatePublicKey {

@@ -7,6 +7,7 @@ use crate::kmu::create::{Conditions, KeyReport, create};
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::kmu::{Action, Command, Session};
+use crate::outcome::Origin;
 use client::dispatch::logged_in_first;
 use client::keys::Placement;
 use protocol::key::KeyHandle;
@@ -38,6 +39,7 @@ const MAX_OBJECT: u64 = 64 * 1024;
 
 impl Action for InsertMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        session.result.follows_from(Origin::Input);
         let Ok(object) = files::read_or_pipe(&self.file, MAX_OBJECT).map(MaskedObject) else {
             let name = self.file.display();
             return Err(Stop::Failed(format!("\n\tWARNING: Failed to read from the file \"{name}\".\n")));

@@ -49,6 +49,7 @@ impl Action for Sign {
         let hash = hash(&self.file, mechanism.hash)?;
         // Check first, so that no approvals are spent on a signature that cannot be written.
         check_writable(&self.out)?;
+        session.result.signs(mechanism.scheme, self.handle);
         let operation = key::Sign { handle: self.handle, mechanism, hash };
         let holders = session.holders(self.handle);
         let scope = if holders.is_empty() { session.node_numbers() } else { holders };

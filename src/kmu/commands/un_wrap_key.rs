@@ -9,6 +9,7 @@ use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, T
 use crate::kmu::transport::{nodes_with, read_error};
 use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions, parse_choice};
 use crate::kmu::{Action, Code, Command, Session};
+use crate::outcome::Origin;
 use files::read;
 use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeyHandle, KeyType};
@@ -107,6 +108,7 @@ struct WrappedKey {
 
 impl Action for UnWrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        session.result.follows_from(Origin::Input);
         let Self { file, wrapping, mechanism, format, mut template } = *self;
         let bytes = read_file(&file, MAX_FILE)?;
         let nodes = nodes_with(session, &[wrapping]);

@@ -86,6 +86,7 @@ impl Action for WrapKey {
         let nodes = nodes_with(session, &[self.handle, self.wrapping]);
         let handle = self.handle;
         let wrapping = self.wrapping;
+        session.result.wraps(&mechanism, [handle, wrapping]);
         let wrap = Operation { handle, wrapping, mechanism: mechanism.clone() };
         let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
         if key_attributes.as_ref().is_none_or(|key| key.class == KeyClass::Private) {

@@ -15,6 +15,7 @@ use super::text_file::{Found, TextFile};
 use super::verdict::{self, Case, Verdict};
 use super::{PROGRAM, junit, text};
 use crate::console;
+use crate::testbed::Testbed;
 use crate::transcript::markdown::{Page, Value, Values};
 use crate::transcript::{self, FailureKind, Kind, Playback};
 
@@ -183,7 +184,7 @@ impl CheckArguments {
         match file.saved.kind() {
             Kind::Transcript => {
                 match transcript::masked_passwords(&transcript::without_prose(text)).as_slice() {
-                    [] => hsms.run(file, worker, |testbed| transcript::replay(text, testbed)),
+                    [] => self.replay(hsms, file, worker, |testbed| transcript::replay(text, testbed)),
                     masked => Err(file.errors(masked, MASKED)),
                 }
             }
@@ -220,7 +221,17 @@ impl CheckArguments {
         if !page.has_commands() {
             return Ok(Playback::default());
         }
-        hsms.run(file, worker, |testbed| page.replay(&values, testbed))
+        self.replay(hsms, file, worker, |testbed| page.replay(&values, testbed))
+    }
+
+    fn replay(
+        &self,
+        hsms: &Hsms,
+        file: &TextFile,
+        worker: &Worker,
+        play: impl Fn(&Testbed) -> Result<Playback, String>,
+    ) -> Result<Playback, String> {
+        if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 }
 

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use client::cluster::Dial;
-use files::Protection;
 use files::config::Config;
+use files::{AccessLog, Protection};
 
 use super::batch::Worker;
 use super::text_file::TextFile;
@@ -15,7 +15,8 @@ use crate::console;
 use crate::dev::{DEFAULT_NODES, TypeArguments};
 use crate::kmu::Build;
 use crate::programs::options::{Size, with_env};
-use crate::testbed::{ClusterPlan, Preparation, SessionArguments, Setup, Testbed};
+use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup, Testbed};
+use crate::transcript::Playback;
 
 #[derive(Args)]
 pub(super) struct HsmArguments {
@@ -50,6 +51,9 @@ enum Source {
     Development(ClusterPlan, Option<Setup>),
 }
 
+/// Even a random byte is the same in four plays only once in 16 million times.
+const MAX_PLAYS: usize = 4;
+
 const NO_CLUSTER: &str = "no cluster: --dev N, --config CONFIG or a line `#! cluster N` is required";
 
 impl HsmArguments {
@@ -83,6 +87,37 @@ impl Hsms {
     pub(super) fn directive(&self, text: &str) -> Option<String> {
         let Source::Development(plan, _) = &self.source else { return None };
         plan.clone().as_stated_in(text).directive()
+    }
+
+    /// Plays a file whose result will be saved, and so must have wildcards for exactly the values that are random.
+    ///
+    /// If there are candidates, it is played again on new clusters. Only the first play reports anything, and the last one
+    /// gives the result, because it knows what the others have printed.
+    pub(super) fn run_to_save(
+        &self,
+        file: &TextFile,
+        worker: &Worker,
+        play: impl Fn(&Testbed) -> Result<Playback, String>,
+    ) -> Result<Playback, String> {
+        let run = |earlier: Option<Printed>| {
+            self.run(file, worker, |testbed| {
+                earlier.into_iter().for_each(|earlier| testbed.origins.compare_with(earlier));
+                Ok((play(testbed)?, testbed.origins.unconfirmed()))
+            })
+        };
+        // The directives of `--setup` run before any session.
+        let set_up_files = AccessLog::start();
+        let (mut played, mut unconfirmed) = run(None)?;
+        if !played.differs() || set_up_files.take().has_stream {
+            return Ok(played);
+        }
+        for _ in 1..MAX_PLAYS {
+            let Some(earlier) = unconfirmed.filter(|_| !worker.cancellation.is_raised()) else { break };
+            // What is known without this play is safe, if less exact.
+            let (Ok(again), _) = console::capture_reports(|| run(Some(earlier))) else { break };
+            (played, unconfirmed) = again;
+        }
+        Ok(played)
     }
 
     /// Runs `work` on the HSMs for a file. On a throw-away cluster, the files that commands write are thrown away, too.

@@ -122,7 +122,7 @@ impl Recording<'_> {
     /// Plays the script, and returns a transcript that states all that has shaped its output.
     pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, String> {
         let text = &self.script.saved.text;
-        let mut played = hsms.run(self.script, worker, |testbed| {
+        let mut played = hsms.run_to_save(self.script, worker, |testbed| {
             for directive in self.directives {
                 testbed.run_directive(directive).map_err(|error| format!("{directive}: {error}"))?;
             }

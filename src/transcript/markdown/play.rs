@@ -50,6 +50,7 @@ impl Page {
         let player = RefCell::new(Player::new(transcript, testbed));
         player.borrow_mut().form = Form::Page;
         let journal = player.borrow().journal();
+        journal.log().origins = testbed.origins.clone();
         let mut seats: Vec<Seat<'_, '_>> = self.turns.iter().map(|_| Seat(&player)).collect();
         let mut sessions = Sessions { open: Vec::new(), player: &player, journal: journal.clone(), testbed };
         let ends = self.turns.iter().skip(1).map(|turn| turn.start).chain([self.layout.lines.len()]);
