@@ -3,14 +3,14 @@
 use client::cluster::ServerError;
 use protocol::key::KeySpec;
 use protocol::masked::{ExtractKeys, InsertKeys, InsertOutcome, KeyCopy, OnConflict};
-use testutils::in_process::TestCluster;
+use testutils::servers::Servers;
 use wire::frame::MAX_CALL;
 
 use crate::console::Console;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_long_batch_is_accepted_only_after_a_login() {
-    let cluster = TestCluster::start(2).await;
+    let cluster = Servers::start(2);
     let mut console = Console::activated(&cluster).await;
     console.create_user("alice").await;
     console.as_cu("alice").await;

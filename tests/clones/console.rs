@@ -13,7 +13,7 @@ use protocol::masked::{
 use protocol::session::{Login, Logout};
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserRow, UserType};
 use protocol::{Operation, Secret};
-use testutils::in_process::TestCluster;
+use testutils::servers::Servers;
 
 pub(crate) const AES: KeySpec = KeySpec::Aes { bytes: 32 };
 const PASSWORD: &str = "password1";
@@ -36,7 +36,7 @@ pub(crate) fn secret(text: &str) -> Secret {
 
 impl Console {
     /// Connects to every HSM, without logging in.
-    pub(crate) async fn connect(cluster: &TestCluster) -> Self {
+    pub(crate) async fn connect(cluster: &Servers) -> Self {
         Self::open(cluster.console(&Interrupt::default())).await
     }
 
@@ -47,7 +47,7 @@ impl Console {
     }
 
     /// Connects to every HSM, activates it, and stays logged in as its CO.
-    pub(crate) async fn activated(cluster: &TestCluster) -> Self {
+    pub(crate) async fn activated(cluster: &Servers) -> Self {
         let mut console = Self::connect(cluster).await;
         console.activate().await;
         console

@@ -10,14 +10,13 @@ use client::interrupt::Interrupt;
 use cloudhsm::cmu::{Caution, Session};
 use cloudhsm::console::{EchoedBy, Script};
 use cloudhsm::shell::{self, Unreachable};
-use hsmd::faults::{ConnectionFault, Fault};
 use protocol::Refusal;
 use protocol::compare::{PrintKeys, PrintUsers};
 use protocol::key::KeyHandle;
 use protocol::masked::{
     ExtractKeys, InsertKeys, InsertOutcome, KeyCopy, MAX_BATCH, MaskedObject, OnConflict,
 };
-use testutils::in_process::TestCluster;
+use testutils::servers::Servers;
 use tokio::join;
 use tokio::runtime::Runtime;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -29,14 +28,14 @@ use crate::console::{AES, Console, Random};
 const SERVERS: usize = 3;
 
 /// Faults that leave the outcome of a call in doubt.
-const CUTS: [Fault; 7] = [
-    Fault::ClosesWithin,
-    Fault::ClosesAfter,
-    Fault::Dies,
-    Fault::HalfFrame,
-    Fault::Garbage,
-    Fault::Oversized,
-    Fault::WrongReply,
+const CUTS: [&str; 7] = [
+    "hangs up on a call",
+    "loses an answer",
+    "dies",
+    "sends half an answer",
+    "sends garbage",
+    "sends too much",
+    "sends another answer",
 ];
 
 #[tokio::test(flavor = "multi_thread")]
@@ -80,7 +79,7 @@ async fn the_plan_and_sync_hsm_make_diverged_hsms_equal_despite_faults() {
 
 /// Two HSMs and a clone of one of them.
 struct Family {
-    cluster: TestCluster,
+    cluster: Servers,
     /// A client of all three HSMs.
     console: Console,
     /// The contents of each HSM.
@@ -89,12 +88,12 @@ struct Family {
 
 impl Family {
     async fn new() -> Self {
-        let mut cluster = TestCluster::start(2).await;
+        let mut cluster = Servers::start(2);
         let mut console = Console::activated(&cluster).await;
         console.create_user("user_0").await;
         console.as_cu("user_0").await;
         console.generate(0, AES).await;
-        cluster.add_clone(0, 1).await;
+        cluster.add_clone();
         let mut console = Console::connect(&cluster).await;
         console.as_officer().await;
         let contents = Contents::of_all(&mut console).await;
@@ -109,7 +108,7 @@ impl Family {
         let Some(change) = Change::on(&mut self.console, server, random).await else { return };
         let done = self.execute(&change, server, random).await;
         if !matches!(done, Ok(()) | Err(ServerError::Refused(_))) {
-            self.cluster.relays[server].set_connection_fault(ConnectionFault::Open).await.unwrap();
+            self.cluster.inject(server, "is back");
             self.console = Console::connect(&self.cluster).await;
         }
         self.console.as_officer().await;
@@ -136,14 +135,14 @@ impl Family {
     ) -> Result<(), ServerError> {
         match random.below(4) {
             0 => {
-                self.cluster.relays[server].fail_after(0, CUTS[random.below(CUTS.len())]);
+                self.cluster.inject(server, &format!("{} after 0", CUTS[random.below(CUTS.len())]));
                 change.execute(&mut self.console, server).await
             }
             1 => {
                 let delay = Duration::from_micros(random.below(4000) as u64);
                 let kill = async {
                     sleep(delay).await;
-                    self.cluster.kill(server).await;
+                    self.cluster.kill(server);
                 };
                 let (done, ()) = join!(change.execute(&mut self.console, server), kill);
                 self.console = Console::connect(&self.cluster).await;
@@ -155,43 +154,41 @@ impl Family {
 }
 
 /// Returns the contents of each HSM, read over new connections.
-pub(crate) async fn contents(cluster: &TestCluster) -> Vec<Contents> {
+pub(crate) async fn contents(cluster: &Servers) -> Vec<Contents> {
     let mut console = Console::connect(cluster).await;
     console.as_officer().await;
     Contents::of_all(&mut console).await
 }
 
 /// Runs the commands while one server, or its connection, fails.
-async fn play_with_fault(cluster: &mut TestCluster, random: &mut Random, lines: &str) -> String {
+async fn play_with_fault(cluster: &mut Servers, random: &mut Random, lines: &str) -> String {
     let server = random.below(SERVERS);
     let calls = random.below(10);
     let fault = CUTS[random.below(CUTS.len())];
     let delay = Duration::from_millis(random.below(300) as u64);
     let kills = random.below(2) == 0;
     if !kills {
-        cluster.relays[server].fail_after(calls, fault);
+        cluster.inject(server, &format!("{fault} after {calls}"));
     }
     let playing = play(cluster, lines);
     if kills {
         sleep(delay).await;
-        cluster.kill(server).await;
+        cluster.kill(server);
     }
     let output = playing.await.unwrap();
-    cluster.relays[server].set_connection_fault(ConnectionFault::Open).await.unwrap();
-    // Disarms the fault, in case it was not triggered.
-    cluster.relays[server].fail_after(usize::MAX, fault);
+    cluster.inject(server, "is back");
     format!("{server} {kills} {calls} {fault:?} {delay:?}: {output}")
 }
 
 /// Returns the commands that compareHSM prints for this source.
-async fn plan(cluster: &TestCluster, source: usize) -> String {
-    let file = cluster.path().join("plan.txt");
+async fn plan(cluster: &Servers, source: usize) -> String {
+    let file = cluster.path("plan.txt");
     play(cluster, &format!("compareHSM {source} {}\n", file.display())).await.unwrap();
     std::fs::read_to_string(file).unwrap()
 }
 
 /// Runs commands in the console, as a CO and with `--yes`, and returns the output.
-pub(crate) fn play(cluster: &TestCluster, lines: &str) -> JoinHandle<String> {
+pub(crate) fn play(cluster: &Servers, lines: &str) -> JoinHandle<String> {
     let interrupt = Interrupt::default();
     let hsms = cluster.console(&interrupt);
     let lines = format!("loginHSM CO admin password1\n{lines}");
@@ -215,8 +212,8 @@ fn run_script(hsms: Cluster, interrupt: Interrupt, lines: String) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bad_object_does_not_stop_the_rest_of_its_batch() {
-    let cluster = TestCluster::start(2).await;
-    let other_cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(2);
+    let other_cluster = Servers::start(1);
     let mut console = Console::activated(&cluster).await;
     let mut foreign = Console::activated(&other_cluster).await;
     let mut objects = Vec::new();

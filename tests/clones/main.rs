@@ -19,11 +19,11 @@ use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, KeySpec, ShareKey, Sharing};
 use protocol::masked::{Difference, ExtractKey, HandleChoice, InsertKey, InsertOutcome, OnConflict};
 use protocol::user::{ChangePassword, UserType};
-use testutils::in_process::TestCluster;
+use testutils::servers::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_clone_holds_what_the_original_held_and_gets_what_came_later() {
-    let mut original = TestCluster::start(2).await;
+    let mut original = Servers::start(2);
     let mut home = Console::activated(&original).await;
     home.create_user("alice").await;
     home.as_cu("alice").await;
@@ -33,7 +33,7 @@ async fn a_clone_holds_what_the_original_held_and_gets_what_came_later() {
     home.synchronize().await;
     let before = home.hash(0).await;
 
-    original.add_clone(0, 1).await;
+    original.add_clone();
     let mut both = Console::connect(&original).await;
     both.as_officer().await;
     assert_eq!(both.hash(2).await, before, "the clone holds the same keys");
@@ -56,7 +56,7 @@ async fn a_clone_holds_what_the_original_held_and_gets_what_came_later() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_differing_copy_is_reported_and_replaced_only_on_request() {
-    let cluster = TestCluster::start(2).await;
+    let cluster = Servers::start(2);
     let mut console = Console::activated(&cluster).await;
     for name in ["alice", "bob"] {
         console.create_user(name).await;
@@ -98,8 +98,8 @@ async fn a_differing_copy_is_reported_and_replaced_only_on_request() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_forbidden_copy_is_refused_and_changes_nothing() {
-    let cluster = TestCluster::start(2).await;
-    let other_cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(2);
+    let other_cluster = Servers::start(1);
     let mut console = Console::activated(&cluster).await;
     let mut foreign = Console::activated(&other_cluster).await;
     for name in ["alice", "bob"] {
@@ -135,7 +135,7 @@ async fn a_forbidden_copy_is_refused_and_changes_nothing() {
 /// A CU cannot undo what a CO decided by inserting an older copy of its key.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_old_copy_does_not_bring_back_a_cos_trust() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let mut console = Console::activated(&cluster).await;
     console.create_user("alice").await;
     console.as_cu("alice").await;
@@ -162,11 +162,11 @@ async fn an_old_copy_does_not_bring_back_a_cos_trust() {
 /// Two clones of one backup do not know of each other, and assign the same handles.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_handle_that_is_another_key_is_refused() {
-    let mut cluster = TestCluster::start(1).await;
+    let mut cluster = Servers::start(1);
     let mut home = Console::activated(&cluster).await;
     home.create_user("alice").await;
-    cluster.add_clone(0, 1).await;
-    cluster.add_clone(0, 1).await;
+    cluster.add_clone();
+    cluster.add_clone();
     let mut console = Console::connect(&cluster).await;
     console.as_cu("alice").await;
     let handle = console.generate(1, AES).await[0];
@@ -184,7 +184,7 @@ async fn a_handle_that_is_another_key_is_refused() {
 async fn diverged_hsms_are_made_equal() {
     let mut random = Random(1);
     for round in 0..4 {
-        let cluster = TestCluster::start(3).await;
+        let cluster = Servers::start(3);
         let mut console = Console::activated(&cluster).await;
         for _ in 0..14 {
             let server = random.below(3);

@@ -1,7 +1,7 @@
 //! Two operators run syncHSM at the same time: the HSMs end up equal, or a failure is reported, and nothing is lost.
 
 use protocol::user::{ChangePassword, UserType};
-use testutils::in_process::TestCluster;
+use testutils::servers::Servers;
 use tokio::join;
 
 use crate::changes::Contents;
@@ -9,8 +9,8 @@ use crate::console::{AES, Console, secret};
 use crate::drift::{contents, play};
 
 /// Returns a cluster in which each server has a user and keys of its own, and another password for alice.
-async fn diverged_cluster() -> TestCluster {
-    let cluster = TestCluster::start(3).await;
+async fn diverged_cluster() -> Servers {
+    let cluster = Servers::start(3);
     let mut console = Console::activated(&cluster).await;
     console.create_user("alice").await;
     for server in 0..3 {
@@ -43,7 +43,7 @@ fn is_like(source: &Contents, destination: &Contents) -> bool {
 
 /// Runs syncHSM twice concurrently, and returns both outputs with the contents before and after.
 async fn both(
-    cluster: &TestCluster,
+    cluster: &Servers,
     directions: [(usize, usize); 2],
 ) -> ([String; 2], Vec<Contents>, Vec<Contents>) {
     let before = contents(cluster).await;
@@ -67,7 +67,7 @@ async fn both(
 }
 
 /// Checks that a third run repairs what the two have left.
-async fn settled(cluster: &TestCluster, from: usize) {
+async fn settled(cluster: &Servers, from: usize) {
     let output = play(cluster, &format!("server {from}\nsyncHSM all\n")).await.unwrap();
     assert!(is_success(&output), "{output}");
     let after = contents(cluster).await;

@@ -16,7 +16,7 @@ use protocol::key::{
 use protocol::wrap::{MAX_HOST_DATA, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::{Gcm, WrapMechanism};
 use protocol::{Refusal, SecretBytes};
-use testutils::in_process::TestCluster;
+use testutils::servers::Servers;
 use wire::anchor::Anchor;
 
 use crate::console::{AES, Console};
@@ -38,7 +38,7 @@ const SHORT: KeySpec = KeySpec::GenericSecret { bytes: 20 };
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_wrapped_on_one_cluster_unwraps_on_another_that_has_the_wrapping_key() {
-    let [one, other] = [TestCluster::start(1).await, TestCluster::start(1).await];
+    let [one, other] = [Servers::start(1), Servers::start(1)];
     let mut one = crypto_user(&one).await;
     let mut other = crypto_user(&other).await;
     let [here, there] = [import_aes(&mut one, 32).await, import_aes(&mut other, 32).await];
@@ -59,7 +59,7 @@ async fn a_key_wrapped_on_one_cluster_unwraps_on_another_that_has_the_wrapping_k
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pair_wraps_with_its_public_half_and_unwraps_with_the_other() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let mut console = crypto_user(&cluster).await;
     let pair = console.generate(0, KeySpec::Rsa { bits: 2048 }).await;
     let handle = console.generate(0, SHORT).await[0];
@@ -86,7 +86,7 @@ async fn a_pair_wraps_with_its_public_half_and_unwraps_with_the_other() {
 /// The plaintext is in no response and no log: it is sealed for the caller.
 #[tokio::test(flavor = "multi_thread")]
 async fn host_data_survives_a_round_trip() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let mut console = crypto_user(&cluster).await;
     let wrapping = session_key(&mut console).await;
     for (mechanism, length) in [(WrapMechanism::AesWrap, 64), (WrapMechanism::AesWrapPkcs5, 4095), (gcm(), 1)]
@@ -109,7 +109,7 @@ async fn host_data_survives_a_round_trip() {
 /// With a repeated IV, one known key would reveal the other.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_same_iv_is_never_used_twice() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let mut console = crypto_user(&cluster).await;
     let wrapping = console.generate(0, AES).await[0];
     let handle = console.generate(0, AES).await[0];
@@ -127,7 +127,7 @@ async fn the_same_iv_is_never_used_twice() {
 /// All kinds of damage give the same refusal.
 #[tokio::test(flavor = "multi_thread")]
 async fn all_unwrapping_errors_are_the_same_refusal() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let mut console = crypto_user(&cluster).await;
     let wrapping = console.generate(0, AES).await[0];
     let handle = console.generate(0, AES).await[0];
@@ -162,7 +162,7 @@ async fn all_unwrapping_errors_are_the_same_refusal() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signature_is_verified_with_the_public_half_wherever_that_is() {
-    let [one, other] = [TestCluster::start(1).await, TestCluster::start(1).await];
+    let [one, other] = [Servers::start(1), Servers::start(1)];
     let mut one = crypto_user(&one).await;
     let mut other = crypto_user(&other).await;
     for (spec, scheme, hash) in [
@@ -201,7 +201,7 @@ async fn a_signature_is_verified_with_the_public_half_wherever_that_is() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_attestation_states_a_keys_attributes_and_is_signed_by_the_cluster() {
-    let [cluster, other_cluster] = [TestCluster::start(1).await, TestCluster::start(1).await];
+    let [cluster, other_cluster] = [Servers::start(1), Servers::start(1)];
     let mut console = crypto_user(&cluster).await;
     let mut foreign = crypto_user(&other_cluster).await;
     let handles = console.generate(0, KeySpec::Ec(Curve::P256)).await;
@@ -236,7 +236,7 @@ async fn an_attestation_states_a_keys_attributes_and_is_signed_by_the_cluster() 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_partition_reports_its_usage() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let mut console = crypto_user(&cluster).await;
     let before = console.send(0, DescribePartition).await.unwrap();
     assert_eq!((before.max_users, before.available_users, before.max_keys), (1024, 1021, 16_666));
@@ -252,7 +252,7 @@ async fn a_partition_reports_its_usage() {
 /// Session keys are wrapped and unwrapped as token keys are.
 #[tokio::test(flavor = "multi_thread")]
 async fn session_keys_are_wrapped_and_unwrapped() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let mut console = crypto_user(&cluster).await;
     let wrapping = session_key(&mut console).await;
     let handle = session_key(&mut console).await;
@@ -273,7 +273,7 @@ async fn session_keys_are_wrapped_and_unwrapped() {
     assert_eq!((partition.token_keys, partition.session_keys), (1, 2));
 }
 
-async fn crypto_user(cluster: &TestCluster) -> Console {
+async fn crypto_user(cluster: &Servers) -> Console {
     let mut console = Console::activated(cluster).await;
     console.create_user("alice").await;
     console.as_cu("alice").await;

@@ -8,8 +8,10 @@ use std::time::Instant;
 
 use client::cluster::authenticated_users;
 use client::interrupt::Interrupt;
-use hsmd::faults::{ConnectionFault, Fault};
-use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
+use hsmd::faults::{ConnectionFault, Relay};
+use hsmd::serving::run::RunningHsm;
+use testutils::cluster::Cluster;
+use testutils::servers::SHORT_TIMEOUTS;
 use tokio::net::TcpStream;
 use wire::Limits;
 
@@ -17,22 +19,22 @@ use crate::{ALL_SERVERS, describe, faulty_cluster};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_connection_fault_affects_only_its_server_and_is_reported() {
-    let cluster = faulty_cluster().await;
+    let cluster = faulty_cluster();
     for (fault, expected) in [
-        (ConnectionFault::Refuses, "Connection refused"),
-        (ConnectionFault::StallsInHandshake, "Connection timed out (TLS handshake not done within 2s)"),
-        (ConnectionFault::SpeaksNoTls, "the TLS handshake failed (the answer was not TLS)"),
-        (ConnectionFault::WrongCertificate, "limited"),
+        ("refuses", "Connection refused"),
+        ("stalls", "Connection timed out (TLS handshake not done within 2s)"),
+        ("is no HSM", "the TLS handshake failed (the answer was not TLS)"),
+        ("has another key", "limited"),
     ] {
         for faulty in ALL_SERVERS {
-            cluster.relays[faulty].set_connection_fault(fault).await.unwrap();
+            cluster.inject(faulty, fault);
             let mut console = cluster.console(&Interrupt::default());
             let mut outcomes = Vec::new();
             console.open(&ALL_SERVERS, |_| (), |_, opened| outcomes.push(describe(opened))).await;
             let mut wanted = ["trusted"; 3];
             wanted[faulty] = expected;
             assert_eq!(outcomes, wanted, "{fault:?} on server {faulty}");
-            cluster.relays[faulty].set_connection_fault(ConnectionFault::Open).await.unwrap();
+            cluster.inject(faulty, "is back");
         }
     }
 }
@@ -40,7 +42,10 @@ async fn a_connection_fault_affects_only_its_server_and_is_reported() {
 /// Between `fork` and `exec`, a child holds a copy of every descriptor, including the relay's listener.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_relay_stops_and_resumes_listening_while_processes_are_spawned() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Cluster::new(1);
+    let any_port = "127.0.0.1:0".parse().unwrap();
+    let hsm = RunningHsm::start(&cluster.path("hsm0"), Some(any_port)).await.unwrap();
+    let relay = Relay::start(&hsm, any_port).unwrap();
     let is_finished = Arc::new(AtomicBool::new(false));
     let starting = std::thread::spawn({
         let is_finished = Arc::clone(&is_finished);
@@ -51,10 +56,10 @@ async fn a_relay_stops_and_resumes_listening_while_processes_are_spawned() {
         }
     });
     for _ in 0..500 {
-        cluster.relays[0].set_connection_fault(ConnectionFault::Refuses).await.unwrap();
-        let refused = TcpStream::connect(cluster.relays[0].address).await.unwrap_err();
+        relay.set_connection_fault(ConnectionFault::Refuses).await.unwrap();
+        let refused = TcpStream::connect(relay.address).await.unwrap_err();
         assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
-        cluster.relays[0].set_connection_fault(ConnectionFault::Open).await.unwrap();
+        relay.set_connection_fault(ConnectionFault::Open).await.unwrap();
     }
     is_finished.store(true, Ordering::Relaxed);
     starting.join().unwrap();
@@ -63,7 +68,7 @@ async fn a_relay_stops_and_resumes_listening_while_processes_are_spawned() {
 /// Tab completion uses this query. It must not wait for a faulty server, or trust an unauthenticated one.
 #[tokio::test(flavor = "multi_thread")]
 async fn users_are_listed_only_from_authenticated_servers_that_respond() {
-    let cluster = faulty_cluster().await;
+    let cluster = faulty_cluster();
     let dials = cluster.dials();
     let counts = async || {
         let start = Instant::now();
@@ -74,20 +79,15 @@ async fn users_are_listed_only_from_authenticated_servers_that_respond() {
     };
     assert_eq!(counts().await, [Some(2); 3]);
     let all_but = |faulty: usize| ALL_SERVERS.map(|number| (number != faulty).then_some(2));
-    let connection_faults = [
-        ConnectionFault::Refuses,
-        ConnectionFault::StallsInHandshake,
-        ConnectionFault::SpeaksNoTls,
-        ConnectionFault::WrongCertificate,
-    ];
+    let connection_faults = ["refuses", "stalls", "is no HSM", "has another key"];
     for (fault, faulty) in connection_faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()) {
-        cluster.relays[faulty].set_connection_fault(fault).await.unwrap();
+        cluster.inject(faulty, fault);
         assert_eq!(counts().await, all_but(faulty), "{fault:?} on server {faulty}");
-        cluster.relays[faulty].set_connection_fault(ConnectionFault::Open).await.unwrap();
+        cluster.inject(faulty, "is back");
     }
-    let faults = [Fault::ClosesWithin, Fault::Garbage, Fault::WrongReply, Fault::Stalls];
+    let faults = ["hangs up on a call", "sends garbage", "sends another answer", "stalls"];
     for (fault, faulty) in faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()) {
-        cluster.relays[faulty].fail_after(0, fault);
+        cluster.inject(faulty, &format!("{fault} after 0"));
         assert_eq!(counts().await, all_but(faulty), "{fault:?} on server {faulty}");
     }
 }

@@ -13,13 +13,12 @@ use client::cluster::{
     Choice, Cluster, OpenOutcome, PreparedRequest, Server, ServerError, ServerResult, Supervisor,
 };
 use client::interrupt::Interrupt;
-use hsmd::faults::Fault;
 use hsmd::storage::settings::HashCost;
 use protocol::session::Login;
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserType};
 use protocol::{Refusal, Secret};
-use testutils::in_process::{SHORT_TIMEOUTS, TestCluster};
-use tokio::runtime::{Builder, Runtime};
+use testutils::servers::{REQUEST_FAULTS, SHORT_TIMEOUTS, Servers};
+use tokio::runtime::Builder;
 use tokio::time::sleep;
 use wire::Limits;
 
@@ -35,10 +34,10 @@ enum Round {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fault_in_either_round_affects_only_the_faulty_server() {
-    let cluster = faulty_cluster().await;
+    let cluster = faulty_cluster();
     let mut console = activate_and_log_in(&cluster).await;
     let mut users = 3;
-    for fault in Fault::ANY_CALL.into_iter().filter(|fault| *fault != Fault::Dies) {
+    for fault in REQUEST_FAULTS.into_iter().filter(|fault| *fault != "dies") {
         for faulty in ALL_SERVERS {
             for round in [Round::DryRun, Round::Commit] {
                 users += 1;
@@ -50,16 +49,16 @@ async fn a_fault_in_either_round_affects_only_the_faulty_server() {
 
 /// Creates a user with one fault on one server in one round, and checks that a retry completes the change.
 async fn create_user_with_fault(
-    cluster: &TestCluster,
+    cluster: &Servers,
     console: &mut Cluster,
-    fault: Fault,
+    fault: &str,
     faulty: usize,
     round: Round,
     user: u32,
 ) {
     let context = format!("{fault:?} on server {faulty} in {round:?}");
     let request = create_user(user);
-    cluster.relays[faulty].fail_after(usize::from(round == Round::Commit), fault);
+    cluster.inject(faulty, &format!("{fault} after {}", usize::from(round == Round::Commit)));
     let start = Instant::now();
     let dry_run = console.dry_run(&ALL_SERVERS, &request).await;
     match round {
@@ -85,20 +84,20 @@ fn assert_only_faulty_failed<R: PartialEq + Debug>(
     responses: &[ServerResult<R>],
     good: &[R],
     faulty: usize,
-    fault: Fault,
+    fault: &str,
     round: Round,
     context: &str,
 ) {
     assert_eq!(responses.len(), 3, "{context}");
     for (number, response) in responses.iter().enumerate() {
-        if number != faulty || fault == Fault::Trickles {
+        if number != faulty || fault == "trickles" {
             assert_eq!(response.as_ref(), Ok(&good[number]), "{context}: server {number}");
             continue;
         }
         match (response, round) {
             (Err(ServerError::NoAnswer(_)), Round::Commit) => {}
             (Err(ServerError::NotReached(_)), Round::DryRun) => {}
-            (Err(ServerError::NotReached(_)), Round::Commit) if fault == Fault::ClosesBefore => {}
+            (Err(ServerError::NotReached(_)), Round::Commit) if fault == "hangs up" => {}
             other => panic!("{context}: {other:?}"),
         }
     }
@@ -107,10 +106,10 @@ fn assert_only_faulty_failed<R: PartialEq + Debug>(
 /// The supervisor's decision about the faulty server determines which servers get the user.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_supervisor_decides_which_servers_get_a_change() {
-    let cluster = faulty_cluster().await;
+    let cluster = faulty_cluster();
     let mut console = activate_and_log_in(&cluster).await;
     let mut users = [2; 3];
-    let faults = [Fault::Stalls, Fault::ClosesWithin, Fault::Garbage, Fault::WrongReply];
+    let faults = ["stalls", "hangs up on a call", "sends garbage", "sends another answer"];
     for (user, (fault, faulty)) in faults.into_iter().zip(ALL_SERVERS.into_iter().cycle()).enumerate() {
         for (round, choice) in [
             (Round::DryRun, Choice::Stop),
@@ -122,7 +121,7 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
         ] {
             let context = format!("{fault:?} on server {faulty} in {round:?}, {choice:?}");
             let request = create_user_named(&format!("{choice:?}_{round:?}_{user}"));
-            cluster.relays[faulty].fail_after(usize::from(round == Round::Commit), fault);
+            cluster.inject(faulty, &format!("{fault} after {}", usize::from(round == Round::Commit)));
             let mut failures = Vec::new();
             let mut supervisor = |server: &Server, failure: &ServerError| {
                 failures.push((server.number(), failure.clone()));
@@ -168,11 +167,11 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_interrupt_ends_the_wait_and_keeps_the_responses_received() {
-    let cluster = TestCluster::start(3).await;
+    let cluster = Servers::start(3);
     let interrupt = Interrupt::default();
     let mut console = cluster.console(&interrupt);
     console.open(&ALL_SERVERS, |_| (), |_, _| ()).await;
-    cluster.relays[1].fail_after(0, Fault::Stalls);
+    cluster.inject(1, "stalls after 0");
     let pending = console.pending();
     let request = PreparedRequest::new(ListUsers).unwrap();
     let start = Instant::now();
@@ -191,7 +190,7 @@ async fn an_interrupt_ends_the_wait_and_keeps_the_responses_received() {
 /// syncHSM relies on this to wait for the requests in flight.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replaced_interrupt_does_not_cancel_requests() {
-    let cluster = TestCluster::start(1).await;
+    let cluster = Servers::start(1);
     let interrupt = Interrupt::default();
     let mut console = cluster.console(&interrupt);
     console.open(&[0], |_| (), |_, _| ()).await;
@@ -206,7 +205,7 @@ async fn a_replaced_interrupt_does_not_cancel_requests() {
 /// Only a commit counts failed logins, but a change must be refused before any server commits it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dry_run_compares_passwords_for_changes_but_not_for_logins() {
-    let cluster = faulty_cluster().await;
+    let cluster = faulty_cluster();
     let mut console = activate_and_log_in(&cluster).await;
     let password = Secret::new("wrongpassword".to_owned());
     let login = Login { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None };
@@ -237,9 +236,9 @@ impl Supervisor<ListUsers> for RecordingSupervisor {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_supervisor_is_told_when_a_retry_succeeds() {
-    let cluster = faulty_cluster().await;
+    let cluster = faulty_cluster();
     let mut console = activate_and_log_in(&cluster).await;
-    cluster.relays[1].fail_after(0, Fault::ClosesBefore);
+    cluster.inject(1, "hangs up after 0");
     let mut supervisor = RecordingSupervisor::default();
     let agreement =
         console.prepare(&ALL_SERVERS, &PreparedRequest::new(ListUsers).unwrap(), &mut supervisor).await;
@@ -247,14 +246,13 @@ async fn the_supervisor_is_told_when_a_retry_succeeds() {
     assert_eq!(supervisor.agreed, BTreeMap::from(ALL_SERVERS.map(|number| (number, true))));
 }
 
-/// A single-threaded runtime polls its sockets only while it waits. The HSM runs on another runtime.
+/// A single-threaded runtime polls its sockets only while it waits.
 #[test]
 fn a_single_threaded_console_notices_a_lost_connection_and_login() {
-    let others = Runtime::new().unwrap();
     let own = Builder::new_current_thread().enable_all().build().unwrap();
-    let mut cluster = others.block_on(TestCluster::start(1));
+    let mut cluster = Servers::start(1);
     let mut console = own.block_on(activate_and_log_in(&cluster));
-    others.block_on(cluster.restart(0));
+    cluster.kill(0);
     assert_eq!(own.block_on(console.lost(&[0])), [0]);
     assert!(!console.servers()[0].is_connected());
     assert!(console.servers()[0].login().is_some(), "who has to log in again");
@@ -266,7 +264,9 @@ fn a_single_threaded_console_notices_a_lost_connection_and_login() {
 #[tokio::test(flavor = "multi_thread")]
 async fn hashing_a_password_does_not_block_other_sessions() {
     let cost = HashCost { memory_kib: 64 * 1024, iterations: 15, parallelism: 1 };
-    let cluster = TestCluster::start_with(1, cost).await;
+    let cluster = testutils::cluster::Cluster::new(1);
+    cluster.hash_passwords(cost);
+    let cluster = Servers::of(cluster);
     let limits = Limits { call: Duration::from_secs(300), ..Limits::default() };
     let connect = || Cluster::new(cluster.dials(), limits, Interrupt::default());
     let mut busy = connect();
@@ -298,13 +298,13 @@ async fn hashing_a_password_does_not_block_other_sessions() {
 }
 
 /// Starts a cluster with short timeouts, so that faults are detected soon.
-async fn faulty_cluster() -> TestCluster {
-    let mut cluster = TestCluster::start(3).await;
+fn faulty_cluster() -> Servers {
+    let mut cluster = Servers::start(3);
     cluster.limits = SHORT_TIMEOUTS;
     cluster
 }
 
-async fn activate_and_log_in(cluster: &TestCluster) -> Cluster {
+async fn activate_and_log_in(cluster: &Servers) -> Cluster {
     let mut console = cluster.console(&Interrupt::default());
     let scope = console.server_numbers();
     console.open(&scope, |_| (), |_, _| ()).await;

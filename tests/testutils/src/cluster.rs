@@ -26,39 +26,43 @@ pub struct Cluster {
 impl Cluster {
     pub fn new(nodes: u32) -> Self {
         let (net, port) = unused_net();
-        Self::at(net, port, nodes)
+        Self::init(net, port, nodes, &[]).with_test_settings()
     }
 
     /// Creates a cluster on AWS's port, 2225.
     pub fn on_default_port(nodes: u32) -> Self {
-        Self::at(unused_net().0, 2225, nodes)
+        Self::init(unused_net().0, 2225, nodes, &[]).with_test_settings()
     }
 
-    fn at(net: String, port: u16, nodes: u32) -> Self {
-        let cluster = Self { home: tempfile::tempdir().unwrap(), net, port, nodes };
-        let net = format!("{}.0", cluster.net);
-        let port = port.to_string();
-        let nodes = nodes.to_string();
-        let dir = cluster.path("");
-        let mut init = hsmd(&["cluster", "init", "--nodes", &nodes, "--net", &net, "--port", &port]);
-        run(init.args(["--dir", utf8(&dir)]), "").with_code(0);
-        // Without replication, an HSM changes only when the test changes it.
-        cluster.set_replication_interval(None);
-        cluster.hash_passwords(HashCost::LEAST);
-        cluster
-    }
-
-    /// Creates a clone from a backup, with its own addresses.
+    /// Creates a clone from a backup, with its own addresses and the default settings.
     pub fn clone_of(backup: &Path, nodes: u32) -> Self {
         let (net, port) = unused_net();
+        Self::init(net, port, nodes, &["--from-backup", utf8(backup)])
+    }
+
+    /// Creates a clone of the first HSM as it is now, on the same port.
+    pub fn cloned(&self, nodes: u32) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let backup = directory.path().join("backup");
+        run(&mut hsmd(&["backup", utf8(&self.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
+        Self::init(unused_net().0, self.port, nodes, &["--from-backup", utf8(&backup)]).with_test_settings()
+    }
+
+    fn init(net: String, port: u16, nodes: u32, options: &[&str]) -> Self {
         let cluster = Self { home: tempfile::tempdir().unwrap(), net, port, nodes };
         let net = format!("{}.0", cluster.net);
         let port = port.to_string();
         let nodes = nodes.to_string();
-        let dir = cluster.path("");
         let mut init = hsmd(&["cluster", "init", "--nodes", &nodes, "--net", &net, "--port", &port]);
-        run(init.args(["--dir", utf8(&dir), "--from-backup", utf8(backup)]), "").with_code(0);
+        run(init.args(["--dir", utf8(&cluster.path(""))]).args(options), "").with_code(0);
         cluster
+    }
+
+    fn with_test_settings(self) -> Self {
+        // Without replication, an HSM changes only when the test changes it.
+        self.set_replication_interval(None);
+        self.hash_passwords(HashCost::LEAST);
+        self
     }
 
     /// Creates a cluster whose `admin` is a CO.
@@ -173,7 +177,8 @@ impl Cluster {
         self.set_everywhere("follow_keys_seconds", &json!(seconds));
     }
 
-    fn hash_passwords(&self, cost: HashCost) {
+    /// Sets the cost at which the stopped HSMs hash new passwords.
+    pub fn hash_passwords(&self, cost: HashCost) {
         self.set_everywhere("password_hash", &json!(cost));
     }
 

@@ -5,10 +5,10 @@
 
 pub mod bulk_keys;
 pub mod cluster;
-pub mod in_process;
 pub mod older_hsm;
 pub mod process;
 pub mod raw_client;
+pub mod servers;
 pub mod signer;
 pub mod slot;
 pub mod terminal;
