@@ -45,6 +45,7 @@ mod replication;
 mod script;
 mod sign_directive;
 mod signatures;
+mod single_fault;
 mod startup;
 mod storage_failures;
 mod sync_hsm;
