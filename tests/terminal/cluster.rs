@@ -1,39 +1,29 @@
-//! A cluster of real daemons, one process for each HSM.
+//! A running cluster for terminal tests: one process for each HSM, with its debug log in a file.
 
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use hsmd::storage::settings::HashCost;
 use serde_json::{Value, json};
-use tempfile::TempDir;
+use testutils::process::hsmd;
 use testutils::terminal::wait_for_text;
 
 use super::operator::PASSWORD;
 
 pub(crate) struct Cluster {
-    dir: TempDir,
+    files: testutils::cluster::Cluster,
     daemons: Vec<Child>,
-    net: String,
-}
-
-/// Returns a loopback network that no other cluster uses.
-fn net() -> String {
-    static COUNT: AtomicUsize = AtomicUsize::new(0);
-    let cluster = COUNT.fetch_add(1, Ordering::SeqCst);
-    format!("127.{}.{cluster}.0", 16 + testutils::slot::slot())
 }
 
 impl Cluster {
-    pub(crate) fn run(nodes: usize) -> Self {
-        Self::run_with(nodes, &[])
+    pub(crate) fn run(nodes: u32) -> Self {
+        Self::start_all(testutils::cluster::Cluster::on_default_port(nodes))
     }
 
     /// Starts a cluster with the COs admin and carol, the CUs alice and bob, and alice's key 6.
-    pub(crate) fn populated(nodes: usize) -> Self {
+    pub(crate) fn populated(nodes: u32) -> Self {
         let cluster = Self::run(nodes);
         let users = ["CU alice", "CU bob", "CO carol"].map(|user| format!("createUser {user} {PASSWORD}"));
         let activation = format!("changePswd PRECO admin {PASSWORD}");
@@ -43,23 +33,13 @@ impl Cluster {
     }
 
     /// Starts a clone of this cluster's current state.
-    pub(crate) fn cloned(&self, nodes: usize) -> Self {
-        let backup = self.path("backup");
-        succeed(hsmd().args(["backup", &self.path("cluster/hsm0"), "--out", &backup]));
-        Self::run_with(nodes, &["--from-backup", &backup])
+    pub(crate) fn cloned(&self, nodes: u32) -> Self {
+        Self::start_all(self.files.cloned(nodes))
     }
 
-    fn run_with(nodes: usize, options: &[&str]) -> Self {
-        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), daemons: Vec::new(), net: net() };
-        let init = ["cluster", "init", "--nodes", &nodes.to_string(), "--net", &cluster.net];
-        succeed(hsmd().args(init).args(["--dir", &cluster.path("cluster")]).args(options));
-        for node in 0..nodes {
-            // Turn replication off, so that an HSM changes only when the test changes it, and make logins fast.
-            let settings = cluster.path(&format!("cluster/hsm{node}/hsmd.json"));
-            let mut changed: Value = serde_json::from_slice(&fs::read(&settings).unwrap()).unwrap();
-            changed["follow_keys_seconds"] = Value::Null;
-            changed["password_hash"] = json!(HashCost::LEAST);
-            fs::write(settings, changed.to_string()).unwrap();
+    fn start_all(files: testutils::cluster::Cluster) -> Self {
+        let mut cluster = Self { files, daemons: Vec::new() };
+        for node in 0..cluster.servers().len() {
             let daemon = cluster.spawn(node);
             cluster.daemons.push(daemon);
         }
@@ -78,8 +58,7 @@ impl Cluster {
 
     fn spawn(&self, node: usize) -> Child {
         let log = self.log_file(node);
-        let daemon = hsmd()
-            .args(["run", &self.path(&format!("cluster/hsm{node}"))])
+        let daemon = hsmd(&["run", &self.path(&format!("cluster/hsm{node}"))])
             .env("RUST_LOG", "debug")
             .stdout(Stdio::null())
             .stderr(fs::File::create(&log).unwrap())
@@ -105,8 +84,7 @@ impl Cluster {
 
     /// Returns the entries of the console's configuration.
     pub(crate) fn servers(&self) -> Vec<Value> {
-        let config: Value = serde_json::from_slice(&fs::read(&self.console()[1]).unwrap()).unwrap();
-        config["servers"].as_array().unwrap().clone()
+        self.files.servers()
     }
 
     /// Returns the command line of a console that is configured with these entries.
@@ -118,17 +96,16 @@ impl Cluster {
 
     /// Returns the path of a file that is removed with the cluster.
     pub(crate) fn path(&self, name: &str) -> String {
-        self.dir.path().join(name).display().to_string()
+        self.files.path("").with_file_name(name).display().to_string()
     }
 
     /// Returns the names that the console shows for the HSMs.
     pub(crate) fn names<const N: usize>(&self) -> [String; N] {
-        let prefix = self.net.trim_end_matches('0');
-        std::array::from_fn(|node| format!("{prefix}{}", node + 1))
+        std::array::from_fn(|node| self.files.address(node.try_into().unwrap()))
     }
 
     pub(crate) fn console(&self) -> Vec<String> {
-        let config = self.dir.path().join("cluster/cloudhsm_mgmt_util.cfg");
+        let config = self.files.config();
         [env!("CARGO_BIN_EXE_cloudhsm_mgmt_util").to_owned(), config.display().to_string()].to_vec()
     }
 
@@ -137,7 +114,7 @@ impl Cluster {
     }
 
     pub(crate) fn log_file(&self, node: usize) -> PathBuf {
-        self.dir.path().join(format!("log{node}"))
+        self.path(&format!("log{node}")).into()
     }
 
     pub(crate) fn signal(&self, node: usize, name: &str) {
@@ -150,10 +127,6 @@ impl Cluster {
             thread::sleep(Duration::from_millis(1));
         }
     }
-}
-
-fn hsmd() -> Command {
-    Command::new(env!("CARGO_BIN_EXE_hsmd"))
 }
 
 #[track_caller]

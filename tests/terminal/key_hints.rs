@@ -54,7 +54,6 @@ fn two_keys_under_one_handle_are_shown() {
     let source = Cluster::populated(1);
     let clones = ["east", "west"].map(|label| {
         let clone = source.cloned(1);
-        ["backup", "backup.key"].iter().for_each(|name| std::fs::remove_file(source.path(name)).unwrap());
         clone.generate_key("alice", label);
         clone
     });
