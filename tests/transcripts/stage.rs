@@ -89,7 +89,7 @@ impl Stage {
                 assert!(elsewhere.replace(Elsewhere::start(Tool::Keys, vec![dial])).is_none());
             }
             _ => {
-                elsewhere.get_or_insert_with(|| Elsewhere::start(Tool::Console, dials)).run(&words.join(" "))
+                elsewhere.get_or_insert_with(|| Elsewhere::start(Tool::Console, dials)).run(&words.join(" "));
             }
         }
     }
@@ -125,7 +125,7 @@ impl cloudhsm::transcript::Stage for &Stage {
             }
             ["compare", one, other] => assert!(read(one) == read(other), "{one} differs from {other}"),
             ["openssl", ref arguments @ ..] => {
-                drop(run(Command::new("openssl").args(arguments), "").with_code(0))
+                drop(run(Command::new("openssl").args(arguments), "").with_code(0));
             }
             ["options", ..] => return self.testbed().direct(&directive),
             _ => return (&self.cluster).direct(&directive),
