@@ -115,6 +115,11 @@ impl Login {
 }
 
 impl Session<'_> {
+    /// Returns the name and role of the user who is logged in to the selected cluster.
+    pub(crate) fn login_name(&self) -> Option<String> {
+        self.account().map(|account| format!("{}({})", account.name, role(account.user_type)))
+    }
+
     /// Logs in to a cluster if `CLOUDHSM_ROLE` and `CLOUDHSM_PIN` are set, each with this prefix.
     ///
     /// # Errors

@@ -149,11 +149,6 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Returns the name and role of the user who is logged in to the selected cluster.
-    pub(crate) fn login_name(&self) -> Option<String> {
-        self.account().map(|account| format!("{}({})", account.name, super::login::role(account.user_type)))
-    }
-
     /// Returns the numbers of the selected cluster's HSMs that are known to be down.
     pub(crate) fn unavailable(&self) -> Vec<usize> {
         self.cluster().unavailable_members()

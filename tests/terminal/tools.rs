@@ -10,7 +10,7 @@ pub(crate) struct Tool {
     pub(crate) program: &'static [&'static str],
     pub(crate) prompt: &'static str,
     pub(crate) login: &'static str,
-    /// The same login, with a prompt for the password.
+    /// A login that prompts for the password.
     pub(crate) prompted_login: &'static str,
     pub(crate) logout: &'static str,
     /// A command that lists the users, including `app_user`.
