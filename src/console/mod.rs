@@ -289,6 +289,15 @@ pub fn open(
     )
 }
 
+/// Works like [`open`], for one command from the program's arguments. A terminal is left alone unless that command
+/// prompts, so the program can run in the background, or beside others.
+pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
+    if is_at_terminal() {
+        return Ok(Box::new(Terminal::open_lazily(language, interrupt.clone(), None)?));
+    }
+    open(language, interrupt, None)
+}
+
 fn on_standard_output(
     script: Script<impl Read + 'static, io::Sink>,
     format: Format,

@@ -159,8 +159,11 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let history = arguments.terminal.history(PROGRAM);
-    let console =
-        console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref());
+    let console = if matches!(source, Source::Single(_)) {
+        console::open_for_command(language(), &interrupt)
+    } else {
+        console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref())
+    };
     let mut console = console.map_err(usage_error)?;
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
     let is_typed = matches!(source, Source::Session) && console::is_at_terminal();

@@ -8,6 +8,7 @@
 )]
 
 mod aliases;
+mod background;
 mod clones;
 mod cluster;
 mod comparing;
