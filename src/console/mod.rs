@@ -38,7 +38,7 @@ use signals::SignalWatch;
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage, standard_output};
-pub use terminal::{Terminal, TerminalMode, history_file};
+pub use terminal::{DirectiveSupport, Terminal, TerminalMode, history_file};
 
 use client::interrupt::Interrupt;
 use protocol::Secret;
@@ -141,6 +141,12 @@ pub trait Console {
 
     /// Passes each later `#!` directive to `listener`, just before the line that follows it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
+
+    /// Tells a terminal that this is a test cluster, whose directives it then completes.
+    fn support_directives(&mut self, _support: DirectiveSupport) {}
+
+    /// Names the directives of a test cluster after the output of `help`. Only a terminal does this.
+    fn mention_directives(&mut self) {}
 
     /// Looks through the input that has already arrived for a directive that `is_wanted` accepts. If there is one, it
     /// goes to the listener, after the directives right above it. Only scripts do this, and they never wait.

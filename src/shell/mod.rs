@@ -124,6 +124,12 @@ pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
     Some(shell.take_result(outcome))
 }
 
+/// Returns whether a line that has succeeded was the request for the list of commands.
+fn is_help(line: &str) -> bool {
+    let word = line.trim();
+    word == "?" || (!word.is_empty() && "help".starts_with(word))
+}
+
 /// Returns whether later lines cannot rely on a command that has ended like this.
 fn is_failure(outcome: Outcome) -> bool {
     match outcome {
@@ -145,7 +151,11 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
         Input::Given(line) => {
             shell.console().commence();
             // A signal that came with the line is already ending the program.
-            shell.console().ended_by().is_none().then(|| shell.run_line(&line))
+            let outcome = shell.console().ended_by().is_none().then(|| shell.run_line(&line))?;
+            if outcome == Outcome::Done && is_help(&line) {
+                shell.console().mention_directives();
+            }
+            Some(outcome)
         }
         Input::Interrupted => {
             shell.skip_line();

@@ -26,11 +26,13 @@ pub(crate) enum Directive<'a> {
     Clone(u32),
     /// `tool key_mgmt_util`, `tool key_mgmt_util on clone`
     Tool(Tool, Option<Site>),
+    /// `help`
+    Help,
 }
 
 /// The keyword and the syntax of each directive.
-const FORMS: [(&str, &str); 10] = [
-    ("server", "server N FAULT; `hsmd fault --help` lists the faults"),
+pub(super) const FORMS: [(&str, &str); 10] = [
+    ("server", "server N FAULT; `#! help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),
     ("setup", "setup COMMAND"),
     ("setup-file", "setup-file PATH"),
@@ -42,14 +44,19 @@ const FORMS: [(&str, &str); 10] = [
     ("tool", "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]"),
 ];
 
+/// The directive that lists the others. It has no form, so that a comment which resembles it is never an error.
+pub(super) const HELP: &str = "help";
+
 /// Returns the text after `#!`. A line that names an interpreter has none. Without a blank after the mark, the line is a
 /// comment unless it resembles a directive.
 pub(crate) fn directive(line: &str) -> Option<&str> {
     let text = line.trim_start().strip_prefix("#!")?;
     let has_blank = text.starts_with(char::is_whitespace);
     let text = text.trim();
-    (!text.is_empty() && !text.starts_with('/') && (has_blank || intended_form(text).is_some()))
-        .then_some(text)
+    (!text.is_empty()
+        && !text.starts_with('/')
+        && (has_blank || text == HELP || intended_form(text).is_some()))
+    .then_some(text)
 }
 
 /// Returns the form of the directive whose first word the text has, perhaps misspelt.
@@ -82,6 +89,7 @@ impl<'a> Directive<'a> {
 
     fn parse_words(text: &'a str) -> Option<Self> {
         Some(match text.split_whitespace().collect::<Vec<_>>().as_slice() {
+            [HELP] => Self::Help,
             ["setup", _, ..] => Self::Setup(text.trim_start().strip_prefix("setup")?.trim()),
             ["setup-file", _, ..] => Self::SetupFile(text.trim_start().strip_prefix("setup-file")?.trim()),
             ["options", options @ ..] if !options.is_empty() => {

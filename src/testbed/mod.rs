@@ -5,6 +5,7 @@ mod directive;
 mod error;
 mod faults;
 mod file;
+mod help;
 mod options;
 mod origins;
 mod piped;
@@ -32,6 +33,7 @@ use hsmd::provisioning::backup::Backup;
 pub(crate) use directive::{Directive, directive};
 pub use error::TestbedError;
 pub(crate) use file::{ShownFile, is_encoded};
+pub(crate) use help::FAULTS;
 pub(crate) use options::SessionArguments;
 pub use options::SessionOptions;
 pub(crate) use origins::{Origins, Printed};
@@ -137,6 +139,7 @@ impl Testbed {
                 crate::console::report(ShownFile::read(path)?.text.trim_end());
                 Ok(())
             }
+            Directive::Help => self.require_directives().map(|()| crate::console::report(&help::page())),
             Directive::Setup(line) => self.set_up_line(line),
             Directive::Fault(fault) => self.inject(&fault),
             Directive::Sign(line) => self.sign(line).map(drop),
@@ -188,6 +191,9 @@ impl Testbed {
         self.violations.iter().for_each(|violations| clone.serve_programs(violations));
         self.injectors.borrow_mut().extend(clone.injectors());
         self.clone.get_or_init(|| clone);
+        if let Some(kept) = self.directory.as_ref().filter(|_| self.dev.is_some() && self.home.is_none()) {
+            crate::console::report(&format!("The clone is temporary: it is not kept in {}.", kept.display()));
+        }
         Ok(())
     }
 

@@ -3,8 +3,8 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive};
-use crate::console::{self, Console};
+use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive, help};
+use crate::console::{self, Console, DirectiveSupport};
 use crate::outcome::Effect;
 use crate::shell::{self, Event, OnError, Operator, Shell, Tool, code};
 
@@ -31,6 +31,8 @@ struct Listener {
     stop: Cell<Option<Stop>>,
     /// Whether a new session of the same tool would differ from the current one, which has logged in or ended.
     is_used: Cell<bool>,
+    /// Tells a terminal that a directive has failed.
+    has_failed: Rc<Cell<bool>>,
 }
 
 /// A tool, and the cluster that its session is for.
@@ -71,11 +73,21 @@ impl Piped {
             site: Cell::default(),
             stop: Cell::default(),
             is_used: Cell::default(),
+            has_failed: Rc::default(),
         });
         let weak = Rc::downgrade(&listener);
         console.on_comment(Box::new(move |line| {
             weak.upgrade().is_none_or(|listener| listener.on_comment(line))
         }));
+        if listener.testbed.supports_directives() {
+            let weak = Rc::downgrade(&listener);
+            let servers = move || weak.upgrade().map_or(0, |it| it.testbed.injectors.borrow().len());
+            console.support_directives(DirectiveSupport {
+                summary: help::summary(),
+                complete: Rc::new(move |text| help::complete(text, servers())),
+                has_failed: Rc::clone(&listener.has_failed),
+            });
+        }
         Self(listener)
     }
 
@@ -184,6 +196,7 @@ impl Listener {
             Err(error) if self.ends_script(&error) => Some(Stop::Failed(format!("{line}: {error}"))),
             Err(error) => {
                 console::report(&format!("{}: warning: ignored {line}: {error}", self.own.name()));
+                self.has_failed.set(true);
                 None
             }
         };
@@ -225,6 +238,7 @@ impl Listener {
             }
             Directive::Fault(_)
             | Directive::File(_)
+            | Directive::Help
             | Directive::Cluster(..)
             | Directive::Setup(_)
             | Directive::Sign(_)

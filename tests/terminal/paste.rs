@@ -56,6 +56,7 @@ fn a_command_for_one_server_does_not_run_on_all() {
     for paste in PASTES {
         for lines in [
             ["server 7", "deleteUser CU x", "exit"],
+            ["#! server 7 is down", "deleteUser CU x", "I"],
             ["server0>deleteUser CU x", "server0>exit", "aws-cloudhsm>listUsers"],
         ] {
             paste(&mut session, &lines);

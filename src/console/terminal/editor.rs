@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::Arc;
 use std::{env, io, mem};
 
@@ -22,7 +23,7 @@ use super::typed_line::TypedLine;
 use crate::console::pump::Pump;
 use crate::console::tty::Tty;
 use crate::console::tty_modes::TtyPhase;
-use crate::console::{Input, Language};
+use crate::console::{Complete, Input, Language};
 
 /// A rustyline editor with this session's history. The history file is added once a person has been detected.
 pub(super) struct LineEditor {
@@ -52,6 +53,12 @@ impl LineEditor {
             file: None,
             secrets: Secrets::default(),
         })
+    }
+
+    /// Replaces the function that Tab calls with one that is made from it.
+    pub(super) fn extend_completion(&mut self, extend: impl FnOnce(Complete) -> Complete) {
+        self.language.complete = extend(Rc::clone(&self.language.complete));
+        self.renew();
     }
 
     /// Adds the line to the session's history without its secrets. The line is also saved in the history file if it
@@ -140,12 +147,17 @@ impl LineEditor {
     fn reset_after_secrets(&mut self) -> Secrets {
         let secrets = self.rustyline.helper_mut().map(EditorHelper::take_secrets).unwrap_or_default();
         if !secrets.is_empty() {
-            let history = mem::take(self.rustyline.history_mut());
-            if let Some(fresh) = rustyline(&self.language, history) {
-                self.rustyline = fresh;
-            }
+            self.renew();
         }
         secrets
+    }
+
+    /// Replaces the editor with a new one that has the same history.
+    fn renew(&mut self) {
+        let history = mem::take(self.rustyline.history_mut());
+        if let Some(fresh) = rustyline(&self.language, history) {
+            self.rustyline = fresh;
+        }
     }
 }
 

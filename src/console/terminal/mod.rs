@@ -29,16 +29,18 @@ mod state_label;
 mod typed_line;
 mod typing;
 
+pub use directives::DirectiveSupport;
 pub use history::history_file;
 pub use mode::TerminalMode;
 
 use std::io;
 use std::path::Path;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use self::detector::HumanDetector;
-use self::directives::Directives;
+use self::directives::{Directives, completing};
 use self::editor::LineEditor;
 use self::keyboard::Keyboard;
 use self::paste::without_prompt;
@@ -171,7 +173,7 @@ impl Terminal {
             // Redact the answer, because the line may have been meant as a command with a password.
             let input =
                 self.prompting(|terminal| terminal.read_answer(prompt, Echo::Redacted(terminal.redact)));
-            if !self.directives.dispatch(&input) {
+            if !self.dispatch(&input) {
                 return input;
             }
             self.stop_paste();
@@ -212,7 +214,7 @@ impl Console for Terminal {
             }
             editor.add_to_history(line);
         }
-        self.directives.dispatch(&input);
+        self.dispatch(&input);
         input
     }
 
@@ -243,6 +245,19 @@ impl Console for Terminal {
 
     fn on_comment(&mut self, listener: OnComment) {
         self.directives.listener = Some(listener);
+    }
+
+    fn support_directives(&mut self, support: DirectiveSupport) {
+        if let Some(editor) = &mut self.editor {
+            editor.extend_completion(|commands| completing(commands, Rc::clone(&support.complete)));
+        }
+        self.directives.support = Some(support);
+    }
+
+    fn mention_directives(&mut self) {
+        if let Some(summary) = self.directives.support.as_ref().map(|support| support.summary.clone()) {
+            self.hint(&summary);
+        }
     }
 
     fn resume(&mut self, _: Redact, _: IsAnswer) {

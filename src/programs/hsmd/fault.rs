@@ -6,23 +6,7 @@ use std::path::PathBuf;
 use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec, Injector};
 
 use super::text;
-
-pub(super) const FAULTS: &str = "\
-A fault is `server N` followed by one of these, where N is an HSM's number (from 0) or `all`:
-  is down                      close all connections, and new ones at once
-  hangs                        keep connections open, and stop responding
-  is slow by MS ms             delay every response
-  is busy [for COUNT]          throttle all cryptographic requests, or the next COUNT (code 187)
-  restarts                     close all connections, and accept new ones
-  is back                      end all faults
-  lacks TYPE NAME              lose a user
-  lacks key HANDLE             lose a key
-  clock +N minutes|hours|days  advance the clock
-For every new connection:
-  refuses | stalls | is no HSM | has another key
-For one request, followed by `after COUNT`, the number of requests that are served first:
-  dies | hangs up | hangs up on a call | loses an answer | stalls | trickles | gives another token
-  sends garbage | sends half an answer | sends too much | sends another answer";
+pub(super) use crate::testbed::FAULTS;
 
 #[derive(clap::Args)]
 pub(super) struct FaultArguments {

@@ -1,0 +1,114 @@
+//! Help and completion for directives. Both derive from the table of forms and the list of faults.
+
+use super::directive::{FORMS, HELP};
+use crate::console::{Candidate, Completion, fold};
+use crate::shell::Tool;
+
+/// The list of faults. An indented line has one or more faults, and perhaps a description after two spaces.
+pub(crate) const FAULTS: &str = "\
+A fault is `server N` followed by one of these, where N is an HSM's number (from 0) or `all`:
+  is down                      close all connections, and new ones at once
+  hangs                        keep connections open, and stop responding
+  is slow by MS ms             delay every response
+  is busy [for COUNT]          throttle all cryptographic requests, or the next COUNT (code 187)
+  restarts                     close all connections, and accept new ones
+  is back                      end all faults
+  lacks TYPE NAME              lose a user
+  lacks key HANDLE             lose a key
+  clock +N minutes|hours|days  advance the clock
+For every new connection:
+  refuses | stalls | is no HSM | has another key
+For one request, followed by `after COUNT`, the number of requests that are served first:
+  dies | hangs up | hangs up on a call | loses an answer | stalls | trickles | gives another token
+  sends garbage | sends half an answer | sends too much | sends another answer";
+
+/// The width to which help is wrapped.
+const COLUMNS: usize = 80;
+
+/// Returns the output of `#! help`.
+pub(super) fn page() -> String {
+    let forms: String = FORMS.iter().map(|(_, form)| format!("  #! {}\n", syntax(form))).collect();
+    format!("The directives of a test cluster:\n{forms}{FAULTS}")
+}
+
+/// Returns the lines that follow a tool's own help.
+pub(super) fn summary() -> String {
+    let keywords = FORMS.map(|(keyword, _)| keyword);
+    let mut names: Vec<String> = Vec::new();
+    for fault in faults() {
+        let words = fault.split(' ').take_while(|word| !is_placeholder(word) && *word != "after");
+        let name = words.collect::<Vec<_>>().join(" ");
+        let name = name.trim_end_matches(" for").trim_end_matches(" by").to_owned();
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    let text = format!(
+        "On this test cluster, a line that starts with #! is a directive: {}.\n\
+         The faults, as in #! server 1 is down: {}.\n#! help explains them.",
+        keywords.join(", "),
+        names.join(", "),
+    );
+    fold(&text, COLUMNS.saturating_sub("hint: ".len()), 0)
+}
+
+/// Completes the last word of the text after `#!`, on a cluster with this number of servers.
+pub(super) fn complete(text: &str, servers: usize) -> Completion {
+    let mut typed: Vec<&str> = text.split_whitespace().collect();
+    if !text.ends_with(char::is_whitespace) {
+        typed.pop();
+    }
+    let takes_path = |keyword: &str| {
+        FORMS
+            .iter()
+            .any(|(name, form)| *name == keyword && (form.ends_with("PATH") || form.ends_with("FILE")))
+    };
+    match typed.as_slice() {
+        [] => FORMS.iter().map(|(keyword, _)| *keyword).chain([HELP]).map(str::to_owned).collect(),
+        ["server"] => (0..servers).map(|number| number.to_string()).chain(["all".to_owned()]).collect(),
+        ["server", _, words @ ..] => next_words(faults(), words),
+        ["clock", ..] => next_words(faults(), &typed),
+        ["tool", words @ ..] => {
+            let sites = |tool: Tool| format!("{} on original|clone", tool.name());
+            next_words([Tool::Console, Tool::Keys, Tool::Cli].into_iter().map(sites), words)
+        }
+        [keyword, ..] if takes_path(keyword) => Completion::Path,
+        _ => Completion::Words(Vec::new()),
+    }
+}
+
+/// Returns a form without the remark that follows it in error messages.
+fn syntax(form: &str) -> &str {
+    form.split_once("; ").map_or(form, |(syntax, _)| syntax)
+}
+
+/// Returns the words of each fault, including the optional ones.
+fn faults() -> impl Iterator<Item = String> {
+    let mut ending = "";
+    FAULTS.lines().flat_map(move |line| {
+        let Some(row) = line.strip_prefix("  ") else {
+            ending = if line.contains("`after COUNT`") { " after COUNT" } else { "" };
+            return Vec::new();
+        };
+        let forms = row.split("  ").next().unwrap_or_default();
+        forms.split(" | ").map(|form| form.replace(['[', ']'], "") + ending).collect()
+    })
+}
+
+/// Returns the literal words that follow the typed ones in any of the phrases. `|` separates alternatives.
+fn next_words(phrases: impl Iterator<Item = String>, typed: &[&str]) -> Completion {
+    let mut found = Vec::new();
+    for phrase in phrases {
+        let mut words = phrase.split(' ');
+        let fits = |typed: &&str| words.next().is_some_and(|word| word == *typed || is_placeholder(word));
+        if typed.iter().all(fits) {
+            let next = words.next().filter(|word| !is_placeholder(word)).into_iter();
+            found.extend(next.flat_map(|word| word.split('|')).map(|word| Candidate::from(word.to_owned())));
+        }
+    }
+    Completion::Words(found)
+}
+
+fn is_placeholder(word: &str) -> bool {
+    word != "HSM" && !word.contains(char::is_lowercase)
+}
