@@ -4,6 +4,8 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{hsmd, run, utf8};
 
 const WARNING: &str = "every CO is locked out";
+const UNLOCKED: &str =
+    "Unlocked CO admin\nThe password is unchanged: unlocking only resets the count of failed logins.\n";
 
 fn lock_out(cluster: &Cluster) {
     let locked = cluster.play(&"loginHSM CO admin wrong123\n".repeat(6)).with_code(1);
@@ -28,7 +30,7 @@ fn the_only_officer_is_unlocked_on_a_running_hsm_and_on_a_stopped_one() {
     let daemon = cluster.run();
     lock_out(&cluster);
     assert!(unlock(&cluster, "CO", "nobody", 1).contains("This user doesn't exist"));
-    assert_eq!(unlock(&cluster, "CO", "admin", 0), "Unlocked CO admin\n");
+    assert_eq!(unlock(&cluster, "CO", "admin", 0), UNLOCKED);
     assert_unlocked(&cluster);
 
     lock_out(&cluster);
@@ -40,7 +42,7 @@ fn the_only_officer_is_unlocked_on_a_running_hsm_and_on_a_stopped_one() {
     daemon.signal("-TERM");
     daemon.end().with_code(0);
     assert!(unlock(&cluster, "CO", "nobody", 1).contains("This user doesn't exist"));
-    assert_eq!(unlock(&cluster, "CO", "admin", 0), "Unlocked CO admin\n");
+    assert_eq!(unlock(&cluster, "CO", "admin", 0), UNLOCKED);
     let daemon = cluster.run();
     assert!(!daemon.log().contains(WARNING));
     assert_unlocked(&cluster);

@@ -155,7 +155,7 @@ enum Command {
         #[arg(long)]
         json: bool,
     },
-    /// Unlock a user who is locked out, on one HSM, running or stopped; the audit log records it
+    /// Unlock a user who is locked out, on one HSM, running or stopped; resets no password; the audit log records it
     Unlock {
         /// Data directory of the HSM
         dir: PathBuf,
@@ -303,6 +303,7 @@ fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), String> {
     ignore_signals()?;
     let user = Unlock { user_type: UserType::parse(user_type), name };
     unlock::unlock(dir, &user).map_err(text)?;
+    console::report("The password is unchanged: unlocking only resets the count of failed logins.");
     print(&format!("Unlocked {} {}\n", user.user_type, user.name))
 }
 
