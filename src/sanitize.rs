@@ -4,6 +4,7 @@
 //! Unicode format characters, which can reverse the direction of the text that follows (U+202E).
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
@@ -61,6 +62,24 @@ pub fn escaped(json: &str) -> Cow<'_, str> {
         }
     }
     escaped.into()
+}
+
+/// The word that a script takes for a prompt, and answers with its secret.
+pub(crate) const PASSWORD_PROMPT: &str = "password";
+
+/// Splits each of these lowercase words with a backslash, in any letter case, so that no script that waits for one reacts.
+/// Advice is worded without them, so this is for the names, labels and paths in it.
+pub(crate) fn disarmed(text: &str, words: &[&str]) -> String {
+    let lowercase = text.to_ascii_lowercase();
+    let middles = words
+        .iter()
+        .flat_map(|word| lowercase.match_indices(word))
+        .map(|(at, word)| at.saturating_add(word.len() / 2));
+    let mut text = text.to_owned();
+    for middle in middles.collect::<BTreeSet<_>>().into_iter().rev() {
+        text.insert(middle, '\\');
+    }
+    text
 }
 
 #[cfg(test)]

@@ -52,7 +52,7 @@ const SUCCESSORS: &[(&str, Successor)] = &[
     ("findSingleKey", ONE_KEY),
     ("genDSAKeyPair", Gone("DSA keys are not supported")),
     ("genECCKeyPair", Is("key generate-asymmetric-pair ec --curve <curve>")),
-    ("genPBEKey", Gone("password-based keys are not supported")),
+    ("genPBEKey", Gone("PBE keys are not supported")),
     ("genRSAKeyPair", Is("key generate-asymmetric-pair rsa --modulus-size-bits <modulus length>")),
     ("genSymKey", Is("key generate-symmetric aes --key-length-bytes <key-size>")),
     ("getAttribute", ONE_KEY),

@@ -12,7 +12,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use super::stream::{Stream, lost_output};
-use crate::sanitize::printed;
+use crate::sanitize::{PASSWORD_PROMPT, disarmed, printed};
 use files::config::Log;
 
 thread_local! {
@@ -33,7 +33,8 @@ pub fn start_log_as(log: &Log) {
 }
 
 fn start(writer: BoxMakeWriter, default: LevelFilter) {
-    files::report_warnings_with(report);
+    // The libraries log the same warnings, where no script can take the word for a prompt.
+    files::report_warnings_with(|warning| report_advice(&warning.replace("he password", "he secret")));
     tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         .with_writer(writer)
@@ -74,10 +75,15 @@ pub(crate) fn capture_reports<T>(work: impl FnOnce() -> T) -> (T, String) {
     (done, CAPTURED.replace(before).unwrap_or_default())
 }
 
+/// Prints a hint or a warning to standard error, where a script may be watching for a password prompt.
+pub(super) fn report_advice(line: &str) {
+    report(&disarmed(line, &[PASSWORD_PROMPT]));
+}
+
 /// Prints each warning to standard error, after the program's name.
 pub fn warn(program: &str, warnings: &[impl Display]) {
     for warning in warnings {
-        report(&format!("{program}: {warning}"));
+        report_advice(&format!("{program}: {warning}"));
     }
 }
 

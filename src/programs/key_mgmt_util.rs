@@ -326,7 +326,7 @@ fn announce(testbed: &Testbed, directory: Option<&Path>) {
 /// Reports HSMs that the configuration lacks: new keys would not reach them.
 fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
     for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
-        console::report(&format!("{PROGRAM}: {}", advice(path, &unlisted)));
+        console::warn(PROGRAM, &[advice(path, &unlisted)]);
     }
 }
 

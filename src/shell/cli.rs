@@ -4,7 +4,7 @@ use super::{Shell, state};
 use crate::cli::{Command, Failure, Line, LineCommand, Session, parse, text};
 use crate::console::{Console, Input};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
-use crate::sanitize::escaped;
+use crate::sanitize::{PASSWORD_PROMPT, disarmed, escaped};
 use client::Coverage;
 
 impl Shell for Session<'_> {
@@ -51,7 +51,11 @@ impl Shell for Session<'_> {
                 // Programs that parse standard output expect only JSON there.
                 let is_shown = !self.console.prints_only_answers();
                 if is_shown {
-                    self.console.print(&error.text);
+                    self.console.print(&with_harmless_tip(
+                        self.console,
+                        &error.text,
+                        error.successor.as_deref(),
+                    ));
                 }
                 let summary = error.summary(&line);
                 self.console.blame(&summary.message);
@@ -98,4 +102,10 @@ impl Session<'_> {
         }
         Outcome::Done
     }
+}
+
+/// Returns a usage error whose tip does not trigger a script that drives the terminal.
+fn with_harmless_tip(console: &dyn Console, text: &str, tip: Option<&str>) -> String {
+    let tip = tip.filter(|_| console.expects_the_original() && console.has_diagnostics());
+    tip.map_or_else(|| text.to_owned(), |tip| text.replace(tip, &disarmed(tip, &[PASSWORD_PROMPT])))
 }

@@ -67,7 +67,7 @@ pub fn for_command_line(word: &str, at: Prompt) -> Option<String> {
         (Prompt::Console, true) => format!("-c {word}"),
         (Prompt::Console, false) => format!("-c '{word} …'"),
         (Prompt::Keys, true) => format!("singlecmd {word}"),
-        (Prompt::Keys, false) => format!("singlecmd [loginHSM -u CU -s <user> -p <password>] {word} …"),
+        (Prompt::Keys, false) => format!("singlecmd [loginHSM -u CU -s <user> -hpswd] {word} …"),
     })
 }
 

@@ -21,7 +21,7 @@ fn start(options: &[&str]) -> Session {
         [env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), "--dev", "2", "--setup", setup.to_str().unwrap()];
     let arguments: Vec<String> = program.iter().chain(options).map(|word| (*word).to_owned()).collect();
     let mut session = Session::start(&arguments, "xterm");
-    session.wait_for("Log in with: loginHSM CO admin password1");
+    session.wait_for("Log in with: loginHSM CO admin ");
     session.wait_for(PROMPT);
     session
 }

@@ -10,7 +10,7 @@ use std::mem;
 
 use zeroize::Zeroizing;
 
-use super::diagnostics::report;
+use super::diagnostics::{report, report_advice};
 use super::line::{RawLine, expects_password_line, starts_with_hash};
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
@@ -295,7 +295,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn advise(&mut self, message: &str) {
         if self.origin.is_some() {
-            report(message);
+            report_advice(message);
         }
     }
 

@@ -4,9 +4,10 @@
 use std::env;
 
 use super::Audience;
+use crate::sanitize::{PASSWORD_PROMPT, disarmed};
 
-/// Words that expect scripts commonly wait for. A hint can contain them only through a user name or a path.
-const TRIGGER_WORDS: [&str; 6] = ["success", "failed", "error", "y/n", "password:", "command:"];
+/// Words that expect scripts commonly wait for. A hint can contain them only through a name, a label or a path.
+const TRIGGER_WORDS: [&str; 6] = ["success", "failed", "error", "y/n", PASSWORD_PROMPT, "command:"];
 
 /// Returns whether hints are enabled: for a person or a capable terminal, unless `CLOUDHSM_HINTS` is `off`.
 pub(super) fn are_enabled(reader: Audience) -> bool {
@@ -16,13 +17,13 @@ pub(super) fn are_enabled(reader: Audience) -> bool {
         && !env::var("CLOUDHSM_HINTS").is_ok_and(|hints| hints.eq_ignore_ascii_case("off"))
 }
 
-/// Returns the advice as `hint:` lines, without those that could trigger an expect script.
+/// Returns the advice as `hint:` lines.
 pub(super) fn lines(advice: &str) -> impl Iterator<Item = String> {
-    let is_harmless = |line: &String| !TRIGGER_WORDS.iter().any(|word| line.to_lowercase().contains(word));
-    advice.lines().map(|line| format!("hint: {}", plain(line))).filter(is_harmless)
+    advice.lines().map(|line| format!("hint: {}", plain(line)))
 }
 
-/// Rewrites `<user-name>` as `USER-NAME`, because many scripts take any `>` for the prompt.
+/// Rewrites `<user-name>` as `USER-NAME`, because many scripts take any `>` for the prompt, and splits the words that
+/// they wait for.
 pub(super) fn plain(line: &str) -> String {
     let mut is_placeholder = false;
     let convert = |character: char| {
@@ -30,5 +31,5 @@ pub(super) fn plain(line: &str) -> String {
         let is_kept = !(character.is_control() || matches!(character, '<' | '>'));
         is_kept.then(|| if is_placeholder { character.to_ascii_uppercase() } else { character })
     };
-    line.chars().filter_map(convert).collect()
+    disarmed(&line.chars().filter_map(convert).collect::<String>(), &TRIGGER_WORDS)
 }

@@ -323,7 +323,10 @@ impl Console for Terminal {
 
     fn warn(&mut self, message: &str) {
         self.show_status(String::new());
-        message.lines().for_each(|line| super::report(&hints::plain(line)));
+        match self.reader {
+            Audience::Unknown => message.lines().for_each(|line| super::report(&hints::plain(line))),
+            Audience::Person => super::report(message),
+        }
     }
 
     fn has_diagnostics(&self) -> bool {

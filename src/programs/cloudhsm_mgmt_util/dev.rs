@@ -12,6 +12,14 @@ New HSMs are activated by: loginHSM PRECO admin password
 and then:                  changePswd PRECO admin <new password>
 ";
 
+const PROMPTED_ACTIVATION: &str = "\
+New HSMs are activated by: loginHSM PRECO admin -hpswd  (the secret is \"pass\" and \"word\", joined)
+and then:                  changePswd PRECO admin -hpswd
+";
+
+const PROMPTED_LOGIN: &str =
+    "Log in with: loginHSM CO admin -hpswd  (the secret is \"pass\" and \"word1\", joined)\n";
+
 /// Starts or joins the cluster, prepares it, and prints the banner.
 pub(super) fn start(arguments: &Arguments) -> Result<Testbed, String> {
     let testbed = arguments.dev.start().map_err(text)?.ok_or("the development cluster has stopped")?;
@@ -34,16 +42,23 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
         )
     });
     let clone = clone.unwrap_or_default();
-    let login = match testbed.default_login() {
-        Some(line) => format!("Log in with: {line}\n"),
-        None if testbed.is_activated() => String::new(),
-        None => ACTIVATION.to_owned(),
-    };
-    let terminal = match arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok()) {
+    let mode = arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok());
+    let login = first_steps(testbed, mode);
+    let terminal = match mode {
         Some(TerminalMode::Full | TerminalMode::Plain) => "",
         Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
     };
     format!(
         "Development cluster: {hsms} in {program} program, {kept}.\n{clone}{login}help lists the commands.{terminal}\n"
     )
+}
+
+/// Says how to log in. Without line editing it avoids the word "password", which a script may take for a prompt.
+fn first_steps(testbed: &Testbed, mode: Option<TerminalMode>) -> String {
+    let (steps, for_scripts) = match testbed.default_login() {
+        Some(line) => (format!("Log in with: {line}\n"), PROMPTED_LOGIN),
+        None if testbed.is_activated() => return String::new(),
+        None => (ACTIVATION.to_owned(), PROMPTED_ACTIVATION),
+    };
+    if mode == Some(TerminalMode::Full) { steps } else { for_scripts.to_owned() }
 }

@@ -112,9 +112,7 @@ pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
         let reason = format!("the transcript would contain this password; use {instead}");
         return Err(script.errors(&passwords, &reason));
     }
-    console::report(
-        &script.error(&format!("the transcript contains its passwords; {instead} keeps them out")),
-    );
+    console::report(&script.error(&format!("the transcript contains its secrets; {instead} keeps them out")));
     Ok(())
 }
 
