@@ -28,9 +28,9 @@ pub(super) struct Arguments {
     #[command(subcommand)]
     pub(super) subcommand: Option<Subcommands>,
 
-    /// The configuration file, such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg
+    /// The configuration file, such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg; with several, their servers are numbered in order
     #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone", "faults"])]
-    pub(super) config: Option<PathBuf>,
+    pub(super) config: Vec<PathBuf>,
 
     #[command(flatten)]
     pub(super) dev: DevArguments,

@@ -1,49 +1,97 @@
-//! Loads the console's configuration file, and warns about it at startup.
+//! Loads the console's configuration files, and warns about them at startup.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use client::cluster::{Clusters, Server, all_unlisted, with_all_members};
+use client::cluster::{Clusters, Dial, Server, UnlistedMembers, all_unlisted, with_all_members};
 use files::config::Config;
 use tokio::runtime::Builder;
+use wire::Limits;
 
-use super::arguments::Arguments;
 use super::{PROGRAM, text};
 use crate::cmu::Session;
 use crate::configure::{advice, describe_config_error};
 use crate::console;
+use crate::testbed::Testbed;
 
-/// Loads the file. With `--all-members`, unlisted members are appended to its servers.
-pub(super) fn load(path: &Path, arguments: &Arguments) -> Result<Config, String> {
-    let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
-    console::warn(PROGRAM, config.warnings());
-    Ok(if arguments.all_members {
-        let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
-        runtime.block_on(with_all_members(&config, arguments.session.limits()))
-    } else {
-        config
-    })
+/// One or more configuration files, such as those of a cluster and its clone.
+pub(super) struct ConfigFiles {
+    files: Vec<(PathBuf, Config)>,
+    /// The servers of all files, in their order.
+    merged: Config,
+    dials: Vec<Dial>,
 }
 
-/// Warns about servers that have the same name, and about unlisted members, which no change would reach.
-pub(super) fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
-    let servers = session.cluster.servers();
-    for server in servers {
-        let first = servers.iter().find(|first| first.name() == server.name());
-        // Servers without a `name` use their host name, which HSMs on several ports of one host legitimately share.
-        let is_named =
-            |first: &&Server| [*first, server].iter().any(|server| server.name() != server.dial().hostname);
-        if let Some(first) = first.filter(|first| first.number() < server.number()).filter(is_named) {
-            console::report(&format!(
-                "{PROGRAM}: servers {} and {} of {} have the same name, {}; check their hostnames",
-                first.number(),
-                server.number(),
-                path.display(),
-                server.name()
-            ));
+impl ConfigFiles {
+    /// Loads the files, or returns `None` if there are none. With the limits of `--all-members`, unlisted members are appended
+    /// to their servers.
+    pub(super) fn load(paths: &[PathBuf], all_members: Option<Limits>) -> Result<Option<Self>, String> {
+        let mut files = Vec::new();
+        for path in paths {
+            let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
+            console::warn(PROGRAM, config.warnings());
+            files.push((path.clone(), config));
         }
+        let mut merged = Config::of(files.iter().flat_map(|(_, config)| config.entries()).cloned());
+        if let Some(limits) = all_members {
+            let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
+            merged = runtime.block_on(with_all_members(&merged, limits));
+        }
+        let dials = merged.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
+        Ok((!files.is_empty()).then_some(Self { files, merged, dials }))
     }
-    for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
+
+    /// Returns the path of the file, unless there are several.
+    pub(super) fn only_path(&self) -> Option<&Path> {
+        let [(path, _)] = self.files.as_slice() else { return None };
+        Some(path)
+    }
+
+    /// Returns the HSMs. Those of several files are never a test cluster, because one file may be for production.
+    pub(super) fn testbed(&self) -> Testbed {
+        let mut testbed = match self.only_path() {
+            Some(path) => Testbed::configured(path, self.dials.clone()),
+            None => Testbed::existing(self.dials.clone()),
+        };
+        testbed.environment.sets_e2e = self.merged.sets_e2e();
+        testbed
+    }
+
+    /// Warns about servers that have the same name, and about unlisted members, which no change would reach.
+    pub(super) fn warn(&self, session: &mut Session<'_>) {
+        let mut warnings = self.shared_names(session.cluster.servers());
+        let unlisted = session.wait(async |cluster, _| all_unlisted(cluster, &self.merged).await);
+        warnings.extend(
+            unlisted.iter().filter_map(|unlisted| self.lacking(unlisted)),
+        );
+        console::warn(PROGRAM, &warnings);
+    }
+
+    fn shared_names(&self, servers: &[Server]) -> Vec<String> {
+        let paths: Vec<_> = self.files.iter().map(|(path, _)| path.display().to_string()).collect();
+        let warning = |server: &Server| {
+            let first = servers.iter().find(|first| first.name() == server.name())?;
+            // Servers without a `name` use their host name, which HSMs on several ports of one host legitimately share.
+            let is_named = [first, server].iter().any(|server| server.name() != server.dial().hostname);
+            (first.number() < server.number() && is_named).then(|| {
+                format!(
+                    "servers {} and {} of {} have the same name, {}; check their hostnames",
+                    first.number(),
+                    server.number(),
+                    paths.join(" and "),
+                    server.name()
+                )
+            })
+        };
+        servers.iter().filter_map(warning).collect()
+    }
+
+    /// Returns the warning for the file that lists the server which has named these members.
+    fn lacking(&self, unlisted: &UnlistedMembers) -> Option<String> {
+        let Dial { hostname, port, .. } = &*unlisted.asked;
+        let lists_it =
+            |(_, config): &&(PathBuf, Config)| config.servers().any(|server| server.is_at(hostname, *port));
+        let (path, _) = self.files.iter().find(lists_it).or(self.files.first())?;
         let option = if unlisted.clusters == Clusters::Several { ", or pass --all-members" } else { "" };
-        console::report(&format!("{PROGRAM}: {}{option}", advice(path, &unlisted)));
+        Some(format!("{}{option}", advice(path, unlisted)))
     }
 }

@@ -3,14 +3,12 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use client::cluster::Dial;
-use files::config::Config;
 use files::{AccessLog, Protection};
 
 use super::batch::Worker;
+use super::config::ConfigFiles;
 use super::text_file::TextFile;
 use super::{PROGRAM, text};
-use crate::configure::describe_config_error;
 use crate::console;
 use crate::dev::{DEFAULT_NODES, TypeArguments};
 use crate::kmu::Build;
@@ -20,9 +18,9 @@ use crate::transcript::Playback;
 
 #[derive(Args)]
 pub(super) struct HsmArguments {
-    /// Run on the HSMs of this configuration
+    /// Run on the HSMs of this configuration; can be repeated
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]
-    config: Option<PathBuf>,
+    config: Vec<PathBuf>,
 
     /// Run on a development cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`
     /// line
@@ -47,7 +45,7 @@ pub(super) struct Hsms {
 }
 
 enum Source {
-    Configured { path: PathBuf, dials: Vec<Dial>, sets_e2e: bool },
+    Configured(ConfigFiles),
     Development(ClusterPlan, Option<Setup>),
 }
 
@@ -59,13 +57,8 @@ const NO_CLUSTER: &str = "no cluster: --dev N, --config CONFIG or a line `#! clu
 impl HsmArguments {
     /// Reads the files that the arguments name.
     pub(super) fn load(&self) -> Result<Hsms, String> {
-        let source = match &self.config {
-            Some(path) => {
-                let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
-                console::warn(PROGRAM, config.warnings());
-                let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
-                Source::Configured { path: path.clone(), dials, sets_e2e: config.sets_e2e() }
-            }
+        let source = match ConfigFiles::load(&self.config, None)? {
+            Some(files) => Source::Configured(files),
             None => {
                 let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
                 let nodes = self.dev.map(|Size(nodes)| nodes.unwrap_or(DEFAULT_NODES));
@@ -78,7 +71,7 @@ impl HsmArguments {
 
     /// Returns whether the HSMs stay when the program ends, with their users and keys.
     pub(super) fn is_configured(&self) -> bool {
-        self.config.is_some()
+        !self.config.is_empty()
     }
 }
 
@@ -131,9 +124,8 @@ impl Hsms {
         let overlay = || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(text);
         let work = |testbed| work(&self.prepared(testbed, file, worker));
         let done = match &self.source {
-            Source::Configured { path, dials, sets_e2e } => {
-                let mut testbed = Testbed::configured(path, dials.clone());
-                testbed.environment.sets_e2e = *sets_e2e;
+            Source::Configured(config) => {
+                let testbed = config.testbed();
                 let files = if testbed.supports_directives() { overlay() } else { Ok(Protection::default()) };
                 files.and_then(|files| files.also_reading_from(directory).apply(|| work(testbed)))
             }

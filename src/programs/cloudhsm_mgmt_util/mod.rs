@@ -22,8 +22,8 @@ use std::rc::Rc;
 
 use arguments::{Arguments, Subcommands};
 use clap::CommandFactory;
-use client::cluster::Dial;
 use client::interrupt::Interrupt;
+use config::ConfigFiles;
 
 use super::sessions::Program;
 use crate::cmu::{COMMANDS, is_answer};
@@ -31,7 +31,7 @@ use crate::command::CompletionData;
 use crate::console::{self, Language};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::shell::{Tool, code};
-use crate::testbed::{Testbed, ToolSession};
+use crate::testbed::ToolSession;
 
 /// The name in error messages.
 const PROGRAM: &str = "cloudhsm_mgmt_util";
@@ -64,15 +64,10 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
         console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref());
     let mut console = console.map_err(text)?;
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
-    let path = arguments.config.as_deref();
-    let listed = path.map(|path| config::load(path, arguments).map(|config| (path, config))).transpose()?;
-    let testbed = match &listed {
-        Some((path, config)) => {
-            let dials = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
-            let mut testbed = Testbed::configured(path, dials);
-            testbed.environment.sets_e2e = config.sets_e2e();
-            testbed
-        }
+    let files =
+        ConfigFiles::load(&arguments.config, arguments.all_members.then(|| arguments.session.limits()))?;
+    let testbed = match &files {
+        Some(files) => files.testbed(),
         None => dev::start(arguments)?,
     };
     let program = Program {
@@ -81,13 +76,13 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
         interrupt,
         driver: arguments.driver(),
         arguments: arguments.session_arguments(),
-        config: path,
+        config: files.as_ref().and_then(ConfigFiles::only_path),
         script: arguments.file.as_deref(),
         completion,
     };
     program.run(testbed, |session| {
-        if let (ToolSession::Console(session), Some((path, config))) = (session, &listed) {
-            config::warn(session, config, path);
+        if let (ToolSession::Console(session), Some(files)) = (session, &files) {
+            files.warn(session);
             session.hint_at_limited_mode();
         }
         None

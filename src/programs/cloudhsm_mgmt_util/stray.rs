@@ -1,6 +1,5 @@
 //! Recognizes a console command that was passed as a program argument by mistake.
 
-use std::path::Path;
 use std::{env, process};
 
 use clap::Parser;
@@ -15,9 +14,17 @@ use crate::shell::{Prompt, code, for_command_line};
 pub(super) fn parse() -> Arguments {
     match Arguments::try_parse_from(with_bare_dev(arguments(value))) {
         Ok(arguments) => {
-            let config = arguments.config.as_deref().filter(|path| !path.exists());
-            let Some(hint) = config.and_then(Path::to_str).and_then(hint) else { return arguments };
-            console::report(&format!("{}: the configuration file is missing\n{hint}", super::PROGRAM));
+            let missing = arguments.config.iter().filter(|path| !path.exists());
+            let Some(hint) = missing.filter_map(|path| path.to_str()).find_map(hint) else {
+                return arguments;
+            };
+            let has_file = arguments.config.iter().any(|path| path.exists());
+            let error = if has_file {
+                "a command is not a configuration file"
+            } else {
+                "the configuration file is missing"
+            };
+            console::report(&format!("{}: {error}\n{hint}", super::PROGRAM));
             process::exit(code::WRONG.into())
         }
         Err(error) if error.use_stderr() => {
