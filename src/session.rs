@@ -61,6 +61,11 @@ impl<'a> SessionCore<'a> {
         self.console.blame(reason);
     }
 
+    /// Returns the word for a password in advice. A script may take the usual word for a prompt, and type its own.
+    pub(crate) fn secret_word(&self) -> &'static str {
+        if self.console.has_person() { "password" } else { "secret" }
+    }
+
     /// Logs a command that has run, with the users whom its arguments name by id on this server. `line` has no password.
     pub(crate) fn log_command(
         &mut self,

@@ -8,6 +8,8 @@ pub(super) const USER_NAME: Argument = Argument::word("user-name", Kind::UserNam
 pub(super) const USER_ID: Argument = Argument::word("user-id", Kind::UserId);
 pub(super) const KEY_HANDLE: Argument = Argument::word("key-handle", Kind::Handle);
 pub(super) const SERVER: Argument = Argument::word("server-number", Kind::Server);
+pub(super) const SOURCE_SERVER: Argument =
+    Argument { name: "source-server", what: "source-server", ..SERVER }.optional();
 pub(super) const SERVICE: Argument = Argument::word("service", Kind::Service);
 pub(super) const OUTPUT_FILE: Argument = Argument::word("output-file", Kind::File).optional();
 

@@ -2,15 +2,18 @@
 //! commit.
 
 use std::collections::BTreeSet;
+use std::mem::replace;
 
+use super::advice::show_advice;
 pub(super) use super::change_wording::{AlreadyDone, Change};
+use super::members::warn_of_new_members;
 use super::read::success;
 use super::repair::{approvals, repair};
 use super::session::NOTHING_CHANGED;
 use super::steps::{login_line, suitable_user};
-use super::supervision::{ChangeSupervisor, DryRunResults, PromptState};
-use super::{Session, Stop};
-use client::cluster::{ChangeOutcome, Cluster, PreparedChange, PreparedRequest, ServerError};
+use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
+use super::{OnRefusal, Session, Stop};
+use client::cluster::{ChangeOutcome, Choice, Cluster, PreparedChange, PreparedRequest, ServerError};
 use protocol::Operation;
 
 impl Change {
@@ -19,8 +22,9 @@ impl Change {
         let mut run = PendingChange::new(session, self);
         let request = PreparedRequest::new(operation)?;
         let scope = run.start();
+        let prepared = run.dry_run(&scope, &request);
         let changed =
-            run.supervised(async |cluster, supervisor| cluster.change(&scope, &request, supervisor).await);
+            run.supervised(async |cluster, supervisor| cluster.commit(prepared, &request, supervisor).await);
         run.finish::<O>(&changed)
     }
 
@@ -77,6 +81,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             has_failed: false,
             retried: BTreeSet::new(),
             login: login_line(suitable_user(session, None).as_ref(), None),
+            unanimous: UnanimousRejection::Prompt,
         };
         Self { session, change, prompt_state }
     }
@@ -91,8 +96,35 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         scope
     }
 
+    /// Does the dry run. If all servers reject it, a person gets the advice before the prompt.
     fn dry_run<O: Operation>(&mut self, scope: &[usize], request: &PreparedRequest<O>) -> PreparedChange {
-        self.supervised(async |cluster, supervisor| cluster.prepare(scope, request, supervisor).await)
+        let advises_first = self.session.console.has_person() && self.session.on_refusal == OnRefusal::Ask;
+        loop {
+            if advises_first {
+                self.prompt_state.unanimous = UnanimousRejection::Defer;
+            }
+            let prepared = self
+                .supervised(async |cluster, supervisor| cluster.prepare(scope, request, supervisor).await);
+            let handling = replace(&mut self.prompt_state.unanimous, UnanimousRejection::Prompt);
+            // No server has accepted, so ignoring them is the same as aborting.
+            if handling != UnanimousRejection::Deferred || self.advise_and_prompt() != Choice::Retry {
+                return prepared;
+            }
+            self.prompt_state.has_failed = false;
+            self.session.reconnect(scope);
+        }
+    }
+
+    fn advise_and_prompt(&mut self) -> Choice {
+        if show_advice(self.session) {
+            let letter = self.change.prompt.safe_letter();
+            self.session.console.hint(&format!("To enter a command, first answer {letter}."));
+        }
+        let choice = self.supervised(async |_, supervisor| supervisor.prompt_operator());
+        if let Some(running) = &mut self.session.running {
+            running.is_advised = choice != Choice::Retry;
+        }
+        choice
     }
 
     /// Runs `work` on the cluster, with a supervisor that lets the operator decide about failures.
@@ -147,6 +179,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             self.session.console.print(&text);
         } else if self.prompt_state.has_failed && done.is_empty() {
             return Err(Stop::Unchanged);
+        }
+        if !self.change.is_replicated {
+            warn_of_new_members(self.session, self.change.name, done);
         }
         if self.prompt_state.has_failed { Err(Stop::Servers) } else { Ok(()) }
     }

@@ -20,6 +20,8 @@ pub(super) struct Change {
     pub(super) verify_command: &'static str,
     /// The errors with which a server says that it already has the change, and so needs no repair.
     pub(super) already_done: Option<AlreadyDone>,
+    /// Whether the HSMs pass the change on to members that the console does not reach, as they do for keys.
+    pub(super) is_replicated: bool,
 }
 
 /// The errors that mean a server already has the change.
@@ -50,6 +52,12 @@ impl Change {
             repeat_line,
             verify_command,
             already_done: None,
+            is_replicated: false,
         }
+    }
+
+    /// Like [`new`](Self::new), for a change to a key.
+    pub(super) fn of_key(name: &'static str, repeat_line: String, verify_command: &'static str) -> Self {
+        Self { is_replicated: true, ..Self::new(name, repeat_line, verify_command) }
     }
 }

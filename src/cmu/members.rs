@@ -5,6 +5,7 @@
 //! still leave a cluster half synchronized.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
@@ -13,7 +14,7 @@ use super::Session;
 use super::compare::servers;
 use super::sync::CopyRoute;
 use super::user_ref::UserRef;
-use client::cluster::{Dial, Peers, Server, all_unlisted, authenticated_users, peers};
+use client::cluster::{Dial, Peers, Server, UnlistedMembers, all_unlisted, authenticated_users, peers};
 use files::config::{Config, ServerConfig};
 use protocol::masked::InsertOutcome;
 use protocol::message::PORT;
@@ -22,13 +23,45 @@ use protocol::user::{ListUsers, UserId, UserRow};
 /// The time to wait for a member before warning without its response.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
+impl Session<'_> {
+    /// Returns the members that the configuration lacks at startup. The caller warns of them, so changes warn only of members
+    /// that join later.
+    pub(crate) fn unlisted_at_startup(&mut self, config: &Config) -> Vec<UnlistedMembers> {
+        let unlisted = self.wait(async |cluster, _| all_unlisted(cluster, config).await);
+        let members = unlisted.iter().flat_map(|cluster| &cluster.members);
+        let members = members.map(|member| ServerConfig::new(&member.hostname, member.port, Path::new("")));
+        self.known_members = Some(Config::of(config.entries().iter().cloned().chain(members)));
+        with_unique_names(self, unlisted)
+    }
+}
+
+/// Warns about members that have joined since the console started, and so lack the change that `done` have made.
+pub(super) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done: &[usize]) {
+    if !session.wants_diagnostics() {
+        return;
+    }
+    let known = session.known_members.clone().unwrap_or_else(|| configured(session));
+    for members in session.clusters() {
+        // A server that has just responded is unlikely to keep the operator waiting.
+        let Some(number) = members.into_iter().find(|number| done.contains(number)) else { continue };
+        for dial in session.uncounted(async |cluster| peers(cluster, &known, number).await).unlisted {
+            session.console.warn(&format!(
+                "{command} was not done on {}, a new member of the cluster of server {number}; start the console with \
+                 --all-members, and repeat the command on that server",
+                address(&dial.hostname, dial.port)
+            ));
+        }
+    }
+}
+
 /// Warns about members that are not in the configuration. `verdict` says what the command has not done on them.
 pub(super) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
-    if !should_check(session) {
+    if !session.wants_diagnostics() {
         return;
     }
     let config = configured(session);
     let unlisted = session.watched(async |cluster| all_unlisted(cluster, &config).await);
+    let unlisted = with_unique_names(session, unlisted);
     for cluster in &unlisted {
         let members = cluster.members.iter().map(|member| address(&member.hostname, member.port));
         session.console.warn(&format!(
@@ -54,7 +87,7 @@ pub(super) fn warn_of_missing_user(
     id: UserId,
     inserted: &InsertOutcome<UserId>,
 ) {
-    if !should_check(session) {
+    if !session.wants_diagnostics() {
         return;
     }
     let config = configured(session);
@@ -102,8 +135,19 @@ pub(super) fn warn_of_missing_user(
     }
 }
 
-fn should_check(session: &Session<'_>) -> bool {
-    session.console.has_diagnostics() && !session.interrupt.is_raised()
+/// Names each cluster's server by its number and address, if its `name` alone could mean another one. That happens when an
+/// entry is copied for a clone.
+fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) -> Vec<UnlistedMembers> {
+    for UnlistedMembers { asked, .. } in &mut unlisted {
+        let namesakes: Vec<_> =
+            session.cluster.servers().iter().filter(|server| server.name() == asked.name).collect();
+        let own = namesakes.iter().find(|server| Arc::ptr_eq(&server.dial(), asked));
+        if let Some(server) = own.filter(|_| namesakes.len() > 1) {
+            let name = format!("server {}({})", server.number(), address(&asked.hostname, asked.port));
+            Arc::make_mut(asked).name = name;
+        }
+    }
+    unlisted
 }
 
 /// Returns whether each HSM has the user, or `None` if it does not respond. This uses separate connections, so that a

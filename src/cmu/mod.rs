@@ -13,6 +13,7 @@ mod attribute;
 mod caution;
 mod change;
 mod change_wording;
+mod clusters;
 mod command;
 mod commands;
 mod compare;

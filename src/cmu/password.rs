@@ -71,7 +71,7 @@ impl Password {
             other => {
                 let secret = other.read(session)?;
                 // The note is shown only if the command fails, because the password may well be correct.
-                session.remark = whitespace_note(&secret);
+                session.remark = whitespace_note(session, &secret);
                 Ok(secret)
             }
         }
@@ -87,7 +87,7 @@ impl Password {
         let Self::Prompted = self else {
             let secret = self.read(session)?;
             files::warn_of_line_break(secret.expose());
-            if let Some(remark) = whitespace_note(&secret) {
+            if let Some(remark) = whitespace_note(session, &secret) {
                 session.console.advise(&remark);
             }
             return Ok(secret);
@@ -139,11 +139,12 @@ fn read_password_line(
 }
 
 /// Returns a note if the password ends in whitespace, which is invisible in a file but is not stripped.
-fn whitespace_note(secret: &Secret) -> Option<String> {
+fn whitespace_note(session: &Session<'_>, secret: &Secret) -> Option<String> {
     // A line break has a warning of its own.
     let ends_in_whitespace =
         secret.expose().ends_with(|last: char| last.is_whitespace() && !matches!(last, '\r' | '\n'));
-    ends_in_whitespace.then(|| "The password ends with whitespace, which is part of the password.".to_owned())
+    let word = session.secret_word();
+    ends_in_whitespace.then(|| format!("The {word} ends with whitespace, which is part of the {word}."))
 }
 
 fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {

@@ -2,59 +2,81 @@
 
 use std::borrow::Cow;
 
-use super::advice::advice;
+use super::advice::{for_limited_server, missing_type, show_advice};
+use super::arguments::USER_TYPE;
 use super::failure_summary::summarize_failure;
 use super::password::PASSWORD;
-use super::session::NOTHING_CHANGED;
+use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
-use crate::command::{PROMPTED, UsageError};
+use crate::command::{PROMPTED, Permission, UsageError};
 use crate::outcome::ErrorKind;
+use protocol::Secret;
+use protocol::session::Login;
 
 impl Session<'_> {
     /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
     pub fn run(&mut self, command: &Command, arguments: &str) -> Outcome {
-        let name = command.name;
         let arguments = &*self.with_password_prompt(command, arguments);
-        let stop = match COMMANDS.read(command, arguments) {
-            Ok(action) => action.run(self).err(),
-            Err(usage) => {
-                self.console.print(&format!("{name} failed: {usage}\nSyntax: {}\n", command.syntax()));
-                self.fail(ErrorKind::Usage, &format!("{name} failed: {usage}"));
-                return Outcome::Failed;
-            }
+        let action = match COMMANDS.read(command, arguments) {
+            Ok(action) => action,
+            Err(usage) => return self.report_usage(command, arguments, &usage),
         };
-        let Some(stop) = stop else { return Outcome::Done };
-        self.console.print(&stop.text(name));
-        let outcome = self.tally.refine(stop.outcome(), &self.scope());
-        for line in summarize_failure(name, &stop, outcome, &self.tally) {
-            self.fail(ErrorKind::Execution, &line);
-        }
-        if matches!(stop, Stop::Unchanged) {
-            self.console.hint(NOTHING_CHANGED);
-        }
-        if let Some(advice) = advice(self, command, arguments) {
-            self.console.hint(&advice);
-        }
-        if let Some(remark) = self.remark.take() {
-            self.console.hint(&remark);
-        }
+        self.running = Some(RunningCommand {
+            name: command.name,
+            arguments: Secret::new(arguments.to_owned()),
+            is_login: command.permission == Some(Permission::of::<Login>()),
+            is_advised: false,
+        });
+        let outcome =
+            action.run(self).err().map_or(Outcome::Done, |stop| self.report_stop(command.name, &stop));
+        self.running = None;
         outcome
     }
 
     /// Explains how to leave limited commands mode, if the session has started in it.
     pub fn hint_at_limited_mode(&mut self) {
-        if let Some(advice) = super::advice::for_limited_server(self) {
+        if let Some(advice) = for_limited_server(self) {
             self.console.hint(&advice);
         }
     }
 
     /// Appends `-hpswd` to the arguments if only the password is missing and a person is typing.
     fn with_password_prompt<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
+        let may_prompt = self.console.has_person() && missing_type(command, arguments).is_none();
         match COMMANDS.read(command, arguments) {
-            Err(UsageError::Missing(what)) if what == PASSWORD.what && self.console.has_person() => {
+            Err(UsageError::Missing(what)) if what == PASSWORD.what && may_prompt => {
                 format!("{arguments} {PROMPTED}").into()
             }
             Ok(_) | Err(_) => arguments.into(),
         }
+    }
+
+    fn report_usage(&mut self, command: &Command, arguments: &str, usage: &UsageError) -> Outcome {
+        let name = command.name;
+        let advice = missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
+        let cause = if advice.is_some() { &UsageError::Missing(USER_TYPE.what) } else { usage };
+        // Transcripts and expect scripts rely on the error that names the last argument.
+        let shown = if self.console.has_person() { cause } else { usage };
+        self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
+        self.fail(ErrorKind::Usage, &format!("{name} failed: {cause}"));
+        if let Some(advice) = advice {
+            self.console.hint(&advice);
+        }
+        Outcome::Failed
+    }
+
+    fn report_stop(&mut self, name: &str, stop: &Stop) -> Outcome {
+        self.console.print(&stop.text(name));
+        let outcome = self.tally.refine(stop.outcome(), &self.scope());
+        for line in summarize_failure(name, stop, outcome, &self.tally) {
+            self.fail(ErrorKind::Execution, &line);
+        }
+        if matches!(stop, Stop::Unchanged) {
+            self.console.hint(NOTHING_CHANGED);
+        }
+        if !self.running.as_ref().is_some_and(|running| running.is_advised) {
+            show_advice(self);
+        }
+        outcome
     }
 }

@@ -1,5 +1,6 @@
 //! The session in which commands run: the cluster, the console, and the servers in scope.
 
+use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 use std::time::Duration;
@@ -14,9 +15,12 @@ use crate::command::CompletionData;
 use crate::common::IssuedToken;
 use crate::console::{Console, Input};
 use crate::session::SessionCore;
-use client::cluster::{Cluster, Dial, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult};
+use client::cluster::{
+    Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
+};
 use client::interrupt::Interrupt;
-use protocol::Operation;
+use files::config::Config;
+use protocol::{Operation, Secret};
 
 /// The time that requests get to finish after Ctrl-C, which is meant for a hung server. A server that responds in time
 /// keeps its connection and its login.
@@ -42,6 +46,18 @@ pub enum OnRefusal {
     Ignore,
 }
 
+/// The command that is running.
+#[derive(Clone)]
+pub(super) struct RunningCommand {
+    pub(super) name: &'static str,
+    /// The arguments as typed, which may include a password.
+    pub(super) arguments: Secret,
+    /// Whether the command logs in, so that an earlier login need not be repeated for it.
+    pub(super) is_login: bool,
+    /// Whether the advice for its failure has been shown already, before a prompt.
+    pub(super) is_advised: bool,
+}
+
 /// A console session.
 pub struct Session<'a> {
     /// The cluster and the console.
@@ -62,6 +78,10 @@ pub struct Session<'a> {
     pub(super) tokens: Vec<IssuedToken>,
     /// A note to show if the current command fails.
     pub(super) remark: Option<String>,
+    /// The command in progress, if any.
+    pub(super) running: Option<RunningCommand>,
+    /// The members that the operator knows of: those of the configuration, and those that the startup has warned of.
+    pub(super) known_members: Option<Config>,
     /// Lists keys for Tab.
     key_source: KeySource,
 }
@@ -101,6 +121,8 @@ impl<'a> Session<'a> {
             fd_offsets: FdOffsets::default(),
             tokens: Vec::new(),
             remark: None,
+            running: None,
+            known_members: None,
         }
     }
 
@@ -208,17 +230,39 @@ impl<'a> Session<'a> {
         self.remark = None;
     }
 
-    /// Reconnects to those of these servers that have lost their connection, and prints who has to log in again.
+    /// Reconnects to those of these servers that have lost their connection. With line editing, it also logs in again
+    /// as Retry does. Otherwise, or if that fails, it prints who has to log in again.
     pub fn reconnect(&mut self, scope: &[usize]) {
         self.await_tab_requests(scope);
         let lost = self.wait(async |cluster, _| cluster.lost(scope).await);
-        if lost.is_empty() {
-            return;
+        let mut outcomes = BTreeMap::new();
+        if !lost.is_empty() {
+            outcomes.extend(self.watched(async |cluster| cluster.reconnect(&lost).await));
         }
-        for (number, how) in self.watched(async |cluster| cluster.reconnect(&lost).await) {
-            let text = self.server(number).and_then(|server| reconnected_lines(server, how));
-            self.console.print(&text.unwrap_or_default());
+        for number in scope.iter().copied() {
+            let user = self.log_in_again(number);
+            let how = outcomes.remove(&number).map(|how| match user {
+                Some(_) => ReconnectOutcome::Trusted { was: None },
+                None => how,
+            });
+            let Some(server) = self.core.cluster.servers().get(number) else { continue };
+            if let Some(text) = how.and_then(|how| reconnected_lines(server, how)) {
+                self.core.console.print(&text);
+            }
+            if let Some(user) = user {
+                self.core.console.hint(&logged_in_again(server, &user));
+            }
         }
+    }
+
+    /// Repeats the kept login on a server that has lost it, if a person is typing. A script expects AWS's error instead.
+    fn log_in_again(&mut self, number: usize) -> Option<LoggedInUser> {
+        let server = self.server(number)?;
+        let is_due = server.is_connected() && server.is_trusted() && server.login().is_none();
+        let is_wanted =
+            self.console.has_person() && self.running.as_ref().is_some_and(|running| !running.is_login);
+        self.cluster.kept_login(number).filter(|_| is_due && is_wanted && !self.interrupt.is_raised())?;
+        self.uncounted(async |cluster| cluster.resume_login(number).await).ok()?
     }
 
     /// Waits for the requests that Tab has abandoned, because they still hold their servers' connections.
@@ -238,6 +282,21 @@ impl<'a> Session<'a> {
     /// Like [`replies`](Self::replies), for one server.
     pub(super) fn reply<O: Operation>(&mut self, number: usize, operation: O) -> Option<O::Reply> {
         self.replies(&[number], operation).pop().map(|(_, reply)| reply)
+    }
+
+    /// Runs requests that do not count toward an injected fault, because not every console sends them.
+    pub(super) fn uncounted<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
+        self.watched(async |cluster| cluster.uncounted(work).await)
+    }
+
+    /// Like [`reply`](Self::reply), for an [uncounted](Self::uncounted) request.
+    pub(super) fn uncounted_reply<O: Operation>(&mut self, number: usize, operation: O) -> Option<O::Reply> {
+        self.uncounted(async |cluster| cluster.read(&[number], operation).await).ok()?.pop()?.ok()
+    }
+
+    /// Returns whether to send requests that only serve a hint or a warning.
+    pub(super) fn wants_diagnostics(&self) -> bool {
+        self.console.has_diagnostics() && !self.interrupt.is_raised()
     }
 
     /// Returns the server with this number.
@@ -275,4 +334,9 @@ pub(super) fn reconnected_lines(server: &Server, how: ReconnectOutcome) -> Optio
             format!("Reconnected to {server}: {who} is no longer logged in; use loginHSM again\n")
         }
     })
+}
+
+/// Returns the note about a login that the console has repeated.
+pub(super) fn logged_in_again(server: &Server, user: &LoggedInUser) -> String {
+    format!("Logged in again as {user} on {server}")
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::change_wording::Change;
 use super::failure::failure_lines;
-use super::session::reconnected_lines;
+use super::session::{logged_in_again, reconnected_lines};
 use super::{OnRefusal, Tally};
 use crate::console::Console;
 use client::cluster::{Choice, LoggedInUser, ReconnectOutcome, Server, ServerError, Supervisor};
@@ -36,6 +36,19 @@ pub(super) struct PromptState {
     pub(super) retried: BTreeSet<usize>,
     /// The line that logs in again.
     pub(super) login: String,
+    pub(super) unanimous: UnanimousRejection,
+}
+
+/// The handling of a dry run that all servers reject for the same reason. Advice needs the cluster, which is busy while
+/// the supervisor runs. So to show advice first, the supervisor ends the dry run and leaves the prompt to its caller.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum UnanimousRejection {
+    /// The supervisor prompts, as for any other failure.
+    Prompt,
+    /// The supervisor stops without a prompt.
+    Defer,
+    /// The supervisor has stopped, and the prompt is due.
+    Deferred,
 }
 
 /// The results of the dry run. If all servers reject it for the same reason, the operator is prompted only once.
@@ -72,7 +85,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
     }
 
     fn logged_in_again(&mut self, server: &Server, user: &LoggedInUser) {
-        self.console.borrow_mut().hint(&format!("Logged in again as {user} on {server}"));
+        self.console.borrow_mut().hint(&logged_in_again(server, user));
     }
 
     fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
@@ -107,6 +120,10 @@ impl ChangeSupervisor<'_, '_> {
         for (_, lines) in &same_failures {
             self.print(lines);
         }
+        if self.prompt_state.unanimous == UnanimousRejection::Defer && self.is_unanimous(failure) {
+            self.prompt_state.unanimous = UnanimousRejection::Deferred;
+            return Choice::Stop;
+        }
         if let Some(advice) = self.futile_retry_advice(server, failure) {
             self.console.borrow_mut().hint(&advice);
         }
@@ -134,24 +151,30 @@ impl ChangeSupervisor<'_, '_> {
 
     /// If all servers failed for this reason, returns those still to be handled, each with the lines that report it.
     fn same_failures(&self, server: &Server, failure: &ServerError) -> Vec<(usize, String)> {
-        if self.console.borrow().expects_the_original() {
+        if self.console.borrow().expects_the_original() || !self.is_shared(failure) {
             return Vec::new();
         }
-        let reason = self.as_shown(failure);
-        let mut same_failures = Vec::new();
-        for (number, result) in &self.dry_run.results {
-            match result {
-                Some((other, _)) if self.tally.can_skip(other) => {}
-                Some((other, lines)) if *other == reason => same_failures.push((*number, lines.clone())),
-                Some(_) | None => return Vec::new(),
-            }
-        }
         // Servers are handled in order, so the earlier ones are done.
-        same_failures.retain(|(number, _)| *number > server.number());
-        same_failures
+        let later = self.dry_run.results.iter().filter(|(number, _)| **number > server.number());
+        let failed = later.filter_map(|(number, result)| Some((*number, result.as_ref()?)));
+        let handled = failed.filter(|(_, (other, _))| !self.tally.can_skip(other));
+        handled.map(|(number, (_, lines))| (number, lines.clone())).collect()
     }
 
-    fn prompt_operator(&mut self) -> Choice {
+    /// Returns whether the dry run has failed for this reason on every server that is not skipped.
+    fn is_shared(&self, failure: &ServerError) -> bool {
+        let reason = self.as_shown(failure);
+        let is_same = |(other, _): &(ServerError, String)| *other == reason || self.tally.can_skip(other);
+        self.dry_run.results.values().all(|result| result.as_ref().is_some_and(is_same))
+    }
+
+    /// Returns whether all servers have responded to the dry run with this error.
+    fn is_unanimous(&self, failure: &ServerError) -> bool {
+        matches!(failure, ServerError::Refused(_)) && self.is_shared(failure)
+    }
+
+    /// Shows the prompt, unless it is answered already.
+    pub(super) fn prompt_operator(&mut self) -> Choice {
         // An interrupt answers this prompt and all later ones. It does not skip the report, because servers that
         // received the commit may have made the change.
         if !self.prompt_state.is_stopped && !self.interrupt.is_raised() {
@@ -172,6 +195,9 @@ impl ChangeSupervisor<'_, '_> {
     }
 
     fn record(&mut self, server: &Server, failure: &ServerError) {
+        if matches!(failure, ServerError::Refused(refusal) if refusal.is_of_repetition()) {
+            self.tally.note_repetition();
+        }
         if self.was_done(failure) {
             self.tally.known(server.number(), Value::Null);
         } else {

@@ -19,6 +19,8 @@ pub struct Tally {
     prompts: Vec<Value>,
     /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
     unusable: BTreeMap<usize, String>,
+    /// Whether a server has reported that an identical command made the change earlier.
+    is_repetition: bool,
     retention: Retention,
     unreachable: Unreachable,
 }
@@ -87,6 +89,17 @@ impl Tally {
         self.extra.clear();
         self.prompts.clear();
         self.unusable.clear();
+        self.is_repetition = false;
+    }
+
+    /// Records that an identical command has made the change earlier.
+    pub(super) fn note_repetition(&mut self) {
+        self.is_repetition = true;
+    }
+
+    /// Returns whether an identical command has made the change earlier, on some server.
+    pub(super) fn is_repetition(&self) -> bool {
+        self.is_repetition
     }
 
     /// Returns the result on a server, or `None` if the command did not reach it.

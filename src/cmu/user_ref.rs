@@ -7,6 +7,7 @@ use std::fmt;
 
 use super::{Session, Stop};
 use crate::command::{Argument, ParsedArgs, UsageError};
+use crate::common::did_you_mean;
 use client::cluster::PreparedRequest;
 use protocol::user::{ListUsers, UserId, UserRow, UserType, is_name};
 use protocol::{Operation, Refusal};
@@ -90,7 +91,7 @@ impl UserRef {
             return Ok(*id);
         }
         let lists = UserLists::read(session, &[number]);
-        lists.check(self)?;
+        lists.check(session, self)?;
         Ok(self.id_in(lists.of(number)))
     }
 
@@ -127,16 +128,19 @@ impl UserLists {
     }
 
     /// Rejects a name that no server has, or that users of different types share.
-    pub(super) fn check(&self, user: &UserRef) -> Result<(), Stop> {
+    pub(super) fn check(&self, session: &mut Session<'_>, user: &UserRef) -> Result<(), Stop> {
         let UserRef::Name(name, _) = user else { return Ok(()) };
         let found = self.0.iter().flat_map(|(_, users)| users).filter(|row| user.matches(row));
         let candidates: BTreeSet<_> =
             found.map(|row| UserRef::exactly(row.user_type, name).to_string()).collect();
         match candidates.len() {
-            0 if !self.0.is_empty() => Err(Stop::refused(
-                Refusal::NoSuchUser,
-                format!("There is no user {user}; listUsers shows the users."),
-            )),
+            0 if !self.0.is_empty() => {
+                session.remark = did_you_mean(self.0.iter().flat_map(|(_, users)| users), name);
+                Err(Stop::refused(
+                    Refusal::NoSuchUser,
+                    format!("There is no user {user}; listUsers shows the users."),
+                ))
+            }
             0 | 1 => Ok(()),
             _ => Err(Stop::failed(format!(
                 "{name} is ambiguous; use {}",

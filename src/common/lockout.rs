@@ -7,17 +7,18 @@ use crate::sanitize::shown;
 use protocol::user::{LOCKOUT, UserRow, UserType};
 
 /// Returns advice for a user whose login was rejected, given each HSM's users, or `None` if no HSM has the user.
-/// `console` names the tool in which a CO runs the unlock command.
+/// `console` names the tool in which a CO runs the unlock command, and `secret` is the word for a password.
 pub(crate) fn after_login(
     hsms: &[Vec<UserRow>],
     user_type: UserType,
     name: &str,
     console: &str,
+    secret: &str,
 ) -> Option<String> {
     let (users, user) = nearest_to_lockout(hsms, user_type, name)?;
     let who = format!("{user_type} {}", shown(&user.name));
     Some(tries_left(user, &who).unwrap_or_else(|| {
-        let how = unlock_advice(users, user, &who, console);
+        let how = unlock_advice(users, user, &who, console, secret);
         format!("{who} is locked out; {how}")
     }))
 }
@@ -44,13 +45,13 @@ pub(crate) fn tries_left(user: &UserRow, who: &str) -> Option<String> {
     }
 }
 
-fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, console: &str) -> String {
+fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, console: &str, secret: &str) -> String {
     let is_officer = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
     // No CO can change the AU's password.
     if user.user_type != UserType::Au && users.iter().any(|other| is_officer(&other)) {
         return format!("a CO unlocks{console}: changePswd {who} -hpswd");
     }
-    format!("the owner of each HSM unlocks: hsmd unlock <HSM's directory> {who}")
+    format!("the owner of each HSM unlocks, which resets no {secret}: hsmd unlock <HSM's directory> {who}")
 }
 
 #[cfg(test)]
@@ -69,23 +70,22 @@ mod tests {
         let hsm = |failures| vec![user(UserType::Co, "admin", 0), user(UserType::Cu, "Alice", failures)];
         let after = |failures: &[u32]| {
             let hsms: Vec<_> = failures.iter().map(|failures| hsm(*failures)).collect();
-            after_login(&hsms, UserType::Cu, "alice", "").unwrap()
+            after_login(&hsms, UserType::Cu, "alice", "", "password").unwrap()
         };
         assert_eq!(after(&[1]), "4 tries are left, then CU Alice is locked out");
         assert_eq!(after(&[1, 4, 2]), "1 try is left, then CU Alice is locked out");
         let locked = "CU Alice is locked out; a CO unlocks: changePswd CU Alice -hpswd";
         assert_eq!(after(&[0, LOCKOUT]), locked);
-        assert_eq!(after_login(&[hsm(1)], UserType::Co, "alice", ""), None);
+        assert_eq!(after_login(&[hsm(1)], UserType::Co, "alice", "", "password"), None);
     }
 
     #[test]
     fn the_owner_unlocks_a_user_if_no_officer_can() {
         let locked = |user_type, officer_failures| {
             let users = vec![user(UserType::Co, "admin", officer_failures), user(user_type, "x", LOCKOUT)];
-            after_login(&[users], user_type, "x", " in cloudhsm_mgmt_util").unwrap()
+            after_login(&[users], user_type, "x", " in cloudhsm_mgmt_util", "password").unwrap()
         };
-        let by_owner =
-            "CO x is locked out; the owner of each HSM unlocks: hsmd unlock <HSM's directory> CO x";
+        let by_owner = "CO x is locked out; the owner of each HSM unlocks, which resets no password: hsmd unlock <HSM's directory> CO x";
         let by_officer = "CO x is locked out; a CO unlocks in cloudhsm_mgmt_util: changePswd CO x -hpswd";
         assert_eq!(locked(UserType::Co, LOCKOUT), by_owner);
         assert_eq!(locked(UserType::Co, LOCKOUT - 1), by_officer);

@@ -8,6 +8,7 @@ mod key_text;
 mod lockout;
 mod output_file;
 mod reason;
+mod similar;
 
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
@@ -17,3 +18,4 @@ pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{after_login, nearest_to_lockout, tries_left};
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;
+pub(crate) use similar::{did_you_mean, similar_user};

@@ -2,11 +2,13 @@
 
 use super::{COMMANDS, Command, Session};
 use crate::command::{Kind, ParsedArgs};
-use crate::common::{ApprovalStatus, after_login};
+use crate::common::{ApprovalStatus, after_login, did_you_mean};
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{ListTokens, Service};
 use protocol::user::{ListUsers, UserType};
+
+const CREATE_USER: &str = "A CO creates users in cloudhsm_mgmt_util: createUser";
 
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
@@ -19,8 +21,12 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let user_type = UserType::parse(value(Kind::UserType)?);
             let name = value(Kind::UserName)?;
             let users: Vec<_> = replies(session.execute(&nodes, ListUsers));
-            let advice = after_login(&users, user_type, name, " in cloudhsm_mgmt_util");
-            Some(advice.unwrap_or("A CO creates users in cloudhsm_mgmt_util: createUser".to_owned()))
+            let advice =
+                after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
+            let advice = advice.or_else(|| {
+                did_you_mean(users.iter().flatten(), name).map(|text| format!("{text} {CREATE_USER}"))
+            });
+            Some(advice.unwrap_or(CREATE_USER.to_owned()))
         }
         Refusal::MxnAuthFailed => {
             let handles = args.values().filter(|(argument, _)| argument.kind == Kind::Handle);

@@ -44,6 +44,9 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
         session.console.print("Connection to one of servers failed, exiting...\n");
     }
     session.record_start(goes_on);
+    if goes_on {
+        session.hint_at_clusters();
+    }
     goes_on
 }
 

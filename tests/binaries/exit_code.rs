@@ -41,7 +41,8 @@ fn the_worst_outcome_decides_the_exit_code() {
     ] {
         let session = cluster.play(&commands);
         assert_eq!(session.code, Some(code), "{commands}{}", session.stdout);
-        assert_eq!(session.stderr.is_empty(), code == 0, "{}", session.stderr);
+        let is_quiet = session.stderr.is_empty() || session.stderr.starts_with("Plan for server 1");
+        assert_eq!(is_quiet, code == 0, "{}", session.stderr);
         let has_location = session.stderr.lines().any(|line| line.starts_with("stdin:"));
         assert_eq!(has_location, code != 0, "{}", session.stderr);
     }
@@ -54,7 +55,8 @@ fn differences_exit_with_4_and_are_reported() {
     let _daemon = cluster.run();
     let change = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\n{CREATE}\ny\nexit\n");
     let session = cluster.play(&format!("{change}compareHSM\n")).with_code(4);
-    let advice = "To make the others match server <number>: server <number>, then syncHSM all, then exit\n";
+    let advice =
+        "You must choose the source, the server whose users and keys are right: compareHSM <source-server>\n";
     assert_eq!(session.stderr, format!("{advice}stdin:6: compareHSM found differences\n"));
 }
 

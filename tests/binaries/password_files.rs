@@ -44,7 +44,7 @@ fn trailing_spaces_are_part_of_a_password_and_are_reported() {
     fs::write(&bare, "crypto12\n").unwrap();
     let blank = utf8(&blank);
     let bare = utf8(&bare);
-    let words = "The password ends with whitespace, which is part of the password.\n";
+    let words = "The secret ends with whitespace, which is part of the secret.\n";
     let create = |name: &str, file: &str| {
         cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU {name} -file {file}\ny\n"))
     };

@@ -33,15 +33,18 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
     let text = String::from_utf8(compared.stdout).unwrap();
     assert!((0..USERS).all(|user| text.contains(&format!("somebody_with_a_name_{user}(CU)"))), "{text}");
     assert_eq!(compared.status.code(), Some(4));
-    assert!(String::from_utf8(compared.stderr).unwrap().contains("server <number>, then syncHSM all"));
+    assert!(String::from_utf8(compared.stderr).unwrap().contains("You must choose the source"));
 
     let mut session = person(&cluster.console(), &[]);
     session.send("loginHSM CO admin officer123\r");
     session.wait_for("success on server 1(");
     session.wait_for_row(PROMPT);
-    for (line, also) in [("compareHSM", "server <number>"), ("compareHSM 0", "syncHSM all\nexit")] {
+    for (line, also, end) in [
+        ("compareHSM", "choose the source", "<source-server>\r\n"),
+        ("compareHSM 0", "syncHSM all\nexit", "then syncHSM all, then exit\r\n"),
+    ] {
         session.send(&format!("{line}\r"));
-        session.wait_for("then syncHSM all, then exit\r\n");
+        session.wait_for(end);
         session.wait_for_row(PROMPT);
         let screen = session.screen();
         assert!(screen.contains(&format!("{PROMPT}{line}\n")), "{screen}");

@@ -78,7 +78,7 @@ const IN_BOTH_MODES: &[Case] = &[
     Case {
         before: "loginHSM CO admin -hpswd; createUser PRECO erin password; loginHSM PRECO erin -hpswd",
         line: "createUser CU dave -hpswd",
-        hint: "Change the password to make this user a CO",
+        hint: "Change the secret to make this user a CO",
         ..CASE
     },
     Case {
@@ -328,7 +328,7 @@ fn nobody_is_offered_the_appliance_user() {
     assert!(
         operator
             .attempt("loginHSM AU app_user password")
-            .contains("hint: The AU has no password and cannot log in")
+            .contains("hint: The AU has no secret and cannot log in")
     );
     for command in cloudhsm::cmu::COMMANDS.iter() {
         let page = operator.attempt(&format!("help {}", command.name));

@@ -7,6 +7,7 @@
     reason = "a test fails by panicking"
 )]
 
+mod advice;
 mod aliases;
 mod background;
 mod clones;
@@ -35,6 +36,7 @@ mod second_factor;
 mod secrets;
 mod state;
 mod tools;
+mod trigger_words;
 mod typing_detection;
 
 use std::fs;

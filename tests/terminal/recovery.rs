@@ -134,15 +134,18 @@ impl Scenario {
         panic!("{line} does not succeed:\n{}", self.operator.session.everything());
     }
 
-    /// Asserts that the HSMs are equal after following the hints of `compareHSM` at most `repairs` times.
+    /// Asserts that the HSMs are equal after following the hints of `compareHSM` at most `repairs` times. A source that has
+    /// missed a creation is the wrong one, so each server has its turn.
     fn compare(&mut self, repairs: usize) {
         self.complete("loginHSM CO admin -hpswd");
-        for _ in 0..=repairs {
-            let text = self.complete("compareHSM 0");
+        for round in 0..=repairs {
+            let text = self.complete(&format!("compareHSM {}", round % SERVERS));
             if text.contains("are the same on servers 0-2") {
                 return;
             }
-            suggested_commands(&text).iter().for_each(|line| drop(self.complete(line)));
+            let copy = text.lines().find(|line| line.starts_with("hint: To make the others match"));
+            assert!(copy.is_some() || text.contains("choose another source"), "{text}");
+            suggested_commands(copy.unwrap_or_default()).iter().for_each(|line| drop(self.complete(line)));
         }
         panic!("the HSMs differ:\n{}", self.operator.session.everything());
     }

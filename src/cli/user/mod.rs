@@ -9,11 +9,13 @@ use std::collections::BTreeMap;
 use clap::{Args, Subcommand};
 
 use super::approval::ApprovalOption;
-use super::login::{Role, User};
+use super::login::{Role, User, role};
 use super::password;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
+use crate::common::similar_user;
 use crate::outcome::Effect;
+use crate::sanitize::shown;
 use protocol::masked::{ExtractUser, InsertUser, OnConflict};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
 use protocol::{Refusal, Secret};
@@ -66,9 +68,24 @@ impl UserOptions {
         &self,
         session: &mut Session<'_>,
     ) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
-        let users = session.send_to_all(ListUsers)?;
+        Ok(self.entries(session.send_to_all(ListUsers)?))
+    }
+
+    /// Works like [`found`](Self::found) for a user who should exist, and suggests a similar name if no HSM has the user.
+    fn existing(&self, session: &mut Session<'_>) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
+        let lists = session.send_to_all(ListUsers)?;
+        let users = || lists.iter().flat_map(|(_, users)| users);
+        if let Some(other) =
+            similar_user(users(), &self.username).filter(|_| !users().any(|user| self.is(user)))
+        {
+            session.console.hint(&format!("Did you mean {} {}?", role(other.user_type), shown(&other.name)));
+        }
+        Ok(self.entries(lists))
+    }
+
+    fn entries(&self, lists: Vec<(usize, Vec<UserRow>)>) -> BTreeMap<usize, Option<UserRow>> {
         let own = |users: Vec<UserRow>| users.into_iter().find(|user| self.is(user));
-        Ok(users.into_iter().map(|(number, users)| (number, own(users))).collect())
+        lists.into_iter().map(|(number, users)| (number, own(users))).collect()
     }
 }
 
@@ -169,7 +186,7 @@ impl Create {
 impl Delete {
     fn run(self, session: &mut Session<'_>) -> CliResult {
         self.approval_option.submit(session)?;
-        let found = self.user.found(session)?;
+        let found = self.user.existing(session)?;
         let lacking = numbers(&found, Option::is_none);
         if lacking == session.cluster().members() {
             return Err(Refusal::NoSuchUser.into());
@@ -183,7 +200,7 @@ impl Delete {
 
 impl ChangePasswordCommand {
     fn run(self, session: &mut Session<'_>) -> CliResult {
-        let found = self.user.found(session)?;
+        let found = self.user.existing(session)?;
         let has = |what: fn(&UserRow) -> bool| found.values().flatten().any(what);
         if has(|user| user.second_factor) && self.deregister_mfa != Some(true) {
             return Err(CliError::new(
@@ -213,7 +230,7 @@ impl Replicate {
     fn run(self, session: &mut Session<'_>) -> CliResult {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
-        let found = self.user.found(session)?;
+        let found = self.user.existing(session)?;
         let missed = session.cluster().missed_besides(&Vec::from_iter(found.keys().copied()));
         let (number, id) = found
             .iter()

@@ -2,13 +2,24 @@
 
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
-use crate::cmu::Session;
 use crate::cmu::compare::servers;
 use crate::cmu::steps::{Steps, as_officer, current_user, on_each};
 use crate::cmu::user_ref::{UserLists, UserRef};
-use crate::command::Permission;
+use crate::cmu::{Command, Row, Session};
+use crate::command::{Kind, PROMPTED, Permission};
+use crate::common::did_you_mean;
 use crate::sanitize::shown;
 use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
+
+/// Returns advice if the command starts with a user type, and its first word is something else. The word is not repeated,
+/// because it may be a password.
+pub(in crate::cmu) fn missing_type(command: &Command, arguments: &str) -> Option<String> {
+    command.arguments.first().filter(|first| first.kind == Kind::UserType)?;
+    let word = arguments.split_ascii_whitespace().next()?;
+    let name = command.name;
+    (UserType::parse(&word.to_ascii_uppercase()) == UserType::Unknown)
+        .then(|| format!("The user type is missing; it comes before the name, as in {name} CU or {name} CO"))
+}
 
 /// Returns advice for a user whom these servers do not have.
 pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lacking: &[usize]) -> String {
@@ -16,41 +27,91 @@ pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lac
         // An ID may belong to a different user on another server, so only names can be followed up.
         let names: Vec<_> =
             failed.users.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
-        return copy_users(session, &names, lacking).unwrap_or_else(|| "listUsers shows the IDs".to_owned());
+        return copy_users(session, failed, &names, lacking)
+            .unwrap_or_else(|| "listUsers shows the IDs".to_owned());
     };
     let users =
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
     if let Some(first) = unactivated_user(&users) {
-        let lines = [format!("loginHSM PRECO {first} password"), format!("changePswd PRECO {first} -hpswd")];
-        return format!("The HSM is not activated yet: {}", on_each(session, lacking, &lines));
+        return activation(session, lacking, &first);
     }
     let is_deletion = failed.command.permission == Some(Permission::of::<DeleteUser>());
     let others: Vec<_> =
         session.scope().into_iter().filter(|number| is_deletion && !lacking.contains(number)).collect();
-    let responding: Vec<_> =
-        UserLists::read(session, &others).0.into_iter().map(|(number, _)| number).collect();
+    let user = UserRef::exactly(user_type, name);
     let command = [failed.about(user_type, name)];
-    if !responding.is_empty() {
-        return format!(
-            "Only {} can have the user: {}",
-            servers(&others),
-            on_each(session, &others, &command)
-        );
+    let lists = UserLists::read(session, &others);
+    let left = not_deleted_on(session, &user, &others, &lists);
+    if !lists.0.is_empty() {
+        if left.is_empty() {
+            return "The deletion is complete: no server has the user".to_owned();
+        }
+        return format!("Only {} can have the user: {}", servers(&left), on_each(session, &left, &command));
     }
+    // Once the right user is gone, another one with such a name must not be offered for deletion.
+    let is_typo = !session.tally.is_repetition();
     if let Some(other) = users.iter().find(|user| user.name.eq_ignore_ascii_case(name)) {
         let name = shown(&other.name);
         let steps = on_each(session, lacking, &[failed.about(other.user_type, &name)]);
-        return format!("There is a {} {name}: {steps}", other.user_type);
+        return if is_typo {
+            format!("There is a {} {name}: {steps}", other.user_type)
+        } else {
+            deleted_on(lacking)
+        };
     }
-    if !others.is_empty() {
-        let steps = on_each(session, &others, &command);
+    if !left.is_empty() {
+        let steps = on_each(session, &left, &command);
         return format!(
             "No server that responds has the user. If the name is right, start {}; then: {steps}",
-            servers(&others)
+            servers(&left)
         );
     }
-    copy_users(session, &[UserRef::exactly(user_type, name)], lacking)
-        .unwrap_or_else(|| "listUsers shows the users".to_owned())
+    let elsewhere = match is_deletion {
+        true => still_elsewhere(session, &user, lacking),
+        false => copy_users(session, failed, &[user], lacking),
+    };
+    elsewhere.unwrap_or_else(|| match is_typo {
+        true => format!(
+            "{}listUsers shows the users",
+            did_you_mean(&users, name).map(|text| text + " ").unwrap_or_default()
+        ),
+        false => deleted_on(lacking),
+    })
+}
+
+fn activation(session: &Session<'_>, servers: &[usize], name: &str) -> String {
+    let (note, password) = match session.console.has_person() {
+        true => ("", "password"),
+        // A script may take the word for a prompt.
+        false => (" (its first secret is \"pass\" and \"word\", joined)", PROMPTED),
+    };
+    let lines = [format!("loginHSM PRECO {name} {password}"), format!("changePswd PRECO {name} -hpswd")];
+    format!("The HSM is not activated yet{note}: {}", on_each(session, servers, &lines))
+}
+
+/// Returns the servers that may still have a user after a deletion. `lists` are from those that respond.
+fn not_deleted_on(session: &Session<'_>, user: &UserRef, servers: &[usize], lists: &UserLists) -> Vec<usize> {
+    let may_have = |number: &usize| match lists.0.iter().find(|(other, _)| other == number) {
+        Some((_, users)) => user.find(users).is_some(),
+        None => !matches!(session.tally.row(*number), Some(Row::Done(_) | Row::Excused(_))),
+    };
+    servers.iter().copied().filter(may_have).collect()
+}
+
+fn deleted_on(numbers: &[usize]) -> String {
+    format!("The user has been deleted already on {}", servers(numbers))
+}
+
+/// Names the servers outside the scope of a deletion that have the user. They may be another cluster, whose users are
+/// meant to differ, so no command is suggested.
+fn still_elsewhere(session: &mut Session<'_>, user: &UserRef, lacking: &[usize]) -> Option<String> {
+    let all_servers = session.cluster.server_numbers();
+    let lists = UserLists::read(session, &all_servers).0;
+    let holders: Vec<_> =
+        lists.iter().filter(|(_, users)| user.find(users).is_some()).map(|(number, _)| *number).collect();
+    (!holders.is_empty()).then(|| {
+        format!("There is nothing to delete on {}; {user} is only on {}", servers(lacking), servers(&holders))
+    })
 }
 
 /// Returns the PRECO's name if the HSM has not been activated.

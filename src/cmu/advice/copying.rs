@@ -7,10 +7,15 @@ use crate::cmu::sync::CopyRoute;
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Row, Session};
 
-/// Returns the steps that copy users to the candidates that lack them. Returns `None` if none does, or if no server has
-/// the users.
+/// The line before a copy whose direction the operator has not chosen. A server cannot tell what it has missed from
+/// what was revoked.
+const MAY_UNDO: &str = "Make sure that no deletion was intended, because a copy would undo it\n";
+
+/// Returns the steps that copy users to the candidates that lack them, except to the command's source. Returns `None` if
+/// none does, or if no server has the users.
 pub(super) fn copy_users(
     session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
     users: &[UserRef],
     candidates: &[usize],
 ) -> Option<String> {
@@ -18,8 +23,12 @@ pub(super) fn copy_users(
     let lists = UserLists::read(session, &all_servers);
     let has_all = |rows: &[_]| users.iter().all(|user| user.find(rows).is_some());
     let lacking = lists.0.iter().filter(|(number, rows)| candidates.contains(number) && !has_all(rows));
-    let lacking: Vec<usize> = lacking.map(|(number, _)| *number).collect();
-    let source = session.pinned.into_iter().chain(all_servers).find(|number| has_all(lists.of(*number)))?;
+    let lacking: Vec<usize> =
+        lacking.map(|(number, _)| *number).filter(|number| Some(*number) != failed.source).collect();
+    let donors = failed
+        .source
+        .map_or_else(|| session.pinned.into_iter().chain(all_servers).collect(), |source| vec![source]);
+    let source = donors.into_iter().find(|number| has_all(lists.of(*number)))?;
     let rows = lists.of(source);
     let mut steps = as_officer(session, &[&[source], lacking.as_slice()].concat());
     let mut names = Vec::new();
@@ -32,8 +41,10 @@ pub(super) fn copy_users(
     }
     names.dedup();
     let verb = if names.len() == 1 { "is" } else { "are" };
-    (!names.is_empty())
-        .then(|| format!("{} {verb} missing on {}: {}", names.join(", "), servers(&lacking), steps.text()))
+    let caveat = if failed.source.is_some() { "" } else { MAY_UNDO };
+    (!names.is_empty()).then(|| {
+        format!("{caveat}{} {verb} missing on {}: {}", names.join(", "), servers(&lacking), steps.text())
+    })
 }
 
 /// Returns advice for a key copy that failed because the destination lacks the key's users.
@@ -45,7 +56,7 @@ pub(super) fn owner_first(
     let route = CopyRoute { source: session.pinned?, destination };
     let missing = route.missing_users(session, failed.key?);
     let missing: Vec<_> = missing.iter().map(|user| UserRef::exactly(user.user_type, &user.name)).collect();
-    copy_users(session, &missing, &[destination])
+    copy_users(session, failed, &missing, &[destination])
 }
 
 /// Returns advice for a key that these servers do not have.
@@ -57,7 +68,7 @@ pub(super) fn missing_key(session: &Session<'_>, failed: &FailedCommand<'_>, lac
     };
     let copy = |steps: Steps, number| steps.in_mode(Some(source), format!("syncKey {handle} {number}"));
     let steps = lacking.iter().fold(Steps::new(session), copy);
-    format!("Key {handle} is missing on {}: {}", servers(lacking), steps.text())
+    format!("{MAY_UNDO}Key {handle} is missing on {}: {}", servers(lacking), steps.text())
 }
 
 /// Returns advice for a key copy whose handle belongs to another key on the destination.

@@ -1,6 +1,6 @@
 //! The users, key and server that a failed command line refers to.
 
-use crate::cmu::arguments::{KEY_HANDLE, SERVER, USER_NAME, USER_TYPE};
+use crate::cmu::arguments::{KEY_HANDLE, SERVER, SOURCE_SERVER, USER_NAME, USER_TYPE};
 use crate::cmu::user_ref::UserRef;
 use crate::cmu::{COMMANDS, Command};
 use crate::command::{Argument, Kind, ParsedArgs};
@@ -18,11 +18,13 @@ pub(super) struct FailedCommand<'l> {
     pub(super) users: Vec<UserRef>,
     /// The server that the command copies to.
     pub(super) destination: Option<usize>,
+    /// The server that the command copies from or compares with. Advice must not change it.
+    pub(super) source: Option<usize>,
 }
 
 impl<'l> FailedCommand<'l> {
-    /// Parses arguments that the command has already accepted.
-    pub(super) fn read(command: &'l Command, arguments: &'l str) -> Self {
+    /// Parses arguments that the command has already accepted. `selected` is the server of server mode.
+    pub(super) fn read(command: &'l Command, arguments: &'l str, selected: Option<usize>) -> Self {
         let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok();
         let word = |argument: &Argument| {
             let args = args.as_ref().filter(|args| args.takes(argument))?;
@@ -34,7 +36,9 @@ impl<'l> FailedCommand<'l> {
             command.arguments.iter().find(|argument| matches!(argument.kind, Kind::UserId | Kind::UserIds));
         let users = args.as_ref().zip(ids).and_then(|(args, ids)| UserRef::parse_list(args, ids).ok());
         let destination = word(&SERVER).and_then(|word| word.parse().ok());
-        Self { command, user, key, users: users.unwrap_or_default(), destination }
+        let is_copy = command.arguments.iter().any(|argument| argument.kind == Kind::Server);
+        let source = word(&SOURCE_SERVER).and_then(|word| word.parse().ok()).or(selected.filter(|_| is_copy));
+        Self { command, user, key, users: users.unwrap_or_default(), destination, source }
     }
 
     /// Returns the command line for a different user, with a prompt in place of the password.

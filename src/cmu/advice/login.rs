@@ -12,7 +12,7 @@ use crate::common;
 use client::cluster::LoggedInUser;
 use protocol::Access;
 use protocol::session::Login;
-use protocol::user::UserType;
+use protocol::user::{ListUsers, UserType};
 
 /// Returns advice for a command that needs a login on these servers.
 pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, rejecting: &[usize]) -> String {
@@ -23,7 +23,8 @@ pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, reje
     needing.dedup();
     let user = suitable_user(session, failed.user_type());
     if let Some(LoggedInUser { user_type: UserType::Cu, name }) = &user
-        && let Some(advice) = copy_users(session, &[UserRef::exactly(UserType::Cu, name)], &needing)
+        && let Some(advice) =
+            for_missing_user(session, failed, &UserRef::exactly(UserType::Cu, name), &needing)
     {
         return advice;
     }
@@ -33,6 +34,21 @@ pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, reje
     } else {
         format!("Nobody is logged in on {}: {steps}", servers(&needing))
     }
+}
+
+/// Returns advice if the user cannot log in on all of these servers, because some lack that user.
+fn for_missing_user(
+    session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
+    user: &UserRef,
+    needing: &[usize],
+) -> Option<String> {
+    copy_users(session, failed, std::slice::from_ref(user), needing).or_else(|| {
+        let source = failed.source.filter(|source| needing.contains(source))?;
+        let is_missing = user.find(&session.uncounted_reply(source, ListUsers)?).is_none();
+        let steps = Steps::new(session).in_mode(None, login_line(None, Some(UserType::Co))).text();
+        is_missing.then(|| format!("Server {source} has no {user}, so a CO has to do this: {steps}"))
+    })
 }
 
 /// Returns advice for a command that the logged-in user may not run.
@@ -46,7 +62,7 @@ pub(super) fn log_in_as_another(
     let user = current_user(session, first)?;
     if user.user_type == UserType::PreCo {
         let steps = on_each(session, rejecting, &[format!("changePswd PRECO {} -hpswd", user.name)]);
-        return Some(format!("Change the password to make this user a CO: {steps}"));
+        return Some(format!("Change the {} to make this user a CO: {steps}", session.secret_word()));
     }
     let is_for_officer =
         failed.command.permission.is_some_and(|permission| permission.access == Access::OfficerOrSelf);
@@ -82,8 +98,11 @@ pub(super) fn after_login(
     }
     let (user_type, name) = failed.user?;
     if user_type == UserType::Au {
-        return Some("The AU has no password and cannot log in; a CO has all of its permissions".to_owned());
+        return Some(format!(
+            "The AU has no {} and cannot log in; a CO has all of its permissions",
+            session.secret_word()
+        ));
     }
     let lists: Vec<_> = UserLists::read(session, servers).0.into_iter().map(|(_, users)| users).collect();
-    common::after_login(&lists, user_type, name, "")
+    common::after_login(&lists, user_type, name, "", session.secret_word())
 }

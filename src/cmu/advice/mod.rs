@@ -8,6 +8,7 @@
 
 mod account;
 mod approvals;
+mod comparison;
 mod copying;
 mod failed_command;
 mod login;
@@ -15,20 +16,30 @@ mod owner;
 mod remedy;
 mod sharing;
 
+pub(super) use self::account::missing_type;
+pub(super) use self::comparison::{Comparison, NO_SOURCE};
 pub(super) use self::owner::for_limited_server;
 
 use self::failed_command::FailedCommand;
 use self::remedy::{Remedy, remedy};
-use super::{Command, Row, Session};
+use super::{COMMANDS, Row, Session};
 use client::cluster::ServerError;
 
-/// Returns advice for the failure that has just been printed, or `None` if the message needs none.
-pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
+/// Shows the advice and the remark for the failure that has just been printed. Returns whether there was any.
+pub(super) fn show_advice(session: &mut Session<'_>) -> bool {
+    let hints: Vec<String> = advice(session).into_iter().chain(session.remark.take()).collect();
+    hints.iter().for_each(|hint| session.console.hint(hint));
+    !hints.is_empty()
+}
+
+fn advice(session: &mut Session<'_>) -> Option<String> {
     // After Ctrl-C, the user does not want to wait for more requests.
     if session.interrupt.is_raised() {
         return None;
     }
-    let failed = FailedCommand::read(command, arguments);
+    let running = session.running.clone()?;
+    let failed =
+        FailedCommand::read(COMMANDS.find(running.name).ok()?, running.arguments.expose(), session.pinned);
     let Some((failure, servers)) = first_failure(session) else { return for_limited_server(session) };
     match failure {
         ServerError::Refused(refusal) => for_remedy(session, &failed, remedy(refusal), &servers),

@@ -27,8 +27,10 @@ pub(super) fn diagnose(
     } else if let Some(user) = recipients.iter().find(|user| user.id_in(&users) == owner) {
         format!("User {user} owns key {handle}; name only other CUs")
     } else if let Some(user) = recipients.iter().find(|user| !is_crypto_user(user)) {
-        let copy =
-            user.find(&users).is_none().then(|| copy_users(session, std::slice::from_ref(user), servers));
+        let copy = user
+            .find(&users)
+            .is_none()
+            .then(|| copy_users(session, failed, std::slice::from_ref(user), servers));
         copy.flatten().unwrap_or_else(|| format!("User {user} is not a CU; listUsers shows the IDs"))
     } else {
         format!("Share a key with 8 users at most, and unshare it only from those in getKeyInfo {handle}")

@@ -2,11 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::cmu::arguments::{OUTPUT_FILE, SERVER};
+use crate::cmu::advice::{Comparison, NO_SOURCE};
+use crate::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::cmu::compare::others::{self, OtherDifference};
 use crate::cmu::compare::{
-    self, CopyPlan, Inventories, Items, Name, Selection, SkipReason, Skipped, brief, differences, gather,
-    plan, servers, text,
+    self, CopyPlan, Difference, Inventories, Items, Labels, Name, Selection, Skipped, brief, differences,
+    gather, plan, servers, text,
 };
 use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
@@ -20,7 +21,7 @@ use protocol::compare::PrintKeys;
 
 pub(super) static COMMAND: Command = Command {
     name: "compareHSM",
-    arguments: &[FULL, SOURCE, OUTPUT_FILE],
+    arguments: &[FULL, SOURCE_SERVER, OUTPUT_FILE],
     summary: "Show how the users and keys of the HSMs differ",
     description: "\
 Compares the users and keys of all servers, and shows what differs and where. Nothing is changed. A CO compares all
@@ -47,13 +48,12 @@ The exit code is 4 if anything other than a user ID differs.",
     permission: Some(Permission::of::<PrintKeys>()),
     build: |args| {
         let is_full = args.has(&FULL);
-        let source = args.optional_value(&SOURCE, ParsedArgs::number)?;
+        let source = args.optional_value(&SOURCE_SERVER, ParsedArgs::number)?;
         Ok(Box::new(CompareHsm { is_full, source, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
 
 const FULL: Argument = Argument::switch("full");
-const SOURCE: Argument = Argument { name: "source-server", what: "source-server", ..SERVER }.optional();
 
 struct CompareHsm {
     /// Whether to list all differences even if they do not fit the screen. Scripts always get all of them.
@@ -79,8 +79,12 @@ impl Action for CompareHsm {
             rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
             ..screen
         });
-        let result = compare(session, &inventories, &certificates, screen);
-        let mut next_source = source;
+        let differences = differences(&Vec::from_iter(&inventories.compared));
+        let labels =
+            Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
+        print_differences(session, &differences, &labels, screen);
+        let result = conclude(session, &inventories, &differences, &certificates);
+        let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
         if let Some(source) = source {
             let plans = plans(session, &inventories, source)?;
             session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
@@ -91,15 +95,23 @@ impl Action for CompareHsm {
                 (None, None) => format!("\n{}", plan_text(source, &plans, "")),
             };
             session.console.list(&text);
-            next_source = useful_source(source, &plans);
+            let is_brief = screen.is_some();
+            let comparison = Comparison {
+                source,
+                inventories: &inventories,
+                plans: &plans,
+                others: &certificates,
+                labels: &labels,
+                is_brief,
+            };
+            hints.extend(comparison.advice(session));
+        } else if matches!(result, Err(Stop::Different)) {
+            hints.push(NO_SOURCE.to_owned());
         }
-        // Without a source, only the operator knows which server is correct.
-        let suggested =
-            next_source.map(|number| number.to_string()).or(source.is_none().then(|| "<number>".to_owned()));
-        if let (Err(Stop::Different), Some(suggested)) = (&result, suggested) {
-            let steps = format!("server {suggested}, then syncHSM all, then exit");
-            session.console.hint(&format!("To make the others match server {suggested}: {steps}"));
+        if !differences.is_empty() || !certificates.is_empty() {
+            session.hint_at_clusters();
         }
+        hints.iter().for_each(|hint| session.console.hint(hint));
         warn_of_unlisted(session, "Not compared");
         if certificates.is_empty() {
             return result;
@@ -109,17 +121,26 @@ impl Action for CompareHsm {
     }
 }
 
-/// Compares all servers and prints their differences, summarized if `screen` is too small for them.
-fn compare(
+/// Prints the differences of users and keys, summarized if `screen` is too small for them.
+fn print_differences(
+    session: &mut Session<'_>,
+    differences: &[Difference],
+    labels: &Labels,
+    screen: Option<Screen>,
+) {
+    // Scripts and transcripts rely on lines without labels.
+    let labels = if session.console.has_person() { labels } else { &Labels::default() };
+    let text = screen.map_or_else(|| text(differences, labels), |screen| brief(differences, labels, screen));
+    session.console.list(&text);
+}
+
+/// Prints the other differences, what was not compared, and the summary.
+fn conclude(
     session: &mut Session<'_>,
     inventories: &Inventories,
+    differences: &[Difference],
     certificates: &[OtherDifference],
-    screen: Option<Screen>,
 ) -> Result<(), Stop> {
-    let all: Vec<_> = inventories.compared.iter().collect();
-    let differences = differences(&all);
-    let text = screen.map_or_else(|| text(&differences), |screen| brief(&differences, screen));
-    session.console.list(&text);
     let ids = others::user_ids(inventories);
     let others: Vec<_> = certificates.iter().chain(&ids).collect();
     if !others.is_empty() {
@@ -139,7 +160,7 @@ fn compare(
     if inventories.only.is_some() {
         session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
-    session.tally.report("differences", || json!(compare::rows(&differences)));
+    session.tally.report("differences", || json!(compare::rows(differences)));
     for inventory in &inventories.compared {
         let users = if inventory.shows_users() { json!(inventory.users.len()) } else { Value::Null };
         session.tally.known(
@@ -201,17 +222,6 @@ fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Res
         plan(from, inventory, &Selection::Everything, login.as_ref())
     });
     Ok(planned.collect())
-}
-
-/// Returns the best source for the next `syncHSM`. That is `source` if it has anything to copy, and otherwise a server
-/// with users or keys that `source` lacks.
-fn useful_source(source: usize, plans: &[CopyPlan]) -> Option<usize> {
-    if !plans.iter().all(CopyPlan::is_empty) {
-        return Some(source);
-    }
-    let has_more =
-        |plan: &&CopyPlan| plan.skipped.iter().any(|skipped| skipped.reason == SkipReason::OnlyOnDestination);
-    plans.iter().find(has_more).map(|plan| plan.destination)
 }
 
 /// Like [`plan_text`], but suggests `syncHSM all` if the full plan does not fit the screen.

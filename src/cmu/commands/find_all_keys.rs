@@ -81,7 +81,7 @@ impl Action for FindAllKeys {
         let mut lists = UserLists(Vec::new());
         if let Some(name @ UserRef::Name(..)) = &user {
             lists = UserLists::read(session, &scope);
-            lists.check(name)?;
+            lists.check(session, name)?;
         }
         let request =
             lists.request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;

@@ -53,6 +53,7 @@ impl Action for Info {
             }
         }
         session.console.print(&text);
+        session.hint_at_clusters();
         result
     }
 }

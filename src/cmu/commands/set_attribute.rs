@@ -47,7 +47,7 @@ impl Action for SetAttribute {
             session.remark = length_advice(text);
         }
         let repeat_line = repeat_line(&operation);
-        Change::new(COMMAND.name, repeat_line, "getAttribute").run(session, operation)
+        Change::of_key(COMMAND.name, repeat_line, "getAttribute").run(session, operation)
     }
 }
 

@@ -44,7 +44,7 @@ struct ShareKey {
 
 impl Action for ShareKey {
     fn run(mut self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let change = Change::new(COMMAND.name, self.line(), "getKeyInfo");
+        let change = Change::of_key(COMMAND.name, self.line(), "getKeyInfo");
         // Keys are shared only with CUs, so a CO with the same name causes no ambiguity.
         self.users = self.users.into_iter().map(|user| user.or_of_type(UserType::Cu)).collect();
         let scope = session.scope();
@@ -55,7 +55,7 @@ impl Action for ShareKey {
                 UserRef::Id(id) => check_same_user(&lists, *id).inspect_err(|_| {
                     session.remark = Some("A name in place of the ID is resolved on each server".to_owned());
                 })?,
-                UserRef::Name(..) => lists.check(user)?,
+                UserRef::Name(..) => lists.check(session, user)?,
             }
         }
         confirm(session)?;

@@ -6,7 +6,10 @@ use serde_json::{Value, json};
 
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm;
-use crate::cmu::compare::{CopyPlan, Inventories, Items, Name, Selection, SkipReason, Skipped, gather, plan};
+use crate::cmu::compare::{
+    CopyPlan, Inventories, Items, Labels, Name, Selection, SkipReason, Skipped, gather, plan, preview,
+    warn_before_plan,
+};
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
@@ -81,8 +84,9 @@ impl Action for SyncHsm {
         let count = plans.len();
         let plans = sync.dry_run(plans);
         let is_complete = inventories.missing.is_empty() && plans.len() == count;
-        drop(inventories);
         print_plans(sync.session, &plans);
+        sync.show_preview(&inventories, &plans);
+        drop(inventories);
         if plans.is_empty() {
             return Err(Stop::Servers);
         }
@@ -200,6 +204,27 @@ impl SyncRun<'_, '_> {
         let text = failure_lines(COMMAND.name, default_context, server_name, &failure);
         self.session.console.print(&text);
         Ok(false)
+    }
+
+    /// Shows what the plans add and replace. Without line editing it goes to standard error, even if hints are off.
+    fn show_preview(&mut self, inventories: &Inventories, plans: &[CopyPlan]) {
+        if !self.session.wants_diagnostics() || plans.iter().all(CopyPlan::is_empty) {
+            return;
+        }
+        let handles = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, ..)| *handle).collect();
+        let labels = Labels::read(self.session, inventories, &handles);
+        let text = preview(inventories, self.source, plans, &labels);
+        self.session.hint_at_clusters();
+        if self.session.console.has_person() {
+            self.session.console.list(&text);
+        } else {
+            self.session.console.warn(text.trim_end());
+        }
+        for plan in plans {
+            if let Some((from, to)) = inventories.of(self.source).zip(inventories.of(plan.destination)) {
+                warn_before_plan(self.session, from, to, plan);
+            }
+        }
     }
 
     fn copy(&mut self, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {

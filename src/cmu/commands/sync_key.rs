@@ -1,6 +1,7 @@
 //! The `syncKey` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
+use crate::cmu::compare::warn_after_key_copy;
 use crate::cmu::sync::{CopyRoute, SyncCommand, copy};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
@@ -37,7 +38,9 @@ struct SyncKey {
 impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
-        copy(session, route, &*self).map(drop)
+        copy(session, route, &*self)?;
+        warn_after_key_copy(session, route.source, route.destination, self.handle);
+        Ok(())
     }
 }
 

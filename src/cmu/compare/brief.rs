@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use super::difference::{Difference, DifferenceKind, alike, text};
+use super::labels::Labels;
 use super::plan::Items;
 use crate::console::{Screen, rows};
 
@@ -11,8 +12,8 @@ const MAX_NAMES_LENGTH: usize = 48;
 
 /// Formats the differences as [`text`] does if they fit the screen. Otherwise it counts the users and keys for each
 /// kind of difference, with the most common kind first.
-pub(in crate::cmu) fn brief(differences: &[Difference], screen: Screen) -> String {
-    let whole = text(differences);
+pub(in crate::cmu) fn brief(differences: &[Difference], labels: &Labels, screen: Screen) -> String {
+    let whole = text(differences, labels);
     if rows(&whole, screen.columns) <= screen.rows {
         return whole;
     }
@@ -21,7 +22,8 @@ pub(in crate::cmu) fn brief(differences: &[Difference], screen: Screen) -> Strin
     let mut brief = String::new();
     let mut rest = 0_usize;
     for DifferenceKind { items, groups } in kinds {
-        let line = format!("{}: {groups}\n", items.brief());
+        let names = Some(labels.text(&items)).filter(|names| names.chars().count() <= MAX_NAMES_LENGTH);
+        let line = format!("{}: {groups}\n", names.unwrap_or_else(|| items.brief()));
         // Reserve the last two rows for the note about omitted lines.
         let taken = rows(&format!("{brief}{line}"), screen.columns).saturating_add(2);
         if rest == 0 && taken <= screen.rows {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 
 use super::inventory::{Inventory, Name};
+use super::labels::Labels;
 use super::plan::Items;
 use super::ranges::ranges;
 use protocol::compare::{Fingerprint, KeyFingerprint, UserFingerprint};
@@ -242,6 +243,14 @@ impl Letters {
 }
 
 impl Difference {
+    /// Returns the key's handle, or `None` for a user.
+    pub(in crate::cmu) fn key(&self) -> Option<KeyHandle> {
+        match self.subject {
+            Subject::User(_) => None,
+            Subject::Key(handle) => Some(handle),
+        }
+    }
+
     fn groups_text(&self) -> String {
         let group = |(numbers, state): &(Vec<usize>, State)| {
             let words: Vec<&str> =
@@ -318,8 +327,9 @@ fn items(subjects: &[&Subject]) -> Items {
 }
 
 /// Formats one line for each kind of difference.
-pub(in crate::cmu) fn text(differences: &[Difference]) -> String {
-    let line = |DifferenceKind { items, groups }: &DifferenceKind| format!("{}: {groups}\n", items.text());
+pub(in crate::cmu) fn text(differences: &[Difference], labels: &Labels) -> String {
+    let line =
+        |DifferenceKind { items, groups }: &DifferenceKind| format!("{}: {groups}\n", labels.text(items));
     alike(differences).iter().map(line).collect()
 }
 

@@ -6,7 +6,7 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use crate::sanitize::shown;
-use protocol::compare::{KeyFingerprint, UserFingerprint, UserFingerprints};
+use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
 use protocol::user::{UserId, UserType};
 
@@ -55,8 +55,12 @@ impl fmt::Display for Name {
 pub(in crate::cmu) struct KeyPages(pub(super) Vec<Vec<KeyFingerprint>>);
 
 impl KeyPages {
-    pub(super) fn iter(&self) -> impl Iterator<Item = &KeyFingerprint> {
+    pub(in crate::cmu) fn iter(&self) -> impl Iterator<Item = &KeyFingerprint> {
         self.0.iter().flatten()
+    }
+
+    pub(super) fn get(&self, handle: KeyHandle) -> Option<&KeyFingerprint> {
+        self.0.iter().find_map(|page| page.get(page.binary_search_by_key(&handle, |key| key.handle).ok()?))
     }
 
     pub(in crate::cmu) fn len(&self) -> usize {
@@ -94,6 +98,11 @@ impl Inventory {
     /// Returns a user's name, or `None` if the user was created after the list was fetched.
     pub(in crate::cmu) fn name(&self, id: UserId) -> Option<&Name> {
         self.names.get(&id)
+    }
+
+    /// Returns what can be compared of a user, or `None` if there is no such user or the caller is not a CO.
+    pub(in crate::cmu) fn details(&self, name: &Name) -> Option<&UserDetails> {
+        self.users.get(name)?.details.as_ref()
     }
 
     /// Returns whether every user has the same ID on both servers.

@@ -19,7 +19,11 @@ pub(in crate::cmu) struct OtherDifference {
     subject: String,
     /// Each distinct value, with the servers that have it.
     values: Vec<(String, Vec<usize>)>,
+    /// How to remove the object from a cluster. `None` for a setting.
+    removal: Option<String>,
 }
+
+const MISSING: &str = "missing";
 
 impl OtherDifference {
     pub(in crate::cmu) fn line(&self) -> String {
@@ -35,6 +39,19 @@ impl OtherDifference {
             .map(|(value, numbers)| json!({ "value": value, "servers": numbers }))
             .collect();
         json!({ "what": self.subject, "values": values })
+    }
+
+    /// Returns how to remove the object from a cluster, if that has it and none of the servers `own` does.
+    pub(in crate::cmu) fn removal(&self, own: &[usize], cluster: &[usize]) -> Option<String> {
+        let present = self.values.iter().filter(|(value, _)| value != MISSING);
+        let holders: Vec<usize> = present.flat_map(|(_, numbers)| numbers).copied().collect();
+        let is_on = |numbers: &[usize]| numbers.iter().any(|number| holders.contains(number));
+        let removal = self.removal.as_ref().filter(|_| is_on(cluster) && !is_on(own))?;
+        Some(format!("To remove {} from {}, {removal}", self.subject, servers(cluster)))
+    }
+
+    fn removed_by(self, removal: String) -> Self {
+        Self { removal: Some(removal), ..self }
     }
 
     /// Groups the servers by value, or returns `None` if all are equal. `name` formats a value, given a unique letter.
@@ -55,7 +72,7 @@ impl OtherDifference {
             .zip('A'..)
             .map(|((value, numbers), letter)| (name(value, letter), numbers))
             .collect();
-        (values.len() > 1).then_some(Self { subject, values })
+        (values.len() > 1).then_some(Self { subject, values, removal: None })
     }
 }
 
@@ -85,7 +102,9 @@ pub(in crate::cmu) fn certificates(
     for id in ids.collect::<BTreeSet<_>>() {
         let all = read(session, inventories, ReadCertificate { id })?;
         let label = all.values().flatten().next().map(|first| shown(&first.label)).unwrap_or_default();
-        found.extend(OtherDifference::of(format!("Certificate \"{label}\""), all.into_iter(), lettered));
+        let difference = OtherDifference::of(format!("Certificate \"{label}\""), all.into_iter(), lettered);
+        let removal = "a CU destroys it on that cluster, through PKCS #11";
+        found.extend(difference.map(|difference| difference.removed_by(removal.to_owned())));
     }
     let all: Vec<_> = read(session, inventories, DescribeMutualTls)?
         .into_iter()
@@ -100,7 +119,11 @@ pub(in crate::cmu) fn certificates(
         let anchors = all.iter().map(|(number, tls)| {
             (*number, tls.trust_anchors.iter().find(|anchor| anchor.reference == reference))
         });
-        found.extend(OtherDifference::of(format!("Trust anchor {reference:#04x}"), anchors, lettered));
+        let difference = OtherDifference::of(format!("Trust anchor {reference:#04x}"), anchors, lettered);
+        let removal = format!(
+            "a CO runs cloudhsm-cli on that cluster: cluster mtls deregister-trust-anchor --certificate-reference {reference:#04x}"
+        );
+        found.extend(difference.map(|difference| difference.removed_by(removal)));
     }
     let levels = all.iter().map(|(number, tls)| (*number, if tls.is_enforced { "cluster" } else { "none" }));
     found.extend(OtherDifference::of("mTLS enforcement".to_owned(), levels, |level, _| level.to_owned()));
@@ -108,7 +131,7 @@ pub(in crate::cmu) fn certificates(
 }
 
 fn lettered<T>(value: Option<T>, letter: char) -> String {
-    value.map_or_else(|| "missing".to_owned(), |_| format!("content {letter}"))
+    value.map_or_else(|| MISSING.to_owned(), |_| format!("content {letter}"))
 }
 
 /// Reads one object from each server, with `None` where it does not exist. A server that fails is excluded from the

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use client::cluster::{Clusters, Dial, Server, UnlistedMembers, all_unlisted, with_all_members};
+use client::cluster::{Clusters, Dial, Server, UnlistedMembers, with_all_members};
 use files::config::Config;
 use tokio::runtime::Builder;
 use wire::Limits;
@@ -59,9 +59,8 @@ impl ConfigFiles {
     /// Warns about servers that have the same name, and about unlisted members, which no change would reach.
     pub(super) fn warn(&self, session: &mut Session<'_>) {
         let mut warnings = self.shared_names(session.cluster.servers());
-        let unlisted = session.wait(async |cluster, _| all_unlisted(cluster, &self.merged).await);
         warnings.extend(
-            unlisted.iter().filter_map(|unlisted| self.lacking(unlisted)),
+            session.unlisted_at_startup(&self.merged).iter().filter_map(|unlisted| self.lacking(unlisted)),
         );
         console::warn(PROGRAM, &warnings);
     }

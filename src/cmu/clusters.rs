@@ -1,0 +1,35 @@
+//! Tells which servers belong to which cluster, for a configuration that lists a cluster and its clones.
+
+use super::Session;
+use super::compare::servers;
+use client::cluster::Server;
+
+impl Session<'_> {
+    /// Shows the servers of each cluster, if there are several.
+    pub(crate) fn hint_at_clusters(&mut self) {
+        let clusters: Vec<String> = self.clusters().iter().map(|numbers| servers(numbers)).collect();
+        if clusters.len() > 1 {
+            self.console.hint(&format!(
+                "The servers form {} clusters: {}",
+                clusters.len(),
+                clusters.join("; ")
+            ));
+        }
+    }
+
+    /// Groups the servers by cluster. A server that has not authenticated is in none. HSMs of early releases do not tell a
+    /// clone from its original, so they count as one cluster.
+    pub(super) fn clusters(&self) -> Vec<Vec<usize>> {
+        let mut clusters: Vec<Vec<&Server>> = Vec::new();
+        for server in self.cluster.servers().iter().filter(|server| server.is_trusted()) {
+            match clusters
+                .iter_mut()
+                .find(|members| !members.iter().any(|member| member.is_foreign_to(server)))
+            {
+                Some(members) => members.push(server),
+                None => clusters.push(vec![server]),
+            }
+        }
+        clusters.into_iter().map(|members| members.into_iter().map(Server::number).collect()).collect()
+    }
+}

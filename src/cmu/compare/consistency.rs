@@ -1,0 +1,93 @@
+//! Warns when a key is copied to a server on which its users have other credentials.
+//!
+//! AWS's guide requires consistent credentials for `syncKey`. A CO's copy succeeds regardless, and the key can then be used
+//! with a password that the source has retired.
+
+use std::collections::BTreeSet;
+
+use super::inventory::{Inventory, Name};
+use super::plan::CopyPlan;
+use crate::cmu::Session;
+use protocol::compare::{KeyFingerprint, PrintKeys, PrintUsers};
+use protocol::key::KeyHandle;
+use protocol::user::UserType;
+
+/// Warns about the users of the keys that a plan copies, unless it copies those users too.
+pub(in crate::cmu) fn warn_before_plan(
+    session: &mut Session<'_>,
+    from: &Inventory,
+    to: &Inventory,
+    plan: &CopyPlan,
+) {
+    let mut users: BTreeSet<_> = plan
+        .keys
+        .iter()
+        .filter_map(|(handle, ..)| from.keys.get(*handle))
+        .flat_map(|key| users_of(from, key))
+        .collect();
+    for (_, name, _) in &plan.users {
+        users.remove(name);
+    }
+    warn(session, from, to, users, "a key to copy");
+}
+
+/// Warns about the users of a key that has been copied. Only a CO can compare credentials.
+pub(in crate::cmu) fn warn_after_key_copy(
+    session: &mut Session<'_>,
+    source: usize,
+    destination: usize,
+    handle: KeyHandle,
+) {
+    let is_officer = |number| {
+        session
+            .server(number)
+            .and_then(|server| server.login())
+            .is_some_and(|user| user.user_type == UserType::Co)
+    };
+    if !(session.wants_diagnostics() && is_officer(source) && is_officer(destination)) {
+        return;
+    }
+    let mut users =
+        |number| session.uncounted_reply(number, PrintUsers).map(|users| Inventory::new(number, users));
+    let Some((from, to)) = users(source).zip(users(destination)) else { return };
+    // A CO can find a key's users only in a whole page of keys, which most copies can do without.
+    if from.users.keys().all(|name| name.user_type != UserType::Cu || mismatch(&from, &to, name).is_none()) {
+        return;
+    }
+    let page = session.uncounted_reply(source, PrintKeys { after: handle.0.checked_sub(1).map(KeyHandle) });
+    if let Some(key) = page.iter().flat_map(|page| &page.keys).find(|key| key.handle == handle) {
+        warn(session, &from, &to, users_of(&from, key), &format!("key {handle}"));
+    }
+}
+
+fn users_of<'a>(inventory: &'a Inventory, key: &KeyFingerprint) -> Vec<&'a Name> {
+    inventory.owner(key).into_iter().chain(inventory.shared_with(key)).collect()
+}
+
+fn warn<'a>(
+    session: &mut Session<'_>,
+    from: &Inventory,
+    to: &Inventory,
+    users: impl IntoIterator<Item = &'a Name>,
+    key: &str,
+) {
+    let source = from.number;
+    let destination = to.number;
+    for name in users {
+        let Some(verb) = mismatch(from, to, name) else { continue };
+        session.console.warn(&format!(
+            "{name}, who can use {key}, {verb} different credentials on server {destination}; if those on server {source} \
+             are right: syncUser {name} {destination}"
+        ));
+    }
+}
+
+/// Returns the verb for a user whose credentials differ. Hashes with different parameters may be of the same password.
+fn mismatch(from: &Inventory, to: &Inventory, name: &Name) -> Option<&'static str> {
+    let (ours, theirs) = from.details(name).zip(to.details(name))?;
+    (ours.password != theirs.password).then_some(if ours.method == theirs.method {
+        "has"
+    } else {
+        "may have"
+    })
+}

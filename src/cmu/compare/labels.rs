@@ -1,0 +1,79 @@
+//! The labels of keys, by which an operator knows them. The fingerprints that are compared have none.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::gather::Inventories;
+use super::plan::Items;
+use crate::cmu::Session;
+use crate::sanitize::shown;
+use protocol::key::KeyHandle;
+use protocol::key_summary::{KeySummaries, SummarizeKeys};
+
+/// The number of keys up to which a line of advice has their labels.
+const MAX_LABELLED: usize = 12;
+
+/// The labels of some keys, by handle and server.
+#[derive(Default)]
+pub(in crate::cmu) struct Labels(BTreeMap<KeyHandle, BTreeMap<usize, String>>);
+
+impl Labels {
+    /// Fetches the labels of these keys, unless nobody would see them. A server that fails contributes none.
+    pub(in crate::cmu) fn read(
+        session: &mut Session<'_>,
+        inventories: &Inventories,
+        handles: &BTreeSet<KeyHandle>,
+    ) -> Self {
+        let mut labels = Self::default();
+        let Some(first) = handles.first().filter(|_| session.wants_diagnostics()) else { return labels };
+        let scope: Vec<_> = inventories.compared.iter().map(|inventory| inventory.number).collect();
+        let start = SummarizeKeys { after: first.0.checked_sub(1).map(KeyHandle) };
+        let next = |page: &KeySummaries| page.next().filter(|next| next.after.as_ref() < handles.last());
+        let responses = session.uncounted(async |cluster| cluster.read_pages(&scope, start, next).await);
+        for (number, pages) in scope.into_iter().zip(responses.unwrap_or_default()) {
+            let keys = pages.into_iter().flatten().flat_map(|page| page.keys);
+            for key in keys.filter(|key| handles.contains(&key.handle)) {
+                labels.0.entry(key.handle).or_default().insert(number, shown(&key.label).into_owned());
+            }
+        }
+        labels
+    }
+
+    /// Returns a key's label on one server.
+    pub(super) fn on(&self, number: usize, handle: KeyHandle) -> Option<&str> {
+        self.0.get(&handle)?.get(&number).map(String::as_str)
+    }
+
+    /// Formats the objects as, for example, `Keys 6 "payments", 7 "backups"`.
+    pub(super) fn text(&self, items: &Items) -> String {
+        match items {
+            Items::Keys(handles) if handles.iter().any(|handle| !self.quoted(*handle).is_empty()) => {
+                let word = if handles.len() == 1 { "Key" } else { "Keys" };
+                let keys: Vec<_> =
+                    handles.iter().map(|handle| format!("{handle}{}", self.quoted(*handle))).collect();
+                format!("{word} {}", keys.join(", "))
+            }
+            Items::Keys(_) | Items::Users(_) => items.text(),
+        }
+    }
+
+    /// Like [`text`](Self::text), but names many keys by ranges of handles.
+    pub(in crate::cmu) fn compact(&self, items: &Items) -> String {
+        if items.len() > MAX_LABELLED { items.text() } else { self.text(items) }
+    }
+
+    /// Returns a line with the labels, for output whose own lines must not change. `None` if no key has a label.
+    pub(in crate::cmu) fn legend(&self) -> Option<String> {
+        let mut labelled = self.0.keys().copied().filter(|handle| !self.quoted(*handle).is_empty());
+        let first: Vec<_> = labelled.by_ref().take(MAX_LABELLED).collect();
+        let rest = if labelled.next().is_some() { "; listKeys shows the others" } else { "" };
+        (!first.is_empty()).then(|| format!("Labels: {}{rest}", self.text(&Items::Keys(first))))
+    }
+
+    /// Returns each distinct label of a key, with a space before the first.
+    fn quoted(&self, handle: KeyHandle) -> String {
+        let labels = self.0.get(&handle).into_iter().flat_map(BTreeMap::values);
+        let labels: BTreeSet<_> =
+            labels.filter(|label| !label.is_empty()).map(|label| format!("\"{label}\"")).collect();
+        if labels.is_empty() { String::new() } else { format!(" {}", Vec::from_iter(labels).join(" or ")) }
+    }
+}

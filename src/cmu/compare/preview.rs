@@ -1,0 +1,160 @@
+//! Describes what `syncHSM` is about to do. A replacement can undo a revocation, so each is named with what it changes.
+
+use std::collections::BTreeMap;
+
+use super::difference::servers;
+use super::gather::Inventories;
+use super::inventory::{Inventory, Name};
+use super::labels::Labels;
+use super::plan::{CopyPlan, Items};
+use crate::plural::counted;
+use protocol::compare::{KeyFingerprint, UserDetails};
+use protocol::key::KeyHandle;
+use protocol::masked::OnConflict;
+
+/// The length up to which the additions of one kind are all named.
+const MAX_ADDITIONS_LENGTH: usize = 400;
+
+/// Formats the additions and replacements of the plans. Servers with the same plan share one section.
+pub(in crate::cmu) fn preview(
+    inventories: &Inventories,
+    source: usize,
+    plans: &[CopyPlan],
+    labels: &Labels,
+) -> String {
+    let mut sections: Vec<(Vec<usize>, String)> = Vec::new();
+    for plan in plans.iter().filter(|plan| !plan.is_empty()) {
+        let Some((from, to)) = inventories.of(source).zip(inventories.of(plan.destination)) else { continue };
+        let text = Preview { from, to, plan, labels }.text();
+        match sections.iter_mut().find(|(_, other)| *other == text) {
+            Some((numbers, _)) => numbers.push(plan.destination),
+            None => sections.push((vec![plan.destination], text)),
+        }
+    }
+    let section = |(numbers, text): &(Vec<usize>, String)| {
+        format!("Plan for {}, from server {source}: {text}", servers(numbers))
+    };
+    sections.iter().map(section).collect()
+}
+
+/// The plan for one destination, with what is needed to describe it.
+struct Preview<'a> {
+    from: &'a Inventory,
+    to: &'a Inventory,
+    plan: &'a CopyPlan,
+    labels: &'a Labels,
+}
+
+impl Preview<'_> {
+    /// Returns the counts, and then a line for each kind of copy. Replacements come last, next to the prompt.
+    fn text(&self) -> String {
+        let users = self.plan.users.iter().filter(|(.., existing)| *existing != OnConflict::Replace);
+        let keys = self.plan.keys.iter().filter(|(_, existing, _)| *existing != OnConflict::Replace);
+        let added = [
+            Items::Users(users.map(|(_, name, _)| name.clone()).collect()),
+            Items::Keys(keys.map(|(handle, ..)| *handle).collect()),
+        ];
+        let replaced: Vec<_> = self.replaced_users().chain(self.replaced_keys()).collect();
+        let mut text = format!(
+            "{} to add, {} to replace\n",
+            added.iter().map(Items::len).sum::<usize>(),
+            replaced.iter().map(|(_, items)| items.len()).sum::<usize>()
+        );
+        for items in added.iter().filter(|items| items.len() > 0) {
+            text.push_str(&format!("  add      {}\n", self.additions(items)));
+        }
+        for (changes, items) in &replaced {
+            text.push_str(&format!("  replace  {}: {changes}\n", self.labels.compact(items)));
+        }
+        text
+    }
+
+    fn additions(&self, items: &Items) -> String {
+        let names = self.labels.compact(items);
+        let noun = if matches!(items, Items::Users(_)) { "user" } else { "key" };
+        match names.len() {
+            ..=MAX_ADDITIONS_LENGTH => names,
+            _ => format!("{}; compareHSM full names them", counted(items.len(), noun)),
+        }
+    }
+
+    /// Groups the replaced users by what changes.
+    fn replaced_users(&self) -> impl Iterator<Item = (String, Items)> + use<> {
+        let mut groups = BTreeMap::<String, Vec<Name>>::new();
+        for (_, name, _) in &self.plan.users {
+            if let Some((new, old)) = self.from.details(name).zip(self.to.details(name)) {
+                groups.entry(user_changes(old, new)).or_default().push(name.clone());
+            }
+        }
+        groups.into_iter().map(|(changes, names)| (changes, Items::Users(names)))
+    }
+
+    /// Groups the replaced keys by what changes.
+    fn replaced_keys(&self) -> impl Iterator<Item = (String, Items)> + use<> {
+        let mut groups = BTreeMap::<String, Vec<KeyHandle>>::new();
+        for (handle, ..) in &self.plan.keys {
+            if let Some((new, old)) = self.from.keys.get(*handle).zip(self.to.keys.get(*handle)) {
+                groups.entry(self.key_changes(old, new)).or_default().push(*handle);
+            }
+        }
+        groups.into_iter().map(|(changes, handles)| (changes, Items::Keys(handles)))
+    }
+
+    fn key_changes(&self, old: &KeyFingerprint, new: &KeyFingerprint) -> String {
+        let Self { from, to, labels, .. } = self;
+        let mut changes = Vec::new();
+        if let Some((old, new)) = to.owner(old).zip(from.owner(new)).filter(|(old, new)| old != new) {
+            changes.push(format!("changes the owner from {} to {}", old.word(), new.word()));
+        }
+        let before = to.shared_with(old);
+        let after = from.shared_with(new);
+        for (verb, these, others) in
+            [("shares with", &after, &before), ("stops sharing with", &before, &after)]
+        {
+            let names: Vec<_> =
+                these.iter().filter(|name| !others.contains(name)).map(|name| name.word()).collect();
+            changes.extend((!names.is_empty()).then(|| format!("{verb} {}", names.join(", "))));
+        }
+        if (old.attributes, old.marks()) != (new.attributes, new.marks()) {
+            changes.push(match labels.on(to.number, old.handle).zip(labels.on(from.number, new.handle)) {
+                Some((old, new)) if old != new => {
+                    format!("changes attributes, including the label from \"{old}\" to \"{new}\"")
+                }
+                Some(_) | None => "changes attributes".to_owned(),
+            });
+        }
+        if old.m_value != new.m_value {
+            changes.push(format!("changes the M value from {} to {}", old.m_value, new.m_value));
+        }
+        if old.approved_changes() != new.approved_changes() {
+            changes.push(format!(
+                "goes from {} to {} approved changes",
+                old.approved_changes(),
+                new.approved_changes()
+            ));
+        }
+        changes.join("; ")
+    }
+}
+
+fn user_changes(old: &UserDetails, new: &UserDetails) -> String {
+    let credentials = match old.method == new.method {
+        true => "changes the credentials",
+        false => "may change the credentials (different hash parameters)",
+    };
+    let key = match (old.quorum_key, new.quorum_key) {
+        (None, _) => "registers a key",
+        (_, None) => "removes the registered key",
+        (Some(_), Some(_)) => "changes the registered key",
+    };
+    let changes = [
+        (old.password != new.password, credentials),
+        (old.quorum_key != new.quorum_key, key),
+        (
+            old.second_factor != new.second_factor,
+            if new.second_factor { "turns 2FA on" } else { "turns 2FA off" },
+        ),
+        (old.locked, "unlocks the user"),
+    ];
+    changes.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect::<Vec<_>>().join("; ")
+}
