@@ -13,7 +13,7 @@ fn sync_user_brings_back_the_shares_of_a_user_that_one_hsm_lost() {
     run_as_co(&cluster, "createUser CU bob crypto12\ny").with_code(0);
     singlecmd(&cluster, "genSymKey -t 31 -s 32 -l shared -u 4").with_code(0);
     operate(&cluster, "fault server 1 lacks CU bob");
-    replicate_from_second(&cluster);
+    replicate_from(&cluster, 1);
     let as_bob =
         |server| cluster.play(&format!("server {server}\nloginHSM CU bob crypto12\ngetKeyInfo 6\n")).code;
     assert_eq!([0, 1].map(as_bob), [Some(0), Some(1)]);
@@ -23,18 +23,21 @@ fn sync_user_brings_back_the_shares_of_a_user_that_one_hsm_lost() {
 
 #[test]
 fn a_deleted_key_that_is_restored_to_a_new_member_stays() {
-    let (cluster, _first, _second) = start_two_hsms();
+    let (cluster, first, second) = start_two_hsms();
     singlecmd(&cluster, "genSymKey -t 31 -s 32 -l restored").with_code(0);
     let backup = cluster.path("../backup");
     run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
     singlecmd(&cluster, "deleteKey -k 6").with_code(0);
+    // Once the deletion is settled and the HSMs have restarted, they no longer replicate it.
+    [0, 1, 0, 1].into_iter().for_each(|node| replicate_from(&cluster, node));
+    drop((first, second));
     operate(&cluster, "cluster add-member --node-id 9");
-    let _third = cluster.run_hsm(2);
+    let _daemon = cluster.run();
     let clone = Cluster::clone_of(&backup, 1);
     let _clone = clone.run();
     clone.write_servers(&[clone.servers().remove(0), cluster.servers().remove(2)]);
     run_as_co(&clone, "server 0\nsyncKey 6 1").with_code(0);
-    wait_until(|| keys_of(&key_listings(&cluster)) == ["6(o)"; 3]);
+    wait_until(|| key_listings(&cluster).iter().filter(|keys| keys.starts_with("6(o)")).count() == 3);
 }
 
 /// The temporary key is wrapped again on one HSM, and unwrapped on another that has never seen it.
@@ -76,11 +79,11 @@ fn operate(cluster: &Cluster, command: &str) {
     run(hsmd(&[]).args(command.split(' ')).args(["--dir", utf8(&cluster.path(""))]), "").with_code(0);
 }
 
-/// Waits until the first HSM has compared all its keys with the second.
-fn replicate_from_second(cluster: &Cluster) {
+/// Creates a key on one of two HSMs, and waits until the other has pulled it, along with everything before it.
+fn replicate_from(cluster: &Cluster, node: usize) {
     let servers = cluster.servers();
-    cluster.write_servers(&servers[1..]);
+    cluster.write_servers(&servers[node..=node]);
     singlecmd(cluster, "genSymKey -t 31 -s 32 -l later").with_code(0);
     cluster.write_servers(&servers);
-    wait_until(|| keys_of(&key_listings(cluster)).iter().all(|keys| keys.contains("131078")));
+    wait_until(|| matches!(keys_of(&key_listings(cluster))[..], [one, other] if one == other));
 }
