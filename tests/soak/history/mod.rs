@@ -3,6 +3,7 @@
 
 mod application;
 mod certificates;
+mod direct;
 mod key;
 mod network;
 mod owner;

@@ -3,24 +3,18 @@
 use std::sync::{Arc, Mutex};
 use std::thread::sleep;
 
-use client::cluster::Dial;
-use protocol::key::{DeleteKey, GenerateKey, KeyHandle, KeySpec, Template};
+use protocol::key::{DeleteKey, FindKeys, KeyHandle};
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, MaskedObject, OnConflict};
 use protocol::search::SearchKeys;
-use protocol::user::UserType;
-use protocol::{Operation, Refusal};
-use testutils::cluster::CO_PASSWORD;
-use testutils::raw_client::{LONG_TIMEOUTS, connect, login, send};
-use tokio::runtime::Handle;
 
+use super::direct::{DirectClient, RequestError};
 use super::{Actor, Role};
 use crate::random::SeededRandom;
 
 pub(super) struct Restorer {
     /// The members that are not about to leave.
-    members: Arc<Mutex<Vec<Dial>>>,
+    members: Arc<Mutex<Vec<DirectClient>>>,
     random: SeededRandom,
-    runtime: Handle,
     keys: Vec<Model>,
     restorations: usize,
 }
@@ -32,39 +26,16 @@ struct Model {
     exists: bool,
 }
 
-/// The outcome of a request to one HSM.
-enum Outcome<R> {
-    Done(R),
-    NotDone,
-    InDoubt,
-}
-
 impl Restorer {
-    pub(super) fn new(members: Arc<Mutex<Vec<Dial>>>, random: SeededRandom) -> Self {
-        Self { members, random, runtime: Handle::current(), keys: Vec::new(), restorations: 0 }
+    pub(super) fn new(members: Arc<Mutex<Vec<DirectClient>>>, random: SeededRandom) -> Self {
+        Self { members, random, keys: Vec::new(), restorations: 0 }
     }
 
-    fn create(&mut self, member: &Dial) {
-        let generate = GenerateKey { spec: KeySpec::Aes { bytes: 16 }, template: Template::default() };
-        let Outcome::Done(handles) = self.send(member, generate) else { return };
-        let handle = handles[0];
-        if let Outcome::Done(copy) = self.send(member, ExtractKey { handle }) {
+    fn create(&mut self, member: &DirectClient) {
+        let Some(handle) = member.generate() else { return };
+        if let Ok(copy) = member.send(ExtractKey { handle }) {
             self.keys.push(Model { handle, copy, exists: true });
         }
-    }
-
-    fn send<O: Operation>(&self, member: &Dial, operation: O) -> Outcome<O::Reply> {
-        self.runtime.block_on(async {
-            let Some(link) = connect(member, &LONG_TIMEOUTS).await else { return Outcome::NotDone };
-            let Some((link, Ok(_))) = send(link, login(UserType::Cu, "alice", CO_PASSWORD)).await else {
-                return Outcome::NotDone;
-            };
-            match send(link, operation.into_request()).await {
-                Some((_, Ok(reply))) => Outcome::Done(reply.and_then(O::reply).unwrap()),
-                Some((_, Err(Refusal::StoreFailure))) | None => Outcome::InDoubt,
-                Some((_, Err(_))) => Outcome::NotDone,
-            }
-        })
     }
 }
 
@@ -81,25 +52,24 @@ impl Role for Restorer {
         let at = self.keys.len() - 1 - self.random.below(recent);
         let Model { handle, copy, exists } = &self.keys[at];
         let restores = (self.random.below(4) == 0) == *exists;
-        let is_done = if restores {
+        let done = if restores {
             let place = HandleChoice::SameHandle;
-            self.send(member, InsertKey { object: copy.clone(), place, existing: OnConflict::Replace })
-                .is_done()
+            member.send(InsertKey { object: copy.clone(), place, existing: OnConflict::Replace }).map(drop)
         } else {
-            self.send(member, DeleteKey { handle: *handle }).is_done()
+            member.send(DeleteKey { handle: *handle })
         };
-        match is_done {
-            Some(true) => {
+        match done {
+            Ok(()) => {
                 self.restorations += usize::from(restores && !exists);
                 self.keys[at].exists = restores;
             }
-            Some(false) => {}
-            None => drop(self.keys.remove(at)),
+            Err(RequestError::NotDone) => {}
+            Err(RequestError::InDoubt) => drop(self.keys.remove(at)),
         }
     }
 
     fn verify(&mut self, verifier: &Actor) -> String {
-        let search = SearchKeys::Held(Default::default());
+        let search = SearchKeys::Held(FindKeys::default());
         let found = verifier.client.run(async |cluster| cluster.find(&search).await).unwrap();
         for Model { handle, exists, .. } in &self.keys {
             let is_found = found.iter().any(|key| key.handle == *handle);
@@ -107,15 +77,5 @@ impl Role for Restorer {
             assert!(!is_found || *exists, "a restoration has undone a later deletion: {handle}");
         }
         format!("{} restorations of {} keys", self.restorations, self.keys.len())
-    }
-}
-
-impl<R> Outcome<R> {
-    fn is_done(&self) -> Option<bool> {
-        match self {
-            Self::Done(_) => Some(true),
-            Self::NotDone => Some(false),
-            Self::InDoubt => None,
-        }
     }
 }

@@ -14,16 +14,19 @@ use hsmd::provisioning::member;
 use hsmd::storage::directory::{HsmDirectory, read_cluster_name};
 use protocol::Secret;
 use protocol::device::Member;
+use protocol::key::DescribeKey;
 use protocol::message::VERSION;
 use protocol::session::Login;
 use protocol::user::UserType;
 use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::older_hsm::older_hsm;
+use testutils::process::poll;
 use testutils::raw_client::socket_address;
 use tokio::runtime::Handle;
 use wire::link::Address;
 
+use super::direct::DirectClient;
 use super::network::{Direction, Path};
 use crate::nodes::{Node, on_small_disk};
 use crate::random::SeededRandom;
@@ -47,7 +50,8 @@ pub(super) struct Testbed {
     dials: Vec<Dial>,
     members: Vec<usize>,
     /// The members that are not about to leave.
-    pub(super) staying: Arc<Mutex<Vec<Dial>>>,
+    pub(super) staying: Arc<Mutex<Vec<DirectClient>>>,
+    direct: Vec<DirectClient>,
     pub(super) is_mixed: bool,
 }
 
@@ -92,8 +96,10 @@ impl Testbed {
         }
         let config = Config::load(&cluster.config()).unwrap();
         let dials: Vec<_> = config.servers().map(|server| Dial::new(server).unwrap()).collect();
+        let direct: Vec<_> = dials.iter().map(DirectClient::new).collect();
         let testbed = Self {
-            staying: Arc::new(Mutex::new(dials[..3].to_vec())),
+            staying: Arc::new(Mutex::new(direct[..3].to_vec())),
+            direct,
             dials,
             servers: cluster.servers(),
             client_paths: Mutex::default(),
@@ -185,10 +191,10 @@ impl Testbed {
         }
         self.write_members(new);
         self.nodes[new].start_again();
-        self.staying.lock().unwrap().push(self.dials[new].clone());
+        self.staying.lock().unwrap().push(self.direct[new].clone());
         self.restart_members();
-        // Several rounds of replication, for what only the oldest has.
-        sleep(Duration::from_secs(4));
+        // The oldest must first hear from the others, and then pass on what only it has.
+        (0..3).for_each(|_| self.await_exchanges());
         self.nodes[self.members.remove(0)].end("-TERM");
         self.restart_members();
     }
@@ -215,6 +221,22 @@ impl Testbed {
                 compared.stdout
             );
             sleep(Duration::from_millis(200));
+        }
+    }
+
+    /// Waits until each member has replicated a new key of every other. With many keys, faults interrupt most exchanges,
+    /// so no fixed time is enough.
+    fn await_exchanges(&self) {
+        let members = || self.members.iter().map(|number| &self.direct[*number]);
+        let handles: Vec<_> = members().map(|member| poll(|| member.generate()).unwrap()).collect();
+        for (member, handle) in
+            members().flat_map(|member| handles.iter().map(move |handle| (member, *handle)))
+        {
+            let start = Instant::now();
+            while member.send(DescribeKey { handle }).is_err() {
+                assert!(start.elapsed() < Duration::from_secs(300), "key {handle} does not replicate");
+                sleep(Duration::from_millis(200));
+            }
         }
     }
 
