@@ -28,7 +28,7 @@ const COLUMNS: usize = 80;
 /// Returns the output of `#! help`.
 pub(super) fn page() -> String {
     let forms: String = FORMS.iter().map(|(_, form)| format!("  #! {}\n", syntax(form))).collect();
-    format!("The directives of a test cluster:\n{forms}{FAULTS}")
+    fold(&format!("The directives of a test cluster:\n{forms}{FAULTS}"), COLUMNS, 6)
 }
 
 /// Returns the lines that follow a tool's own help.
