@@ -60,7 +60,8 @@
 //!   completion and password masking use that declaration. [`session`] is the state that commands work with.
 //! * [`console`] does input and output, on terminals and pipes. [`sanitize`] keeps untrusted text from controlling a
 //!   terminal.
-//! * [`transcript`] records and checks sessions. [`dev`] runs HSMs in-process, and [`testbed`] prepares them for a test.
+//! * [`transcript`] records and checks sessions, also in Markdown. [`dev`] runs HSMs in-process. [`testbed`] prepares
+//!   them for a test, and is where every session starts, on any cluster.
 //! * [`signing`] signs quorum tokens outside the console, and [`command_log`] logs commands for translation.
 //! * [`configure`] edits configuration files, and [`generate`] renders completions and manual pages.
 //! * [`arguments`] reads the command line, and hides its passwords from the process list.
