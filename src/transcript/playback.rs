@@ -27,6 +27,8 @@ pub struct Playback {
     /// The number of commands that have run.
     pub(crate) commands: usize,
     pub(super) changes: Vec<Change>,
+    /// The placeholders of a page.
+    pub(super) placeholders: Vec<String>,
 }
 
 /// A line that had no effect.
@@ -117,7 +119,15 @@ impl Playback {
         }
         let has_run = log.checks_startup || log.commands.iter().any(|it| it.result.outcome != Outcome::Quit);
         let commands = log.commands.len();
-        let mut played = Self { text: new_text(&changes), unplayed, failures, has_run, commands, changes };
+        let mut played = Self {
+            text: new_text(&changes),
+            unplayed,
+            failures,
+            has_run,
+            commands,
+            changes,
+            ..Self::default()
+        };
         let mask = Mask::of(&played.text);
         played.unplayed.iter_mut().for_each(|it| it.line = mask.line(&it.line));
         played.failures.iter_mut().for_each(|it| it.reason = mask.line(&it.reason));
@@ -148,15 +158,31 @@ impl Playback {
         if !self.differs() {
             return String::new();
         }
-        let mask = Mask::of(&self.text);
-        unified(&self.changes, name, |line| mask.line(line))
+        unified(&self.changes, name, self.mask())
     }
 
     /// Returns the line number and the text of the first command whose output differs, without its password. If that
     /// output is above all commands, returns its own line.
     pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
         let (number, line) = first_difference(&self.changes)?;
-        Some((number, Mask::of(&self.text).line(line).trim().to_owned()))
+        Some((number, self.mask()(line).trim().to_owned()))
+    }
+
+    /// Returns the function that masks a line's passwords. A placeholder counts as one word, so that its line is valid.
+    fn mask(&self) -> impl Fn(&str) -> String {
+        let words: Vec<(&String, String)> = self
+            .placeholders
+            .iter()
+            .enumerate()
+            .map(|(index, it)| (it, format!("placeholder{index}_")))
+            .collect();
+        let mask =
+            Mask::of(&words.iter().fold(self.text.clone(), |text, (it, word)| text.replace(*it, word)));
+        move |line| {
+            let masked =
+                mask.line(&words.iter().fold(line.to_owned(), |line, (it, word)| line.replace(*it, word)));
+            words.iter().fold(masked, |line, (it, word)| line.replace(word, it))
+        }
     }
 }
 

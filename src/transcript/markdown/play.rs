@@ -41,6 +41,7 @@ impl Page {
             Some(_) | None => line.to_owned(),
         };
         layout.restore(&mut played, |line| escaped(&values.hide(line)));
+        played.placeholders = values.placeholders.clone();
         played.unplayed.iter_mut().for_each(|it| it.line = values.hide(&it.line));
         played.failures.iter_mut().for_each(|it| it.reason = values.hide(&it.reason));
         Ok(played)

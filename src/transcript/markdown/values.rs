@@ -30,6 +30,8 @@ pub(crate) struct Value {
 /// The values of a page's placeholders.
 pub(crate) struct Values {
     by_variable: HashMap<String, String>,
+    /// Each spelling of each placeholder.
+    pub(super) placeholders: Vec<String>,
     /// Each value and each of its longer words, with its placeholder. The longest comes first.
     hidden: Vec<(String, String)>,
 }
@@ -50,10 +52,11 @@ impl Values {
     ///
     /// Returns a line number and a message for each placeholder that has no usable value.
     pub(crate) fn of(page: &Page, given: &[Value]) -> Result<Self, Vec<(usize, String)>> {
-        let mut values = Self { by_variable: HashMap::new(), hidden: Vec::new() };
+        let mut values = Self { by_variable: HashMap::new(), placeholders: Vec::new(), hidden: Vec::new() };
         let mut errors = Vec::new();
         for (number, line) in (1..).zip(&page.layout.lines).filter(|(_, line)| is_input(&line.played)) {
             for placeholder in placeholders(&line.played).filter_map(|range| line.played.get(range)) {
+                values.placeholders.push(placeholder.to_owned());
                 let variable = variable(placeholder);
                 if values.by_variable.contains_key(&variable) {
                     continue;
@@ -66,6 +69,8 @@ impl Values {
                 values.by_variable.insert(variable, value);
             }
         }
+        values.placeholders.sort();
+        values.placeholders.dedup();
         values.hidden.sort_by_key(|(value, _)| Reverse(value.len()));
         if errors.is_empty() { Ok(values) } else { Err(errors) }
     }

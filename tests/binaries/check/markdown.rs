@@ -190,7 +190,8 @@ fn placeholders_get_values_that_no_report_and_no_update_shows() {
     };
     with("wrong123", &[]).with_code(1);
     with("two_words as_password", &[]).with_code(1);
-    with("password1", &["--update"]).with_code(0);
+    let diff = with("password1", &["--update"]).with_code(0).stdout;
+    assert!(diff.contains("page.md:15: aws-cloudhsm>createUser CU <new user> ********\n"), "{diff}");
     assert!(page.text().contains("\nCreating User <new user>(CU) on 2 nodes\n…\n"), "{}", page.text());
     with("password1", &[]).with_code(0);
 }
