@@ -16,7 +16,7 @@ use super::verdict::{self, Case, Verdict};
 use super::{PROGRAM, junit, text};
 use crate::console;
 use crate::testbed::Testbed;
-use crate::transcript::markdown::{Page, Value, Values};
+use crate::transcript::markdown::{Page, Values};
 use crate::transcript::{self, FailureKind, Kind, Playback};
 
 /// Replay transcripts and show the lines that differ
@@ -64,7 +64,7 @@ pub(super) struct CheckArguments {
 
     /// Give the placeholder <NAME> of a page its value; can be repeated [default: $CLOUDHSM_VAR_NAME]
     #[arg(long = "var", value_name = "NAME=VALUE")]
-    values: Vec<Value>,
+    values: Vec<String>,
 
     /// Check this many files at once, unless they share the HSMs of --config [default: the number of processors]
     #[arg(short = 'j', long, value_name = "N")]
@@ -96,6 +96,10 @@ struct Checked {
 impl CheckArguments {
     /// Plays all transcripts; returns the exit code.
     pub(super) fn run(self) -> Result<u8, String> {
+        // Not left to clap, whose error would show the argument.
+        if !self.values.iter().all(|argument| argument.contains('=')) {
+            return Err("--var: the form is NAME=VALUE".to_owned());
+        }
         let found: Arc<[Found]> = self.transcripts.iter().flat_map(|path| TextFile::find(path)).collect();
         let mut cases: Vec<Case> = found.iter().map(|(path, _)| Case::new(path, Verdict::NotRun)).collect();
         let junit = self.junit.clone();

@@ -19,7 +19,7 @@ use blocks::{Element, elements};
 
 pub use blocks::{CodeBlock, code_blocks};
 pub use shown::as_shown;
-pub(crate) use values::{Value, Values};
+pub(crate) use values::Values;
 
 /// A Markdown text.
 pub(crate) struct Page {

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::env;
 use std::ops::Range;
-use std::str::FromStr;
 
 use super::Page;
 use crate::transcript::layout::Layout;
@@ -20,13 +19,6 @@ const LONGEST_NAME: usize = 64;
 /// A value of this length, which is the shortest password's, is hidden even inside a longer word.
 const UNMISTAKABLE: usize = 7;
 
-/// An argument of the form `NAME=VALUE`.
-#[derive(Clone)]
-pub(crate) struct Value {
-    variable: String,
-    value: String,
-}
-
 /// The values of a page's placeholders.
 pub(crate) struct Values {
     by_variable: HashMap<String, String>,
@@ -36,22 +28,15 @@ pub(crate) struct Values {
     hidden: Vec<(String, String)>,
 }
 
-impl FromStr for Value {
-    type Err = &'static str;
-
-    fn from_str(argument: &str) -> Result<Self, Self::Err> {
-        let (name, value) = argument.split_once('=').ok_or("the form is NAME=VALUE")?;
-        Ok(Self { variable: variable(name), value: value.to_owned() })
-    }
-}
-
 impl Values {
-    /// Looks up the page's placeholders in the arguments, and then in the environment.
+    /// Looks up the page's placeholders in arguments of the form `NAME=VALUE`, and then in the environment.
     ///
     /// # Errors
     ///
     /// Returns a line number and a message for each placeholder that has no usable value.
-    pub(crate) fn of(page: &Page, given: &[Value]) -> Result<Self, Vec<(usize, String)>> {
+    pub(crate) fn of(page: &Page, given: &[String]) -> Result<Self, Vec<(usize, String)>> {
+        let given = given.iter().filter_map(|argument| argument.split_once('='));
+        let given: HashMap<String, &str> = given.map(|(name, value)| (variable(name), value)).collect();
         let mut values = Self { by_variable: HashMap::new(), placeholders: Vec::new(), hidden: Vec::new() };
         let mut errors = Vec::new();
         for (number, line) in (1..).zip(&page.layout.lines).filter(|(_, line)| is_input(&line.played)) {
@@ -61,7 +46,7 @@ impl Values {
                 if values.by_variable.contains_key(&variable) {
                     continue;
                 }
-                let argument = given.iter().rfind(|it| it.variable == variable).map(|it| it.value.clone());
+                let argument = given.get(&variable).map(|value| (*value).to_owned());
                 let value = argument.or_else(|| env::var(&variable).ok()).unwrap_or_default();
                 errors.extend(problem(placeholder, &variable, &value).map(|problem| (number, problem)));
                 let words = value.split_whitespace().filter(|word| word.len() > 3).chain([value.as_str()]);

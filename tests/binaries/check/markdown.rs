@@ -177,6 +177,7 @@ fn placeholders_get_values_that_no_report_and_no_update_shows() {
         missing.contains("page.md:9: <admin password> has no value") && missing.lines().count() == 1,
         "{missing}"
     );
+    assert!(!page.check(&["--var", "admin password secret123"]).with_code(2).stderr.contains("secret123"));
     let report = Kept::new("");
     let with = |password: &str, options: &[&str]| {
         let mut check = console(&["check", "page.md", "--var", "new user=bob", "--junit", report.path()]);
