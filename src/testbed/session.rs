@@ -218,7 +218,8 @@ impl Sites {
                 ToolSession::Keys(Box::new(session))
             }
             Tool::Cli => {
-                let (clusters, id) = self.cli_clusters(site);
+                let (mut clusters, id) = self.cli_clusters(site);
+                clusters.iter_mut().for_each(|(_, settings)| settings.limits = options.limits);
                 let mut session =
                     cli::Session::with_settings(console, clusters, id, interrupt.clone(), runtime)
                         .map_err(|error| TestbedError::NoSession(error.to_string()))?;

@@ -124,6 +124,20 @@ fn output(text: &str) -> Vec<&str> {
     text.lines().filter(|line| line.trim().len() > 1 && !is_input(line)).collect()
 }
 
+/// With the default of 30 seconds for each request, these scripts would take minutes.
+#[test]
+fn every_tool_gives_up_on_a_hanging_server_after_the_timeout() {
+    for (name, command) in
+        [("cloudhsm_mgmt_util", "listUsers"), ("key_mgmt_util", "listUsers"), ("cloudhsm-cli", "user list")]
+    {
+        let script = format!("#! tool {name}\n{command}\n#! server 0 hangs\n{command}\n");
+        let recorded =
+            run(&mut console(&["record", "--dev", "1", "--timeout", "2", "-"]), &script).with_code(0);
+        assert!(recorded.stderr.contains("stdin:4: "), "{}", recorded.stderr);
+        assert!(name == "key_mgmt_util" || recorded.stdout.contains("2s"), "{}", recorded.stdout);
+    }
+}
+
 #[test]
 fn a_transcript_that_states_no_build_passes_in_both_wordings() {
     let script = "#! setup createUser CU alice crypto123\nloginHSM -u CU -s alice -p crypto123\n";
