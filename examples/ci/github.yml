@@ -14,7 +14,7 @@ jobs:
           GH_REPO: OWNER/cloudhsm_mgmt_util # the repository whose release has the wheel
           GH_TOKEN: ${{ github.token }}
         run: |
-          gh release download v1.0.0 --pattern '*x86_64.whl' --dir "$RUNNER_TEMP"
+          gh release download v1.1.0 --pattern '*x86_64.whl' --dir "$RUNNER_TEMP"
           pip install "$RUNNER_TEMP"/*.whl pytest python-pkcs11
       - name: Check the transcripts in runbooks/
         run: cloudhsm_mgmt_util check --dev 2 --junit runbooks.xml runbooks
