@@ -7,7 +7,7 @@ use std::rc::Rc;
 use super::line::{directive, redacted};
 use super::{Stage, UnplayedLine, UnplayedReason};
 use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
-use crate::shell::{self, Event, OnError, SessionStatus, Shell};
+use crate::shell::{self, Event, OnError, SessionStatus, Shell, masked};
 use crate::testbed::{Directive, Origins, ShownFile, Testbed};
 use hsmd::faults::FaultSpec;
 
@@ -134,8 +134,16 @@ impl Journal {
         match directed {
             Ok(shown) => self.print(&shown),
             Err(reason) => {
-                let error = || format!("line {number}: {}: {reason}", redacted(line));
-                self.log().error.borrow_mut().get_or_insert_with(error);
+                let log = self.log();
+                // The run ends without a diff, which would show a failure that has caused this one.
+                let cause =
+                    log.commands.iter().rev().find_map(|it| Some((it.number, it.result.error.as_ref()?)));
+                let cause = cause.map(|(number, error)| {
+                    format!("\nBefore that, line {number}: {}", masked(&error.message))
+                });
+                let error =
+                    || format!("line {number}: {}: {reason}{}", redacted(line), cause.unwrap_or_default());
+                log.error.borrow_mut().get_or_insert_with(error);
             }
         }
     }

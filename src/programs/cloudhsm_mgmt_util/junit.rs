@@ -21,7 +21,9 @@ pub(super) fn write(path: &Path, cases: &[Case]) -> Result<(), String> {
 
 /// Replaces the report of an earlier run, if there is one.
 pub(super) fn supersede(path: &Path, cases: &[Case]) {
-    if path.is_file() && !path.starts_with("/dev") {
+    let is_output =
+        ["/dev/stdout", "/dev/stderr"].iter().any(|it| files::is_same(&path.to_string_lossy(), it));
+    if path.is_file() && !is_output {
         // The final report has the same error, and names it.
         let _ = write(path, cases);
     }

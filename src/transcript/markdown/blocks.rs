@@ -54,7 +54,7 @@ pub(super) fn elements(text: &str) -> Vec<Element> {
             }
             (Event::End(TagEnd::CodeBlock), _) => elements.extend(open.take().map(Element::Code)),
             (Event::Start(Tag::HtmlBlock) | Event::InlineHtml(_), _) => {
-                elements.extend(source.directives(range))
+                elements.extend(source.directives(range));
             }
             _ => {}
         }

@@ -56,15 +56,18 @@ fn the_ceremony_passes_and_needs_both_officers() {
     assert!(
         Page::new(&text).check(&values).with_code(0).stdout.contains("ran 14 commands; left out line 5 (sh)")
     );
-    for (step, changed) in
-        [("aws-cloudhsm> approveToken second.txt\n", "\n"), ("setMValue 3 2", "setMValue 4 2")]
-    {
-        let ended = Page::new(text.replace(step, changed)).check(&values).with_code(1);
+    for (step, changed, code, reason) in [
+        ("aws-cloudhsm> approveToken second.txt", "", 1, "createUser failed"),
+        // Without a quorum there is no token to sign.
+        ("setMValue 3 2", "setMValue 4 2", 2, "getToken failed"),
+    ] {
+        let ended = Page::new(text.replace(step, changed)).check(&values).with_code(code);
+        assert!(ended.stderr.contains(reason), "{}", ended.stderr);
         assert!(!(ended.stdout + &ended.stderr).contains("officer1pw"));
     }
 }
 
-/// The steps of all three tools. Each has the line `stale`, which the test replaces or leaves.
+/// The steps of all three tools. Each has a piece of its output, and a stale version of that piece.
 const STEPS: [(&str, &str, &str); 4] = [
     ("aws-cloudhsm> listUsers\n…\nNumber of users found:3\n...", "found:3", "found:9"),
     (

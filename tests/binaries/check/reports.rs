@@ -67,7 +67,7 @@ fn quit_alone_checks_nothing_but_the_banner() {
 
 /// Exports a key into the scratch directory, and then waits for a server.
 const HANGS: &str = "#! cluster 2\n#! setup createUser CU alice crypto123\n#! setup loginHSM CU alice crypto123\n\
-    #! setup genSymKey -t 31 -s 32 -l kek\n#! setup extractMaskedObject -o 6 -out key\n#! options --timeout 600\n";
+    #! setup genSymKey -t 31 -s 32 -l kek\n#! setup extractMaskedObject -o 6 -out key\n#! options --timeout 100\n";
 
 #[test]
 fn a_cancelled_check_reports_what_ran_and_leaves_no_key() {
