@@ -16,7 +16,12 @@ const SOCKETS: &str = "dev.json";
 
 /// Publishes the addresses of the HSMs.
 pub(super) fn write_sockets(directory: &Path, sockets: &[SocketAddr]) -> io::Result<()> {
-    files::replace(directory.join(SOCKETS), &serde_json::to_vec(sockets)?, files::Readers::Owner)
+    // Not `files::replace`, which syncs: the addresses end with this process, and a temporary cluster syncs nothing.
+    let written = tempfile::NamedTempFile::new_in(directory)?;
+    serde_json::to_writer(&written, sockets)?;
+    // The rename is atomic, so no reader sees a partial file. The file keeps the mode 0600 of a temporary file.
+    written.persist(directory.join(SOCKETS)).map_err(|error| error.error)?;
+    Ok(())
 }
 
 /// Returns the published addresses. They are stale if the program that wrote them was killed.
