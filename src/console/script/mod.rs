@@ -249,8 +249,10 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn answer(&mut self, prompt: &str) -> Input<String> {
+        // A file's name may begin with `#`, too.
+        let is_answer = |line: &str| !["# ", "#!"].iter().any(|mark| line.trim_start().starts_with(mark));
         // Redact the answer, because the line may have been meant as a command with a password.
-        self.read_input(prompt, |line| !starts_with_hash(line), self.redact)
+        self.read_input(prompt, is_answer, self.redact)
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
