@@ -21,7 +21,7 @@ fn table() -> Vec<(Vec<String>, i32)> {
         (&[login, "createUser CU alice crypto12", "y", "deleteUser CU alice", "quit"], 0),
         (&["loginHSM CO admin -hpswd", CO_PASSWORD, "createUser CU alice crypto12", "n", "quit"], 0),
         (&["getMValue 3", "listUsers", "quit"], 1),
-        (&["nonsense", "listUsers now", "loginHSM CO admin", "quit"], 1),
+        (&["nonsense", "listUsers now", "loginHSM CO", "quit"], 1),
         (
             &[
                 &[login, "server 0", "createUser CO bob crypto12", "y", "exit"][..],

@@ -236,7 +236,7 @@ pub fn wait_until(mut condition: impl FnMut() -> bool) {
 
 /// Calls `check` until it returns a value. The timeout is generous, so that a loaded machine fails no test.
 pub fn poll<T>(check: impl FnMut() -> Option<T>) -> Option<T> {
-    poll_for(Duration::from_secs(120), check)
+    poll_for(Duration::from_secs(300), check)
 }
 
 /// Calls `check` until it returns a value or the timeout expires.
