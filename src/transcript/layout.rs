@@ -64,7 +64,10 @@ impl Layout {
                 || matches!(Directive::in_line(text), Some(Directive::File(_)));
             // A command without its prompt must not pass for prose.
             let is_meant = || !text.starts_with("$ ") && lacks_prompt(text);
-            if is_inside || is_comment(text.trim_start()) || banner::is_goodbye(text) || is_meant() {
+            // Beside an indented session, text at the left edge is the author's, also between two commands.
+            let is_outdented = !margin.is_empty() && indentation(&line.saved).is_empty() && !is_typed(text);
+            let is_output = is_inside && (!is_outdented || text.is_empty());
+            if is_output || is_comment(text.trim_start()) || banner::is_goodbye(text) || is_meant() {
                 line.played = text.to_owned();
                 line.role = Role::Session(margin.to_owned());
             }

@@ -79,6 +79,8 @@ Exit codes:
 
 const NEWLY_FAILS: &str = "not updated, as a command newly fails; --accept-failures accepts that";
 
+const NO_BLOCKS: &str = "not updated, as prose could be lost; put the session into code blocks";
+
 const MASKED: &str = "this password is masked; write it out, or use -env NAME in its place";
 
 const SCRIPT: &str =
@@ -170,6 +172,10 @@ impl CheckArguments {
                 report += &failures;
             }
             failures.lines().for_each(console::report);
+            if file.lacks_blocks() {
+                console::report(&file.error(NO_BLOCKS));
+                report += &(file.error(NO_BLOCKS) + "\n");
+            }
         }
         if self.update && report.is_empty() {
             checked.update = Some((file, played.text));

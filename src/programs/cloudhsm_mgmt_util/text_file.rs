@@ -47,6 +47,12 @@ impl TextFile {
         Self { path: path.to_owned(), name: path.display().to_string(), saved, page, original }
     }
 
+    /// Returns whether the file is named as a page, but has its session outside code blocks. Its prose could not be told
+    /// from output.
+    pub(super) fn lacks_blocks(&self) -> bool {
+        self.page.is_none() && is_markdown(&self.path)
+    }
+
     /// Returns the directory of the file. For a pipe, that is the working directory.
     pub(super) fn directory(&self) -> &Path {
         let is_file = self.path.is_file() && !files::is_standard_input(&self.name);

@@ -271,6 +271,17 @@ fn a_transcript_of_any_tool_may_be_indented_and_have_text_around_it() {
 }
 
 #[test]
+fn an_update_loses_no_text_between_two_commands() {
+    let steps = "#! cluster 1\n\n    aws-cloudhsm>server 0\n\nThen leave:\n\n    server0>exit\n";
+    let indented = Kept::new(steps);
+    check(&["--update", indented.path()]).with_code(0);
+    assert_eq!(indented.read(), steps.replace("server 0\n", "server 0\n    Server is in 'E2' mode...\n"));
+    let bare = Page::new(steps.replace("    ", ""));
+    assert!(bare.check(&["--update"]).with_code(1).stderr.contains("prose could be lost"));
+    assert_eq!(bare.text(), steps.replace("    ", ""));
+}
+
+#[test]
 fn an_input_file_is_also_found_beside_its_page() {
     let page = Page::of(&["aws-cloudhsm>listUsers\n#! file note.txt\nbeside"]);
     fs::write(page.0.path().join("note.txt"), "beside\n").unwrap();
