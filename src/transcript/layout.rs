@@ -73,6 +73,8 @@ impl Layout {
             }
             is_inside &= !is_end;
         }
+        extend_prose(layout.lines.iter_mut());
+        extend_prose(layout.lines.iter_mut().rev());
         layout
     }
 
@@ -100,6 +102,17 @@ impl Layout {
         file.flush(None);
         played.changes = file.changes;
         played.text = file.text;
+    }
+}
+
+/// Makes the blank lines that follow prose part of it.
+fn extend_prose<'l>(lines: impl Iterator<Item = &'l mut Line>) {
+    let mut is_prose = false;
+    for line in lines {
+        if is_prose && line.saved.trim().is_empty() {
+            line.role = Role::Prose;
+        }
+        is_prose = line.role == Role::Prose;
     }
 }
 
