@@ -21,7 +21,7 @@ static TARGET: LazyLock<(&str, Target)> = LazyLock::new(|| {
 });
 
 /// The memory that decoding may use: twice the largest frame, and what serde reserves for a list before reading it.
-const MAX_DECODING_MEMORY: usize = 2 * wire::frame::MAX_ANSWER + (4 << 20);
+const MAX_DECODING_MEMORY: usize = 2 * wire::frame::MAX_RESPONSE + (4 << 20);
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let (name, run) = *TARGET;

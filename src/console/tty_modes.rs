@@ -40,7 +40,7 @@ fn raw(mut mode: Termios) -> Termios {
     mode
 }
 
-/// Makes Ctrl-C the only key that raises a signal. Ctrl-Z stays queued until the next prompt, where [`Tty::suspend`]
+/// Makes Ctrl-C the only key that raises a signal. Ctrl-Z stays queued until the next prompt, where `Tty::suspend`
 /// handles it.
 fn interruptible(mut mode: Termios) -> Termios {
     mode.local_modes |= LocalModes::ISIG;

@@ -1,5 +1,5 @@
 //! The wildcards of an expected line: `[..]` matches any text, `[=name]` the same text everywhere, and `[\]` no text.
-//! A [numbered](super::numbered) name has further conditions. `[sha256:DIGEST]` matches the text with that digest.
+//! A [numbered] name has further conditions. `[sha256:DIGEST]` matches the text with that digest.
 
 use std::collections::HashMap;
 
