@@ -165,14 +165,22 @@ impl Hsm {
 
     /// Returns the versions of all token keys and tombstones.
     pub fn versions(&self) -> impl Iterator<Item = (KeyHandle, Version)> {
+        self.versions_where(|_| true)
+    }
+
+    /// Returns the versions under some handles. Each version costs a hash of its key, so the handles are chosen first.
+    pub fn versions_where(
+        &self,
+        is_wanted: impl Fn(&KeyHandle) -> bool,
+    ) -> impl Iterator<Item = (KeyHandle, Version)> {
         let alive = self.keys.tokens().map(|(handle, _)| *handle);
-        alive.filter_map(|handle| Some((handle, self.version(handle)?))).chain(self.deletions())
+        let handles = alive.chain(self.deleted_handles()).filter(is_wanted);
+        handles.filter_map(|handle| Some((handle, self.version(handle)?)))
     }
 
     /// Returns the versions of all tombstones.
     pub fn deletions(&self) -> impl Iterator<Item = (KeyHandle, Version)> {
-        let deleted = self.histories.handles().filter(|handle| self.keys.token(*handle).is_err());
-        deleted.filter_map(|handle| Some((handle, self.version(handle)?)))
+        self.deleted_handles().filter_map(|handle| Some((handle, self.version(handle)?)))
     }
 
     /// Compares another HSM's version of a key with this HSM's. `past` is the other's history, if it is known.
@@ -206,6 +214,10 @@ impl Hsm {
             && self.keys.is_same(&other.keys)
             && self.users.ptr_eq(&other.users)
             && self.certificates.changes.ptr_eq(&other.certificates.changes)
+    }
+
+    fn deleted_handles(&self) -> impl Iterator<Item = KeyHandle> {
+        self.histories.handles().filter(|handle| self.keys.token(*handle).is_err())
     }
 
     fn state(&self, handle: KeyHandle) -> Option<KeyState> {

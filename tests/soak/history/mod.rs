@@ -100,7 +100,9 @@ fn inject_faults(testbed: &mut Testbed, seed: u64, time: Duration, replacements:
     let mut random = SeededRandom::new(seed, "faults");
     for phase in 0..=replacements {
         if phase > 0 {
+            let start = Instant::now();
             testbed.replace_oldest();
+            println!("history: replacement {phase} of {replacements} took {} s", start.elapsed().as_secs());
         }
         let start = Instant::now();
         while start.elapsed() < time / (replacements + 1) {

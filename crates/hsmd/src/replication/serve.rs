@@ -12,9 +12,9 @@ use super::membership::EXPORTER;
 use super::message::{
     Deletion, PeerInfo, PeerRejectedError, PeerRequest, PeerResponse, Proof, ProofResponse,
 };
-use super::view::View;
+use super::view::{View, versions_in_bucket};
 use super::{PeerGroup, pull};
-use hsm::{CopiedObject, Version};
+use hsm::{CopiedObject, Hsm, Version};
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
 use protocol::release::SECOND;
@@ -93,52 +93,56 @@ impl PeerGroup {
 
     /// Returns the response to a request; `None` if the HSM is stopping, or its store fails.
     async fn respond(&self, request: PeerRequest, caller: u32, replica: &Replica) -> Option<PeerResponse> {
-        // Reservations are read before the view. A change that ends in between is then in the view, and one that begins
-        // in between also reserves the key on the caller, whose watch discards the copy.
+        // Reservations are read before the snapshot. A change that ends in between is then in the snapshot, and one that
+        // begins in between also reserves the key on the caller, whose watch discards the copy.
         let reserved = replica.engine.reservations.reserved(|resource| request.copies(resource));
-        let view = self.view(&replica.engine).await?;
+        // Not a view: while clients change keys, each of an exchange's hundreds of requests would hash all keys again.
+        let hsm = replica.engine.snapshot().await?;
         match request {
-            PeerRequest::Buckets => Some(PeerResponse::Buckets(view.buckets.clone())),
+            PeerRequest::Buckets => {
+                Some(PeerResponse::Buckets(self.view(&replica.engine).await?.buckets.clone()))
+            }
             PeerRequest::Bucket(number, listed) => {
-                let (versions, deletions) = self.bucket(&view, number, &listed, caller);
+                let (versions, deletions) = self.bucket(&hsm, number, &listed, caller);
                 Some(PeerResponse::Bucket(versions, deletions))
             }
             PeerRequest::Keys(mut handles) => {
                 handles.retain(|handle| !reserved.contains(&Resource::Key(*handle)));
-                self.keys(&view, &handles, caller, replica).await
+                self.keys(&hsm, &handles, caller, replica).await
             }
             PeerRequest::Certificates => {
-                let mut versions = view.hsm.certificate_versions();
+                let mut versions = hsm.certificate_versions();
                 versions.retain(|id, _| !reserved.contains(&Resource::Certificate(*id)));
                 Some(PeerResponse::Certificates(versions))
             }
-            PeerRequest::Certificate(id) => view.hsm.offer_certificate(id).map(PeerResponse::Certificate),
+            PeerRequest::Certificate(id) => hsm.offer_certificate(id).map(PeerResponse::Certificate),
         }
     }
 
     fn bucket(
         &self,
-        view: &View,
+        hsm: &Hsm,
         number: u32,
         listed: &[Deletion],
         caller: u32,
     ) -> (Vec<(KeyHandle, Version)>, Vec<Deletion>) {
+        let versions = versions_in_bucket(hsm, number);
         let deletions = &mut self.peers().deletions;
-        deletions.learn(listed, caller, |handle| view.hsm.version(handle));
-        let own = deletions.of(view.bucket(number));
+        deletions.learn(listed, caller, |handle| hsm.version(handle));
+        let own = deletions.of(versions.iter().copied());
         let settled = deletions.settled(listed);
-        (view.bucket(number).collect(), own.into_iter().chain(settled).collect())
+        (versions, own.into_iter().chain(settled).collect())
     }
 
     async fn keys(
         &self,
-        view: &View,
+        hsm: &Hsm,
         handles: &[KeyHandle],
         caller: u32,
         replica: &Replica,
     ) -> Option<PeerResponse> {
         let handles = handles.get(..pull::BATCH.min(handles.len()))?;
-        let mut offered = view.hsm.offer(handles);
+        let mut offered = hsm.offer(handles);
         // A member drops the whole batch if it cannot decode one part of it. Every release that replicates knows the
         // second version, so most batches need no check.
         if offered.iter().any(|offered| offered.since() > SECOND)

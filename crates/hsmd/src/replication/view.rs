@@ -51,6 +51,13 @@ impl View {
     }
 }
 
+/// Returns what [`View::bucket`] would, without hashing the keys of the other buckets.
+pub(super) fn versions_in_bucket(hsm: &Hsm, number: u32) -> Vec<(KeyHandle, Version)> {
+    let mut versions: Vec<_> = hsm.versions_where(|handle| bucket(*handle) == number).collect();
+    versions.sort_by_key(|(handle, _)| *handle);
+    versions
+}
+
 fn bucket(handle: KeyHandle) -> u32 {
     handle.0 % BUCKETS
 }
