@@ -30,6 +30,8 @@ pub fn replace(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> io::
 pub(crate) fn check_writable(path: &Path) -> io::Result<()> {
     match access(path, Access::WRITE_OK) {
         Ok(()) | Err(Errno::NOENT) => Ok(()),
+        // The cause must not depend on who asks: a transcript that root has recorded also runs for others.
+        Err(_) if path.is_dir() => Err(Errno::ISDIR.into()),
         Err(error) => Err(error.into()),
     }
 }
