@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use testutils::cluster::{Cluster, listed_users};
+use testutils::openssl::sign_as_version_1;
 use testutils::process::{assert_installed, hsmd, run, utf8};
 use testutils::test_keys::{pem_key, rsa_key};
 
@@ -37,13 +38,17 @@ fn openssl_trusts_the_generated_cluster_by_its_ca_certificate() {
 }
 
 #[test]
-fn a_version_1_certificate_from_the_owners_rsa_ca_is_accepted() {
+fn a_certificate_of_either_version_from_the_owners_rsa_ca_is_accepted() {
     assert_installed("openssl");
-    for (ca_key, cluster_key) in [("rsa:2048", "rsa:2048"), ("rsa:4096", "rsa:2048")] {
+    // The guide's command makes version 1 up to OpenSSL 3.1, and then version 3 with these extensions.
+    let identifiers = Some("subjectKeyIdentifier = hash\nauthorityKeyIdentifier = keyid\n");
+    for (ca_key, extensions, version) in
+        [("rsa:2048", None, 1), ("rsa:4096", None, 1), ("rsa:2048", identifiers, 3)]
+    {
         let cluster = Cluster::new(1);
-        install(&cluster, ca_key, cluster_key, HSM);
+        install(&cluster, ca_key, HSM, extensions);
         let installed = openssl(&cluster.path("hsm0"), &["x509", "-in", "cluster.crt", "-noout", "-text"]);
-        assert!(installed.contains("Version: 1 (0x0)"), "{installed}");
+        assert!(installed.contains(&format!("Version: {version} ")), "{installed}");
         let _daemon = cluster.run();
         let session = cluster.play("loginHSM PRECO admin password\n").with_code(0);
         let trusted = format!("E2E enabled on server 0({})\n", cluster.address(0));
@@ -59,7 +64,7 @@ fn a_version_1_certificate_from_the_owners_rsa_ca_is_accepted() {
 fn a_certificate_for_another_subject_is_refused() {
     assert_installed("openssl");
     let cluster = Cluster::new(1);
-    install(&cluster, "rsa:2048", "rsa:2048", "/CN=client");
+    install(&cluster, "rsa:2048", "/CN=client", None);
     let error = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1).stderr;
     let reason = "cluster.crt cannot be verified with customerCA.crt: subject is not an HSM's";
     assert!(error.contains(reason), "{error}");
@@ -122,11 +127,11 @@ fn an_hsm_that_requires_client_certificates_accepts_only_its_ca() {
 }
 
 /// Creates a CA, signs the cluster's CSR with it, and installs the files, as an owner would.
-fn install(cluster: &Cluster, ca_key: &str, cluster_key: &str, subject: &str) {
+fn install(cluster: &Cluster, ca_key: &str, subject: &str, extensions: Option<&str>) {
     let dir = cluster.path("");
     create_ca(&dir, "owner-ca", ca_key);
-    request(&dir, "cluster", cluster_key, subject);
-    sign(&dir, "cluster", "owner-ca", &[]);
+    request(&dir, "cluster", "rsa:2048", subject);
+    sign(&dir, "cluster", "owner-ca", extensions);
     for (created, place) in [
         ("owner-ca.crt", "customerCA.crt"),
         ("owner-ca.crt", "hsm0/customerCA.crt"),
@@ -149,8 +154,7 @@ fn create_ca(dir: &Path, name: &str, key: &str) {
 fn create_client_certificate(dir: &Path, ca: &str) {
     let name = format!("{ca}-client");
     request(dir, &name, "rsa:2048", "/CN=client");
-    fs::write(dir.join("version3"), "extendedKeyUsage = clientAuth\n").unwrap();
-    sign(dir, &name, ca, &["-extfile", "version3"]);
+    sign(dir, &name, ca, Some("extendedKeyUsage = clientAuth\n"));
 }
 
 fn request(dir: &Path, name: &str, key: &str, subject: &str) {
@@ -168,21 +172,14 @@ fn write_key(file: &Path, name: &str, kind: &str) {
     fs::write(file, key).unwrap();
 }
 
-fn sign(dir: &Path, name: &str, ca: &str, more: &[&str]) {
-    let [request, file] = ["csr", "crt"].map(|kind| format!("{name}.{kind}"));
-    let [ca_file, ca_key] = ["crt", "key"].map(|kind| format!("{ca}.{kind}"));
-    let sign = [
-        "x509",
-        "-req",
-        "-in",
-        &request,
-        "-CA",
-        &ca_file,
-        "-CAkey",
-        &ca_key,
-        "-CAcreateserial",
-        "-out",
-        &file,
-    ];
-    openssl(dir, &[&sign[..], &VALID, more].concat());
+/// Signs a request. Without extensions, the certificate is X.509 version 1.
+fn sign(dir: &Path, name: &str, ca: &str, extensions: Option<&str>) {
+    fs::write(dir.join("extensions"), extensions.unwrap_or_default()).unwrap();
+    let command = if extensions.is_some() {
+        "x509 -req -CAcreateserial -extfile extensions"
+    } else {
+        sign_as_version_1()
+    };
+    let command = format!("{command} -in {name}.csr -CA {ca}.crt -CAkey {ca}.key -out {name}.crt");
+    openssl(dir, &command.split(' ').chain(VALID).collect::<Vec<_>>());
 }

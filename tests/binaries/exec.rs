@@ -10,7 +10,10 @@ use testutils::process::{Process, hsmd, run, utf8, wait_until};
 /// Starts a shell script, and returns the cluster's directory once it runs.
 fn start(script: &str) -> (Process, String) {
     let script = script.replace("READY", r#"echo "$CLOUDHSM_CLUSTER_DIR""#);
-    let mut exec = Process::start(&mut hsmd(&["exec", "--nodes", "1", "--", "sh", "-c", &script]));
+    // The tests may run under `nohup`, whose ignored signal they would pass on.
+    let mut command = Command::new("env");
+    command.args(["--default-signal", env!("CARGO_BIN_EXE_hsmd"), "exec", "--nodes", "1", "--"]);
+    let mut exec = Process::start(command.args(["sh", "-c", &script]));
     let directory = exec.wait_for("\n");
     (exec, directory)
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use testutils::needs;
+use testutils::openssl::{expired_dates, sign_as_version_1};
 use testutils::process::run;
 use testutils::test_keys::{pem_key, rsa_key};
 use time::OffsetDateTime;
@@ -22,18 +23,16 @@ fn ec_key(fixture: &Fixture, curve: &str) -> String {
 }
 
 /// Creates `NAME.crt` for the key in `NAME.key`, which is generated if it is missing. A CA that is its own issuer is a
-/// root.
+/// root. Without extensions, the certificate is X.509 version 1.
 fn certify(fixture: &Fixture, name: &str, issuer: &str, extensions: &str, options: &str) {
     if !fixture.path(&format!("{name}.key")).exists() {
         fixture.write(&format!("{name}.key"), &ec_key(fixture, "P-256"));
     }
     fixture.write("extensions", extensions);
     fixture.openssl(&format!("req -new -key {name}.key -subj /CN={name} -out ca.csr"));
-    let signer = if name == issuer { "-signkey".to_owned() } else { format!("-CA {issuer}.crt -CAkey") };
-    let extensions = if extensions.is_empty() { "" } else { "-extfile extensions" };
-    fixture.openssl(&format!(
-        "x509 -req -in ca.csr {signer} {issuer}.key -days 9 {extensions} {options} -out {name}.crt"
-    ));
+    let signer = if name == issuer { "-key".to_owned() } else { format!("-CA {issuer}.crt -CAkey") };
+    let command = if extensions.is_empty() { sign_as_version_1() } else { "x509 -req -extfile extensions" };
+    fixture.openssl(&format!("{command} -in ca.csr {signer} {issuer}.key -days 9 {options} -out {name}.crt"));
 }
 
 /// Signs the cluster's CSR into `cluster.crt`.
@@ -182,8 +181,7 @@ fn the_pkcs11_library_signs_on_a_cluster_below_an_intermediate_ca() {
 }
 
 /// Invalid intermediate CAs: the issuer, the extensions, openssl's options, and the expected error.
-const INTERMEDIATES: [(&str, &str, &str, &str); 10] = [
-    ("root", CA, "-days -1", "certificate has expired"),
+const INTERMEDIATES: [(&str, &str, &str, &str); 9] = [
     ("root", CA, "-sha1", "unsupported signature algorithm"),
     ("root", "", "", "invalid CA certificate"),
     ("root", "basicConstraints=CA:FALSE", "", "invalid CA certificate"),
@@ -212,7 +210,8 @@ fn a_wrong_expired_or_non_ca_issuer_is_refused_by_the_hsm_and_by_clients() {
     certify(&fixture, "last", "root", "basicConstraints=CA:TRUE,pathlen:0", "");
     let der = |name: &str| load_only(&fixture.path(&format!("{name}.crt"))).unwrap();
     let root = Anchor::from_der(&der("root"), Path::new("root")).unwrap();
-    for (issuer, extensions, options, reason) in INTERMEDIATES {
+    let expired = ("root", CA, expired_dates(), "certificate has expired");
+    for (issuer, extensions, options, reason) in INTERMEDIATES.into_iter().chain([expired]) {
         certify(&fixture, "issuing", issuer, extensions, options);
         sign(&fixture, "issuing", "");
         let chain = if issuer == "last" { "issuing last root" } else { "issuing root" };

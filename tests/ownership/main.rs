@@ -15,6 +15,7 @@ use protocol::message::{Call, OperationId, Response, Round};
 use protocol::session::Login;
 use protocol::user::{ListUsers, UserType};
 use protocol::{Operation, Refusal, Request, Secret};
+use testutils::openssl::expired_dates;
 use testutils::test_keys::{pem_key, rsa_key};
 use wire::link::{Address, Link};
 use wire::verifier::{Trust, client_config};
@@ -26,7 +27,7 @@ const CONFIG: &str = "D/cloudhsm_mgmt_util.cfg";
 fn the_owner_signs_the_csr_as_in_the_guide() {
     let fixture = Fixture::with_csr(2);
     let csr = fixture.owner_file("ClusterCsr.csr");
-    let request = fixture.openssl(&format!("req -in {csr} -verify -noout -subject -text"));
+    let request = fixture.openssl(&format!("req -in {csr} -verify -noout -subject -nameopt oneline -text"));
     let subject = "subject=C = US, ST = CA, O = Cavium, OU = N3FIPS, L = SanJose, \
                    CN = \"HSM:";
     let (_, unit) = request.split_once(subject).expect(&request);
@@ -257,7 +258,7 @@ fn create_unsuitable_files(fixture: &Fixture) {
         fixture.write(&format!("{name}.key"), &rsa_key(name));
     }
     sign(&csr, "customerCA", "-days 3652", "good.crt");
-    sign(&csr, "customerCA", "-days -1", "expired.crt");
+    sign(&csr, "customerCA", expired_dates(), "expired.crt");
     sign(&csr, "customerCA", "-days 3652 -sha1", "sha1.crt");
     fixture.openssl("req -new -key other.key -subj /CN=HSM:other -out other.csr");
     sign("other.csr", "customerCA", "-days 3652", "other_key.crt");
@@ -273,7 +274,10 @@ fn create_unsuitable_files(fixture: &Fixture) {
     create_ca("ec", &k256, subject, "-days 3652");
     create_ca("no_ca", &rsa_key("no_ca"), subject, "-days 3652 -addext basicConstraints=CA:FALSE");
     fixture.openssl(&format!("req -new -key expired.key -subj {subject} -out ca.csr"));
-    fixture.openssl("x509 -req -in ca.csr -signkey expired.key -days -1 -extfile ca.ext -out expired_ca.crt");
+    let dates = expired_dates();
+    fixture.openssl(&format!(
+        "x509 -req -in ca.csr -key expired.key {dates} -extfile ca.ext -out expired_ca.crt"
+    ));
     fixture.write("garbage", "garbage\n");
     let [good, ca] =
         ["good.crt", "customerCA.crt"].map(|name| fs::read_to_string(fixture.path(name)).unwrap());

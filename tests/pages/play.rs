@@ -48,7 +48,7 @@ const LEAVES_NO_STATE: &str = r#"
 
 /// A page whose commands contain this text needs this tool of tests/tools.txt.
 const TOOLS: &[(&str, &str)] = &[
-    ("aws cloudhsmv2", "aws"),
+    ("cloudhsmv2 ", "aws"),
     ("curl ", "curl"),
     ("-engine ", "engine"),
     ("expect ", "expect"),

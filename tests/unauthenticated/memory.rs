@@ -3,11 +3,10 @@
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::os::unix::process::CommandExt;
-use std::process::Command;
 
 use rustix::process::geteuid;
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Process, hsmd, program_path, run, utf8};
+use testutils::process::{Process, hsmd, inspectable_hsmd, utf8};
 use testutils::tools::skip;
 
 const PASSWORDS: [&str; 4] = [CO_PASSWORD, "canaryalice1", "canarybob2", "canarywrong3"];
@@ -20,16 +19,8 @@ const UNREADABLE: &str = "this system does not allow reading a child's memory";
 #[test]
 fn the_daemon_keeps_no_password_after_a_session() {
     let cluster = Cluster::activated(1);
-    // Reading a process that is not dumpable takes a capability. Root has it, and any user has it in a user namespace
-    // of their own.
-    let mut command = Command::new(if geteuid().is_root() { "env" } else { "unshare" });
-    if !geteuid().is_root() {
-        if run(Command::new("unshare").args(["--map-root-user", "true"]), "").code != Some(0) {
-            return skip("user namespaces are not allowed");
-        }
-        command.arg("--map-root-user");
-    }
-    let daemon = Process::start(command.arg(program_path("hsmd")).arg("run").arg(cluster.path("")));
+    let Some(mut command) = inspectable_hsmd(&["run", utf8(&cluster.path(""))]) else { return };
+    let daemon = Process::start(&mut command);
     daemon.wait_for_log("ready");
     cluster
         .play(&format!(

@@ -76,13 +76,19 @@ fn a_directory_is_refused() {
 #[test]
 fn an_unwritable_directory_is_reported() {
     let files = Files::new();
-    fs::set_permissions(files.dir(), fs::Permissions::from_mode(0o555)).unwrap();
+    // A file that may be written would be overwritten in place.
+    for (path, mode) in [(files.client.as_path(), 0o444), (&files.console, 0o444), (files.dir(), 0o555)] {
+        fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
+    }
     let copy = tempfile::tempdir().unwrap();
     let before = files.snapshot();
     let mut command = unprivileged(copy.path());
     command.args(["-a", "10.7.7.7", "--client-config", utf8(&files.client)]);
     command.args(["--cmu-config", utf8(&files.console)]);
-    let error = run(&mut command, "").with_code(1);
+    let error = run(&mut command, "");
+    // Otherwise only root could remove the directory.
+    fs::set_permissions(files.dir(), fs::Permissions::from_mode(0o755)).unwrap();
+    let error = error.with_code(1);
     assert_eq!(error.stdout, "");
     let reason = format!("configure: {}: cannot be replaced: Permission denied", files.client.display());
     assert!(error.stderr.starts_with(&reason), "{}", error.stderr);

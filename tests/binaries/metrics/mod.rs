@@ -8,7 +8,7 @@ use std::time::Duration;
 use exposition::Page;
 use serde_json::json;
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users, unused_net};
-use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
+use testutils::process::{Process, hsmd, inspectable_hsmd, kmu, run, utf8, wait_until};
 
 mod exposition;
 
@@ -21,10 +21,12 @@ pub(crate) struct Reply {
 #[test]
 fn the_endpoint_listens_only_if_requested() {
     let cluster = Cluster::new(2);
-    let daemon = cluster.run();
-    assert_eq!(listeners(&daemon), 2);
-    drop(daemon);
-    assert_eq!(listeners(&with_metrics(&cluster)), 3);
+    for (options, count) in [(&[][..], 2), (&["--metrics", &endpoint(&cluster)], 3)] {
+        let Some(mut command) = inspectable_hsmd(&["run", utf8(&cluster.path(""))]) else { return };
+        let daemon = Process::start(command.args(options));
+        daemon.wait_for_log("ready");
+        assert_eq!(listeners(&daemon), count);
+    }
 }
 
 #[test]

@@ -6,6 +6,7 @@
 pub mod bulk_keys;
 pub mod cluster;
 pub mod older_hsm;
+pub mod openssl;
 pub mod process;
 pub mod raw_client;
 pub mod servers;

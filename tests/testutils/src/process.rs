@@ -10,6 +10,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use crate::tools::skip;
+
 pub const PROMPT: &str = "aws-cloudhsm>";
 
 /// A running program, driven over pipes. It is killed when dropped.
@@ -39,6 +41,23 @@ struct Capture {
 
 pub fn hsmd(arguments: &[&str]) -> Command {
     program("hsmd", arguments)
+}
+
+/// Returns `hsmd` such that the test may read its files in `/proc`, or skips the test.
+///
+/// The daemon is not dumpable, so that takes a capability. Root has it, and any user has it in a user namespace of their
+/// own.
+pub fn inspectable_hsmd(arguments: &[&str]) -> Option<Command> {
+    if rustix::process::geteuid().is_root() {
+        return Some(hsmd(arguments));
+    }
+    if run(Command::new("unshare").args(["--map-root-user", "true"]), "").code != Some(0) {
+        skip("user namespaces are not allowed");
+        return None;
+    }
+    let mut command = Command::new("unshare");
+    command.arg("--map-root-user").arg(program_path("hsmd")).args(arguments);
+    Some(command)
 }
 
 pub fn console(arguments: &[&str]) -> Command {

@@ -1,0 +1,27 @@
+//! Arguments of `openssl` that differ between its releases.
+
+use std::process::Command;
+
+use crate::process::run;
+
+/// Returns the command that signs a request as X.509 version 1, which `x509 -req` no longer does since OpenSSL 3.2.
+///
+/// It takes `-key` for a root, and otherwise `-CA` and `-CAkey`.
+pub fn sign_as_version_1() -> &'static str {
+    // The default configuration would add extensions.
+    if has_option("req", "-x509v1") { "req -x509v1 -config /dev/null" } else { "req -x509 -config /dev/null" }
+}
+
+/// Returns the options by which `x509` makes an expired certificate. OpenSSL 3.5 refuses a negative number of days.
+pub fn expired_dates() -> &'static str {
+    if has_option("x509", "-not_after") {
+        "-not_before 20200101000000Z -not_after 20210101000000Z"
+    } else {
+        "-days -1"
+    }
+}
+
+fn has_option(command: &str, option: &str) -> bool {
+    let help = run(Command::new("openssl").args([command, "-help"]), "");
+    (help.stdout + &help.stderr).contains(option)
+}
