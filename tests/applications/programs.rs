@@ -147,7 +147,10 @@ fn two_workers_of_nginx_serve_a_key_of_the_hsms() {
         }} }}"
     );
     fs::write(fixture.path("nginx.conf"), config).unwrap();
-    let server = Process::start(&mut fixture.command("nginx", &["-c", utf8(&fixture.path("nginx.conf"))]));
+    let mut nginx = fixture.command("nginx", &["-c", utf8(&fixture.path("nginx.conf"))]);
+    let server = Process::start(
+        nginx.env("OPENSSL_CONF", concat!(env!("CARGO_MANIFEST_DIR"), "/examples/libp11.cnf")),
+    );
     wait_until(|| Path::new(&fixture.path("pid")).exists());
     let url = format!("https://localhost:{port}/");
     for _ in 0..10 {

@@ -37,11 +37,16 @@ const NOT_RUN: [&str; 11] = [
 ];
 
 /// Text of the pages, and what it stands for here.
-const ADAPTATIONS: [(&str, &str); 2] = [
+const ADAPTATIONS: [(&str, &str); 3] = [
     // The library under test.
     ("target/release/lib", "target/debug/lib"),
     // A bundle has gained files.
     ("cloudhsm-cli.cfg\ncloudhsm-pkcs11.cfg\n", "cloudhsm-cli.cfg\n…\ncloudhsm-pkcs11.cfg\n"),
+    // Newer releases of libp11 need this with any token.
+    (
+        "nginx -e /tmp/web/",
+        concat!("OPENSSL_CONF=", env!("CARGO_MANIFEST_DIR"), "/examples/libp11.cnf nginx -e /tmp/web/"),
+    ),
 ];
 
 /// Runs the examples that no page does.

@@ -29,7 +29,8 @@ fn commands(cluster: &Cluster) -> Vec<String> {
 /// Runs a script in a shell with job control.
 fn shell(script: &str) -> Session {
     assert_installed("bash");
-    Session::start(&["bash", "-m", "-c", script].map(str::to_owned), "xterm")
+    // On a terminal, cargo-nextest passes on an ignored SIGTTOU, which would stop no job.
+    Session::start(&["env", "--default-signal", "bash", "-m", "-c", script].map(str::to_owned), "xterm")
 }
 
 #[test]

@@ -44,7 +44,8 @@ for filter in "${intact[@]}"; do
     saved issuing.crt root.crt >chain.crt
     expect 0 '!warning' "initialize chain.crt # $filter"
     saved "$ca" >ca.crt
-    for client in "${clients[@]}"; do expect 0 '!warning' "$client # $filter"; done
+    # pkcs11-tool has warnings of its own, about attributes.
+    for client in "${clients[@]}"; do expect 0 '!ca\.crt' "$client # $filter"; done
     saved root.crt "$rsa" >key.pem
     expect 0 '!warning' "kmu importPrivateKey -f key.pem -l imported -w 6 # $filter"
     expect 0 '!warning' "cloudhsm_mgmt_util sign --key key.pem token # $filter"
