@@ -43,10 +43,7 @@ const ADAPTATIONS: [(&str, &str); 3] = [
     // A bundle has gained files.
     ("cloudhsm-cli.cfg\ncloudhsm-pkcs11.cfg\n", "cloudhsm-cli.cfg\n…\ncloudhsm-pkcs11.cfg\n"),
     // Newer releases of libp11 need this with any token.
-    (
-        "nginx -e /tmp/web/",
-        concat!("OPENSSL_CONF=", env!("CARGO_MANIFEST_DIR"), "/examples/libp11.cnf nginx -e /tmp/web/"),
-    ),
+    ("nginx -e /tmp/web/", "OPENSSL_CONF=$CHECKOUT/examples/libp11.cnf nginx -e /tmp/web/"),
 ];
 
 /// Runs the examples that no page does.
@@ -63,7 +60,7 @@ CLOUDHSM_CONFIG_FILENAME=/tmp/new/cloudhsm-pkcs11.cfg ADMIN_PASSWORD=officer123 
 kill %1
 wait
 rm -r /tmp/new
-PYTHONPATH=$PLUGIN python3 -m pytest -p pytest_cloudhsm examples/pytest
+PYTHONPATH=$CHECKOUT/packaging/python python3 -m pytest -p pytest_cloudhsm examples/pytest
 ```"#;
 
 #[test]
@@ -85,8 +82,7 @@ fn the_manual_of_c224223_works() {
 #[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
-    let examples = EXAMPLES.replace("$PLUGIN", concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/python"));
-    play_all(root.path(), &[Page::parse("examples".to_owned(), examples)], 63, 2);
+    play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 63, 2);
 }
 
 fn unpack(release: &str) -> TempDir {

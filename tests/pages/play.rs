@@ -176,8 +176,14 @@ fn run(script: &str, root: &Path) -> String {
     // A leftover daemon would hold the output open and hang the test. `kill %1` needs job control.
     let script =
         format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\nbegan_in=$PWD\n{FUNCTIONS}{script}");
-    let ran =
-        Command::new("bash").args(["-emc", &script]).env("PATH", path).current_dir(root).output().unwrap();
+    let ran = Command::new("bash")
+        .args(["-emc", &script])
+        .env("PATH", path)
+        // Not part of the script, where the sandbox would rewrite a checkout under /tmp.
+        .env("CHECKOUT", env!("CARGO_MANIFEST_DIR"))
+        .current_dir(root)
+        .output()
+        .unwrap();
     let stdout = String::from_utf8(ran.stdout).unwrap();
     let stderr = String::from_utf8(ran.stderr).unwrap();
     assert!(ran.status.success(), "{script}\n{stdout}{stderr}");
