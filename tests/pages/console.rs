@@ -16,6 +16,8 @@ start() {
     local name=$1
     shift
     mkfifo "$talk/$name"
+    # The job would create this only after the FIFO has opened, when the first poll may already look for it.
+    : > "$talk/$name.out"
     "$@" < "$talk/$name" > "$talk/$name.out" &
     session[$name]=$! shown[$name]=0
     exec {input[$name]}> "$talk/$name"
