@@ -33,6 +33,7 @@ use hsmd::provisioning::backup::Backup;
 pub(crate) use directive::{Directive, directive};
 pub use error::TestbedError;
 pub(crate) use file::{ShownFile, is_encoded};
+#[cfg(feature = "service")]
 pub(crate) use help::FAULTS;
 pub(crate) use options::SessionArguments;
 pub use options::SessionOptions;
