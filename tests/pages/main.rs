@@ -28,6 +28,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("export PATH=\"/opt/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
     ("tests/run", "runs this test"),
     (".ci/run", "runs this test"),
+    (".ci/run quick", "runs this test"),
     ("cargo test --test transcripts -- create_user", "a test"),
     ("cargo test --test soak", "a test"),
     ("cargo test --release --test soak -- --seconds 600 --seed 7", "takes minutes"),

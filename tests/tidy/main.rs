@@ -7,6 +7,7 @@ mod front_ends;
 mod guarantees;
 mod layers;
 mod paths;
+mod test_programs;
 mod vocabulary;
 
 use std::fs;
