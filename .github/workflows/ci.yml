@@ -11,8 +11,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: taiki-e/install-action@v2
         with:
-          tool: cargo-nextest,cargo-deny@0.20.2
-      - uses: mamba-org/setup-micromamba@v2
+          tool: cargo-nextest
+      - name: Install micromamba, with which the scripts install cargo-deny and the Java formatter
+        uses: mamba-org/setup-micromamba@v3
       - name: Allow the user namespaces that some tests need
         run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
