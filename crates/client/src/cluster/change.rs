@@ -183,7 +183,7 @@ impl Cluster {
         let results = self.commit_reserved(&servers, request).await;
         self.wait_policy = wait_policy;
         // The commits were sent concurrently, so `Stop` can no longer prevent any of them. Even after an interrupt, the
-        // operator must learn which servers have outcome.
+        // operator must learn the outcome on each server.
         for (number, result) in servers.into_iter().zip(results) {
             match self.retry_while_chosen::<O, Execute>(number, result, request, supervisor).await {
                 Ok(reply) => {

@@ -137,7 +137,7 @@ impl HashCost {
 }
 
 impl Default for HashCost {
-    /// Returns oWASP's recommendation for Argon2id.
+    /// Returns OWASP's recommendation for Argon2id.
     fn default() -> Self {
         Self { memory_kib: 19 * 1024, iterations: 2, parallelism: 1 }
     }
