@@ -26,6 +26,8 @@ use tokio::runtime::{Builder, Runtime};
 
 use client::cluster::{Dial, OpenOutcome, Owner};
 use files::config::{Config, ServerConfig};
+use hsm::ChosenNumbers;
+use hsmd::engine::Numbering;
 use hsmd::faults::{self, FaultSpec, InjectError, Injector};
 use hsmd::provisioning::init::{self, InitError, Names, NewCluster};
 use hsmd::provisioning::pki::CaChoice;
@@ -137,8 +139,12 @@ impl DevCluster {
         for hsm in hsm_directories(directory)? {
             sharing::make_private(&hsm).map_err(failed)?;
         }
+        // Like a fault, a number that nothing has taken ends with the program that runs the HSMs.
+        let numbering = Numbering::in_directory(directory);
+        numbering.update_if_used(ChosenNumbers::clear_waiting).map_err(failed)?;
         // Reuse the previous ports if they are free, so that the clients of a killed program can reconnect.
         let mut dev = Self::run(directory, nodes, &sockets, Durability::Durable)?;
+        dev.set_numbering(&numbering);
         dev.announce(directory)?;
         if let Role::Host(_, shared) = &mut dev.role {
             *shared = Some(directory.to_owned());
@@ -193,6 +199,14 @@ impl DevCluster {
                 running.iter().map(|hsm| Injector::of(hsm, runtime.handle())).collect()
             }
             Role::Client(_, injectors) => injectors.clone(),
+        }
+    }
+
+    /// Makes the HSMs that this program runs take the numbers of `#! next`.
+    pub(crate) fn set_numbering(&self, numbering: &Numbering) {
+        let Role::Host(hsms, _) = &self.role else { return };
+        for engine in hsms.running.iter().filter_map(RunningHsm::engine) {
+            engine.set_numbering(numbering);
         }
     }
 

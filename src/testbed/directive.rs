@@ -1,9 +1,10 @@
 //! The lines of scripts and transcripts that begin with `#!`.
 
-use super::{SessionArguments, Site, TestbedError};
+use super::{SessionArguments, Site, TestbedError, Unused, next};
 use crate::console::entered;
 use crate::dev::TypeArguments;
 use crate::shell::{Tool, masked};
+use hsm::Choice;
 use hsmd::faults::FaultSpec;
 
 /// An instruction for the testbed.
@@ -26,12 +27,14 @@ pub(crate) enum Directive<'a> {
     Clone(u32),
     /// `tool key_mgmt_util`, `tool key_mgmt_util on clone`
     Tool(Tool, Option<Site>),
+    /// `next key 262176 262177`, `next user 9`
+    Next(Vec<Choice>),
     /// `help`
     Help,
 }
 
 /// The keyword and the syntax of each directive.
-pub(super) const FORMS: [(&str, &str); 10] = [
+pub(super) const FORMS: [(&str, &str); 11] = [
     ("server", "server N FAULT; `#! help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),
     ("setup", "setup COMMAND"),
@@ -39,10 +42,16 @@ pub(super) const FORMS: [(&str, &str); 10] = [
     ("options", "options OPTION…, such as --timeout 2 --allow-unreachable"),
     ("cluster", "cluster N [hsm1.medium | hsm2m.medium FIPS | hsm2m.medium NON_FIPS]"),
     ("clone", "clone N"),
+    (NEXT, NEXT_FORM),
     ("file", "file PATH"),
     ("sign", "sign --officer NAME | --key FILE [OPTIONS] FILE"),
     ("tool", "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]"),
 ];
+
+/// The keyword that is also an everyday word. Only an exact `#! next key` or `#! next user` is a directive.
+const NEXT: &str = "next";
+
+const NEXT_FORM: &str = "next key HANDLE… | next user ID…; each is decimal or 0x…, and at most 4294967295";
 
 /// The directive that lists the others. It has no form, so that a comment which resembles it is never an error.
 pub(super) const HELP: &str = "help";
@@ -64,7 +73,7 @@ fn intended_form(text: &str) -> Option<&'static str> {
     let word = text.split_whitespace().next()?.to_ascii_lowercase();
     let word = word.trim_end_matches(|character: char| character.is_ascii_digit());
     let is_near = |name: &str| word.len() <= name.len() + 1 && strsim::damerau_levenshtein(word, name) <= 1;
-    FORMS.into_iter().find(|(name, _)| is_near(name)).map(|(_, form)| form)
+    FORMS.into_iter().find(|(name, _)| *name != NEXT && is_near(name)).map(|(_, form)| form)
 }
 
 impl<'a> Directive<'a> {
@@ -82,7 +91,23 @@ impl<'a> Directive<'a> {
         Directive::in_line(line).is_some_and(|directive| directive.begins_session())
     }
 
+    /// Returns what [`Testbed::unused`](super::Testbed::unused) lists of this directive until it has had its effect.
+    pub(crate) fn into_unused(self) -> Vec<Unused> {
+        if let Self::Fault(fault) = self {
+            vec![Unused::Fault(fault)]
+        } else if let Self::Next(choices) = self {
+            choices.into_iter().map(Unused::Number).collect()
+        } else {
+            Vec::new()
+        }
+    }
+
     pub(crate) fn parse(text: &'a str) -> Result<Self, TestbedError> {
+        if let [NEXT, words @ ..] = text.split_whitespace().collect::<Vec<_>>().as_slice()
+            && matches!(words, ["key" | "user", ..])
+        {
+            return next::parse(words).map(Self::Next).ok_or(TestbedError::Malformed(NEXT_FORM));
+        }
         let error = || intended_form(text).map_or(TestbedError::NoDirective, TestbedError::Malformed);
         Self::parse_words(text).ok_or_else(error)
     }

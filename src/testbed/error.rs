@@ -3,6 +3,7 @@
 use std::io;
 
 use crate::dev::DevError;
+use hsm::ChoiceError;
 use hsmd::faults::InjectError;
 
 /// An error from preparing a test cluster or running a directive.
@@ -14,6 +15,8 @@ pub enum TestbedError {
     Dev(#[from] DevError),
     #[error(transparent)]
     Fault(#[from] InjectError),
+    #[error(transparent)]
+    Choice(#[from] ChoiceError),
     #[error("{}", files::os_error_text(.0))]
     Io(#[from] io::Error),
     #[error(transparent)]

@@ -1,9 +1,10 @@
-//! The faults of a test, and whether they fired.
+//! The faults of a test, and whether they and its chosen numbers had an effect.
 
-use std::process;
+use std::{fmt, process};
 
 use super::{Testbed, TestbedError};
 use crate::shell::Tool;
+use hsm::Choice;
 use hsmd::faults::{self, FaultId, FaultKind, FaultSpec, Injector};
 
 /// An injected fault, which fires only if a request or a connection triggers it.
@@ -14,7 +15,40 @@ pub(super) struct InjectedFault {
     servers: usize,
 }
 
+/// The part of a directive that has had no effect so far. `Display` prints it as the text after `#!`.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Unused {
+    /// A fault that no request or connection has met.
+    Fault(FaultSpec),
+    /// A number that no key or user has taken.
+    Number(Choice),
+}
+
+impl Unused {
+    pub(crate) fn reason(&self) -> &'static str {
+        match self {
+            Self::Fault(_) => "never fired",
+            Self::Number(_) => "never taken",
+        }
+    }
+}
+
+impl fmt::Display for Unused {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Fault(fault) => fault.fmt(f),
+            Self::Number(choice) => choice.fmt(f),
+        }
+    }
+}
+
 impl Testbed {
+    /// Returns the faults that have not fired, and the numbers that nothing has taken.
+    pub(crate) fn unused(&self) -> Vec<Unused> {
+        let numbers = self.untaken().into_iter().map(Unused::Number);
+        self.unfired().into_iter().map(Unused::Fault).chain(numbers).collect()
+    }
+
     /// Returns the faults that no request or connection has met.
     #[must_use]
     pub fn unfired(&self) -> Vec<FaultSpec> {

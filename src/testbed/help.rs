@@ -67,6 +67,7 @@ pub(super) fn complete(text: &str, servers: usize) -> Completion {
         [] => FORMS.iter().map(|(keyword, _)| *keyword).chain([HELP]).map(str::to_owned).collect(),
         ["server"] => (0..servers).map(|number| number.to_string()).chain(["all".to_owned()]).collect(),
         ["server", _, words @ ..] => next_words(faults(), words),
+        ["next"] => ["key", "user"].into_iter().map(str::to_owned).collect(),
         ["clock", ..] => next_words(faults(), &typed),
         ["tool", words @ ..] => {
             let sites = |tool: Tool| format!("{} on original|clone", tool.name());

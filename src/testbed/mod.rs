@@ -6,6 +6,7 @@ mod error;
 mod faults;
 mod file;
 mod help;
+mod next;
 mod options;
 mod origins;
 mod piped;
@@ -25,13 +26,14 @@ use crate::dev::{DevCluster, DevError, TypeArguments, temporary_directory};
 use crate::shell::Tool;
 use client::cluster::Dial;
 use files::Protection;
-use hsm::Hsm;
-use hsmd::engine::Violations;
+use hsm::{Choice, Hsm};
+use hsmd::engine::{Numbering, Violations};
 use hsmd::faults::{CLONE_DIRECTORY, Injector};
 use hsmd::provisioning::backup::Backup;
 
 pub(crate) use directive::{Directive, directive};
 pub use error::TestbedError;
+pub(crate) use faults::Unused;
 pub(crate) use file::{ShownFile, is_encoded};
 #[cfg(feature = "service")]
 pub(crate) use help::FAULTS;
@@ -54,6 +56,10 @@ pub struct Testbed {
     /// One injector for each server, the clone's last. Empty if the HSMs do not support directives.
     injectors: RefCell<Vec<Injector>>,
     injected: RefCell<Vec<faults::InjectedFault>>,
+    /// The numbers of the `#! next` directives so far.
+    chosen: RefCell<Vec<Choice>>,
+    /// The list of chosen numbers for a cluster without a directory.
+    private_numbering: Numbering,
     /// The cluster's directory, if it has one.
     directory: Option<PathBuf>,
     /// The backup from which a cluster without a directory is cloned.
@@ -85,6 +91,8 @@ impl Testbed {
             clone: OnceCell::new(),
             injectors: RefCell::default(),
             injected: RefCell::default(),
+            chosen: RefCell::default(),
+            private_numbering: Numbering::default(),
             directory: None,
             template: RefCell::default(),
             violations: None,
@@ -143,6 +151,7 @@ impl Testbed {
             Directive::Help => self.require_directives().map(|()| crate::console::report(&help::page())),
             Directive::Setup(line) => self.set_up_line(line),
             Directive::Fault(fault) => self.inject(&fault),
+            Directive::Next(choices) => self.choose(&choices),
             Directive::Sign(line) => self.sign(line).map(drop),
         }
     }
@@ -190,6 +199,7 @@ impl Testbed {
         let clone = self
             .with_backup(|backup| DevCluster::start_clone(backup, nodes, &parent.join(CLONE_DIRECTORY)))??;
         self.violations.iter().for_each(|violations| clone.serve_programs(violations));
+        clone.set_numbering(&self.numbering());
         self.injectors.borrow_mut().extend(clone.injectors());
         self.clone.get_or_init(|| clone);
         if let Some(kept) = self.directory.as_ref().filter(|_| self.dev.is_some() && self.home.is_none()) {

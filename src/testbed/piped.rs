@@ -169,8 +169,8 @@ impl Piped {
     /// Stops the testbed as [`Testbed::stop`] does.
     pub fn stop(self, gives_up: impl Fn() -> bool) {
         if let Some(listener) = Rc::into_inner(self.0) {
-            for fault in listener.testbed.unfired() {
-                console::report(&format!("{}: warning: never fired: {fault}", listener.own.name()));
+            for unused in listener.testbed.unused() {
+                console::report(&format!("{}: warning: {}: {unused}", listener.own.name(), unused.reason()));
             }
             listener.testbed.stop(gives_up);
         }
@@ -240,6 +240,7 @@ impl Listener {
             | Directive::File(_)
             | Directive::Help
             | Directive::Cluster(..)
+            | Directive::Next(_)
             | Directive::Setup(_)
             | Directive::Sign(_)
             | Directive::SetupFile(_) => self.testbed.run_directive(text).map(|()| None),

@@ -223,6 +223,7 @@ impl Testbed {
                 testbed.home = home;
             }
         }
+        dev.set_numbering(&testbed.numbering());
         testbed.dev = Some(dev);
         Ok(testbed)
     }

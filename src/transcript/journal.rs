@@ -8,8 +8,7 @@ use super::line::{directive, redacted};
 use super::{Stage, UnplayedLine, UnplayedReason};
 use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::shell::{self, Event, OnError, SessionStatus, Shell, masked};
-use crate::testbed::{Directive, Origins, ShownFile, Testbed};
-use hsmd::faults::FaultSpec;
+use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused};
 
 /// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
 #[derive(Clone, Default)]
@@ -22,10 +21,10 @@ pub(super) struct Log {
     /// The output since the last entry.
     pub(super) printed: String,
     pub(super) unplayed: Vec<UnplayedLine>,
-    /// Each injected fault, with its line number.
-    pub(super) faults: Vec<(usize, FaultSpec)>,
-    /// The faults that had not fired when the last session ended.
-    pub(super) unfired: Option<Vec<FaultSpec>>,
+    /// Each injected fault and chosen number, with its line number.
+    pub(super) faults: Vec<(usize, Unused)>,
+    /// The faults that had not fired, and the numbers that were not taken, when the last session ended.
+    pub(super) unfired: Option<Vec<Unused>>,
     /// The error of the first directive that failed.
     pub(super) error: Rc<RefCell<Option<String>>>,
     /// The whole session as a terminal would show it.
@@ -75,7 +74,7 @@ impl Journal {
                 self.log().end_command(result);
             }
             // Collect these now: disconnecting would trigger a fault that waits for the next request.
-            Event::Ending => self.log().unfired = Some(testbed.unfired()),
+            Event::Ending => self.log().unfired = Some(testbed.unused()),
         });
         self.log().has_stopped |= on_error == OnError::Stop && status != SessionStatus::AllDone;
     }
@@ -125,8 +124,8 @@ impl Journal {
         let Some(text) = directive(line) else { return };
         match Directive::parse(text) {
             Ok(Directive::File(path)) => return self.log().show_file(number, &stage.typed(path)),
-            Ok(Directive::Fault(fault)) => self.log().faults.push((number, fault)),
-            Ok(_) | Err(_) => {}
+            Ok(other) => self.log().faults.extend(other.into_unused().into_iter().map(|it| (number, it))),
+            Err(_) => {}
         }
         let tracer = self.log().origins.tracer();
         let directed = stage.direct(text);

@@ -11,7 +11,7 @@ use super::part::Strictness;
 use super::wildcards::Wildcards;
 use super::{line, saved_outcome};
 use crate::outcome::{CommandResult, Outcome, Unstable};
-use hsmd::faults::FaultSpec;
+use crate::testbed::Unused;
 
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
@@ -50,6 +50,8 @@ pub enum UnplayedReason {
     NoPrompt,
     /// No request or connection triggered the line's fault.
     NeverFired,
+    /// No new key or user took a number of the line's `#! next`.
+    NeverTaken,
 }
 
 /// A command that failed.
@@ -87,6 +89,7 @@ impl fmt::Display for UnplayedReason {
             Self::NotPlayed => "not played",
             Self::NoPrompt => "not played, as it lacks its prompt",
             Self::NeverFired => "never fired",
+            Self::NeverTaken => "never taken",
         })
     }
 }
@@ -220,12 +223,16 @@ fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
 }
 
 fn never_fired(log: &Log) -> Vec<UnplayedLine> {
-    let mut faults: Vec<&(usize, FaultSpec)> = log.faults.iter().collect();
-    let locate = |fault: &FaultSpec| {
+    let mut faults: Vec<&(usize, Unused)> = log.faults.iter().collect();
+    let locate = |fault: &Unused| {
         let at = faults.iter().rposition(|(_, injected)| injected == fault);
         // A fault of the set-up file has no line here.
         let number = at.map_or(1, |at| faults.remove(at).0);
-        UnplayedLine { number, reason: UnplayedReason::NeverFired, line: format!("#! {fault}") }
+        let reason = match fault {
+            Unused::Fault(_) => UnplayedReason::NeverFired,
+            Unused::Number(_) => UnplayedReason::NeverTaken,
+        };
+        UnplayedLine { number, reason, line: format!("#! {fault}") }
     };
     log.unfired.iter().flatten().map(locate).collect()
 }

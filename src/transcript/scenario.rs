@@ -180,7 +180,7 @@ pub(super) fn evaluate(
     testbed: &Testbed,
 ) -> Playback {
     let mut log = mem::take(&mut *journal.log());
-    log.unfired.get_or_insert_with(|| testbed.unfired());
+    log.unfired.get_or_insert_with(|| testbed.unused());
     let handles = if testbed.is_configured() { Handles::Unstable } else { Handles::Repeatable };
     Playback::evaluate(log, transcript, strictness, handles)
 }

@@ -38,6 +38,7 @@ mod metrics;
 mod misspelled_config;
 mod multicall;
 mod new_member;
+mod next_directive;
 mod notify;
 mod output_files;
 mod password_files;

@@ -3,10 +3,11 @@
 
 use super::idempotency::CommittedOperation;
 use super::{
-    AuditedCommand, Decision, Env, Event, Hsm, PasswordHash, SessionId, User, Verdict, Work, WorkOutput,
+    AuditedCommand, ChosenNumbers, Decision, Env, Event, Hsm, PasswordHash, SessionId, User, Verdict, Work,
+    WorkOutput,
 };
 use protocol::key::KeyHandle;
-use protocol::message::OperationId;
+use protocol::message::{OperationId, Round};
 use protocol::user::UserId;
 use protocol::{Effect, Operation, Refusal, Reply, Request, Visit};
 
@@ -21,6 +22,8 @@ pub(super) struct Context<'a> {
     pub(super) hsm: &'a Hsm,
     pub(super) caller: SessionId,
     pub(super) env: &'a Env<'a>,
+    /// The numbers that a test has chosen, if there are any.
+    pub(super) chosen: Option<&'a ChosenNumbers>,
 }
 
 /// The result of a rule.
@@ -55,9 +58,16 @@ pub(super) enum RuleError {
 }
 
 impl Context<'_> {
+    pub(super) fn decide_round(&self, request: &Request, round: Round) -> Decision {
+        match round {
+            Round::Rehearse => self.dry_run(request),
+            Round::Perform(id) => self.commit(id, request),
+        }
+    }
+
     /// Decides a request without changing anything. A refusal is still audited: it ends the command for the
     /// client, so no other record of the attempt would follow.
-    pub(super) fn dry_run(&self, request: &Request) -> Decision {
+    fn dry_run(&self, request: &Request) -> Decision {
         match self.evaluate(request) {
             Ok(accepted) => Decision::without_events(Verdict::Reply(accepted.reply)),
             Err(RuleError::Needs(work)) => Decision::without_events(Verdict::Needs(work)),
@@ -73,7 +83,7 @@ impl Context<'_> {
     }
 
     /// Decides a request, and returns the events that commit it.
-    pub(super) fn commit(&self, id: OperationId, request: &Request) -> Decision {
+    fn commit(&self, id: OperationId, request: &Request) -> Decision {
         if let Some(earlier) = self.hsm.committed.earlier(id, request) {
             return Decision::without_events(
                 earlier.map_or_else(Verdict::Refused, |earlier| self.replay(earlier)),

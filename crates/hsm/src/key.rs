@@ -289,7 +289,11 @@ impl Hsm {
     pub(super) fn insert_key(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
         self.tokens.remove_for_key(handle);
         self.lost_shares.forget(handle);
-        self.keys.mark_assigned(self.identity.node_id, handle);
+        match session {
+            // A restart replays this as `HandleAssigned`, which must have the same effect.
+            Some(_) => self.keys.mark_latest(self.identity.node_id, handle),
+            None => self.keys.mark_assigned(self.identity.node_id, handle),
+        }
         self.keys.insert(handle, key.clone(), session);
     }
 

@@ -12,7 +12,7 @@ use super::related_keys::RelatedKeys;
 use super::{Key, Material, SessionId};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetBy, Value};
-use protocol::key::{HANDLES_PER_NODE, KeyHandle, Sharing};
+use protocol::key::{KeyHandle, Sharing};
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
@@ -21,7 +21,7 @@ use protocol::user::UserId;
 #[serde(from = "StoredKeys")]
 pub(super) struct Keys {
     token: OrdMap<KeyHandle, Arc<Key>>,
-    next_index: NextIndex,
+    pub(super) next_index: NextIndex,
     /// The decisions that an older copy of a key must not undo, by fingerprint.
     marks: OrdMap<[u8; 32], KeyMark>,
     /// The session keys, which are not stored.
@@ -101,14 +101,6 @@ impl Keys {
             || self.session.values().any(|(_, key)| key.owner == user)
     }
 
-    /// Returns the next free handles of this node. A handle is reused only after all have been assigned once,
-    /// so that a client that missed a deletion does not mistake a new key for the old one.
-    pub(super) fn handles(&self, node_id: u32, count: usize) -> Result<Vec<KeyHandle>, Refusal> {
-        let free = self.next_index.handles(node_id).filter(|handle| self.get(*handle).is_err());
-        let handles: Vec<_> = free.take(count).collect();
-        if handles.len() == count { Ok(handles) } else { Err(Refusal::TooManyKeys) }
-    }
-
     pub(super) fn len(&self) -> usize {
         self.token.len().saturating_add(self.session.len())
     }
@@ -126,18 +118,6 @@ impl Keys {
             }
             Some(session) => drop(self.session.insert(handle, (session, Arc::new(key)))),
         }
-    }
-
-    /// Marks the handles up to this one as assigned, unless it is another node's, as a copy's may be.
-    pub(super) fn mark_assigned(&mut self, node_id: u32, handle: KeyHandle) {
-        if handle.0.checked_div(HANDLES_PER_NODE) == Some(node_id) {
-            self.next_index = self.next_index.after(handle, || self.handles(node_id, 1) == Ok(vec![handle]));
-        }
-    }
-
-    /// Marks a handle as the last one that this node has assigned.
-    pub(super) fn mark_latest(&mut self, handle: KeyHandle) {
-        self.next_index = self.next_index.after(handle, || true);
     }
 
     pub(super) fn remove(&mut self, handle: KeyHandle) {
@@ -260,11 +240,11 @@ impl Keys {
     }
 
     /// Moves the keys to another node. Some may be copies from an earlier node with that ID, so the next
-    /// handle comes after theirs.
-    pub(super) fn move_to(&mut self, node_id: u32) {
+    /// handle comes after theirs, and after those of `deleted` keys.
+    pub(super) fn move_to(&mut self, node_id: u32, deleted: impl Iterator<Item = KeyHandle>) {
         self.end_session(None);
         self.next_index = NextIndex::default();
-        for handle in self.token.keys().copied().collect::<Vec<_>>() {
+        for handle in self.token.keys().copied().chain(deleted).collect::<Vec<_>>() {
             self.mark_assigned(node_id, handle);
         }
     }

@@ -12,6 +12,7 @@ mod attribute;
 pub mod audit;
 mod audit_counts;
 mod certificate;
+mod chosen;
 mod cipher;
 mod compare;
 mod computation;
@@ -77,6 +78,7 @@ use protocol::{ClusterType, Refusal, Reply, Request};
 
 pub use audit_counts::{AuditCounts, CommandGroup};
 pub use certificate::{Certificates, OwnerCertificates};
+pub use chosen::{Choice, ChoiceError, ChosenNumbers};
 pub use compare::FingerprintCache;
 pub use computation::{Computation, ComputationOutput};
 pub use copied::{CopiedKey, CopiedObject, CopiedUser};
@@ -214,11 +216,7 @@ impl Hsm {
     /// Decides a request without changing the HSM.
     #[must_use]
     pub fn decide(&self, request: &Request, round: Round, caller: SessionId, env: &Env<'_>) -> Decision {
-        let context = Context { hsm: self, caller, env };
-        match round {
-            Round::Rehearse => context.dry_run(request),
-            Round::Perform(id) => context.commit(id, request),
-        }
+        Context { hsm: self, caller, env, chosen: None }.decide_round(request, round)
     }
 
     /// Applies events that are already durable, in order.
@@ -263,7 +261,7 @@ impl Hsm {
             Event::Tallied(tallied) => self.audit = tallied.to_record().head(),
             Event::KeyCreated { handle, key, session } => self.apply_creation(*handle, key, *session),
             Event::KeyDeleted(handle) => self.apply_deletion(*handle),
-            Event::HandleAssigned(handle) => self.keys.mark_latest(*handle),
+            Event::HandleAssigned(handle) => self.keys.mark_latest(self.identity.node_id, *handle),
             Event::ValueMarked(fingerprint) => self.mark_value(*fingerprint),
             Event::KeyTimestamped { handle, at } => self.apply_timestamp(*handle, *at),
             Event::KeyFenced(key) => self.fence(*key),
@@ -329,7 +327,7 @@ impl Hsm {
     #[must_use]
     pub fn clone_as(&self, identity: Identity) -> Self {
         let mut keys = self.keys.clone();
-        keys.move_to(identity.node_id);
+        keys.move_to(identity.node_id, self.tombstones.handles());
         Self {
             keys,
             identity,

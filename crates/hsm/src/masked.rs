@@ -133,7 +133,7 @@ impl Decide for InsertUser {
             .hsm
             .check_quorum_key_unique((user_type, found.ok().map(|(id, _)| id)), quorum_key.as_ref())?;
         let Ok((id, present)) = found else {
-            let id = context.hsm.free_user_id()?;
+            let id = context.new_user_id(user_type, &name)?;
             let user = User::new(user_type, UserName::parse(&name)?, password).with_quorum_key(quorum_key);
             return Ok(Accepted::new(InsertOutcome::Created(id), vec![Event::UserCreated { id, user }]));
         };
@@ -187,10 +187,7 @@ impl Context<'_> {
         }
         let handle = match place {
             HandleChoice::SameHandle => copied.handle,
-            HandleChoice::NewHandle => {
-                let free = self.hsm.keys.handles(self.hsm.identity.node_id, 1)?;
-                free.first().copied().ok_or(Refusal::TooManyKeys)?
-            }
+            HandleChoice::NewHandle => self.new_handles(1)?.pop().ok_or(Refusal::TooManyKeys)?,
         };
         let is_new = existing == OnConflict::Commit && self.hsm.keys.token(handle).is_err();
         if is_new && self.hsm.is_superseded(handle, &key) {

@@ -356,7 +356,7 @@ mod tests {
             owner: None,
         };
         let env = &Env { now: 0, members: &[], max_connections: 1, certificates, worked: None, keys: &[] };
-        match (SetMValue { service, m }).decide(&Context { hsm, caller: SessionId(1), env }) {
+        match (SetMValue { service, m }).decide(&Context { hsm, caller: SessionId(1), env, chosen: None }) {
             Ok(_) => Ok(()),
             Err(RuleError::Refused(refusal)) => Err(refusal),
             Err(_) => panic!("it needs no work"),

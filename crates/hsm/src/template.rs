@@ -57,7 +57,10 @@ impl Context<'_> {
     /// Like [`create`](Self::create), with a template for each key.
     pub(super) fn create_each(&self, new: Vec<(NewKey, Template)>) -> RuleResult<Vec<KeyHandle>> {
         let (owner, _) = self.user()?;
-        let handles = self.hsm.keys.handles(self.hsm.identity.node_id, new.len())?;
+        let handles = match new.as_slice() {
+            [(key, template)] if is_transport_key(key, template) => self.own_handles(1)?,
+            _ => self.new_handles(new.len())?,
+        };
         let created = |(handle, (new, template)): (&KeyHandle, (NewKey, Template))| Event::KeyCreated {
             handle: *handle,
             session: Some(self.caller).filter(|_| template.lifetime == Lifetime::Session),
@@ -91,6 +94,15 @@ impl Hsm {
         };
         if users.iter().all(is_other) { Ok(()) } else { Err(Refusal::InvalidInput) }
     }
+}
+
+/// Returns whether a key looks like the one that a client makes for itself to export another. No user sees that key,
+/// so it must not take a chosen handle.
+fn is_transport_key(key: &NewKey, template: &Template) -> bool {
+    let Attributes { wrap, decrypt, unwrap, encrypt, .. } = key.attributes;
+    let is_anonymous = template.label.is_empty() && template.id.is_empty();
+    let is_hidden = is_anonymous && template.lifetime == Lifetime::Session && !template.extractable;
+    is_hidden && wrap && decrypt && !unwrap && !encrypt
 }
 
 /// Applies a PKCS #11 template's flags to a new key, and converts the rest of it.

@@ -44,6 +44,14 @@ impl Tombstones {
         self.of_handle(handle).map(|(_, deletion)| deletion.at).max().unwrap_or_default()
     }
 
+    pub(super) fn has_handle(&self, handle: KeyHandle) -> bool {
+        self.of_handle(handle).next().is_some()
+    }
+
+    pub(super) fn handles(&self) -> impl Iterator<Item = KeyHandle> {
+        self.by_key.keys().map(|key| key.handle)
+    }
+
     fn get(&self, key: KeyRef) -> Option<u32> {
         self.deletion(key).map(|deletion| deletion.changes)
     }

@@ -115,7 +115,7 @@ impl Decide for CreateUser {
         if let Ok((_, user)) = context.hsm.find_user(self.user_type, &self.name) {
             return Err(already_exists_error(self, context, user));
         }
-        let id = context.hsm.free_user_id()?;
+        let id = context.new_user_id(self.user_type, &self.name)?;
         let new = self.second_factor.as_ref();
         let subject = (self.user_type, self.name.as_str());
         let quorum_key = context.new_second_factor(new, Purpose::CreateUser, subject)?;
@@ -218,7 +218,7 @@ impl Hsm {
 
     /// Returns the ID for the next user. IDs are never reused, because a client may still have an old list.
     pub(super) fn free_user_id(&self) -> Result<UserId, Refusal> {
-        if self.users.len() < MAX_USERS {
+        if self.users.len() < MAX_USERS && self.next_user < u32::MAX {
             Ok(UserId(self.next_user.max(1)))
         } else {
             Err(Refusal::TooManyUsers)

@@ -81,6 +81,9 @@ pub(super) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
     };
     let exit_code =
         supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::os_error_text(&error)));
+    for choice in testbed.untaken() {
+        report(&format!("hsmd: warning: never taken: {choice}"));
+    }
     drop(testbed);
     if matches!(kind.chosen(), Ok(None)) {
         client_report.print(&violations, scope);

@@ -94,7 +94,7 @@ impl<'s> Sessions<'s, '_> {
         if let Some(mut session) = session {
             self.testbed.resume_session(tool);
             let last = self.journal.run_commands(session.shell(), options.on_error);
-            self.journal.log().unfired = Some(self.testbed.unfired());
+            self.journal.log().unfired = Some(self.testbed.unused());
             if last == Some(Outcome::Quit) {
                 session.shell().say_goodbye();
             } else {

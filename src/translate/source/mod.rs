@@ -189,7 +189,7 @@ impl Source {
             Some(Directive::Tool(tool @ (Tool::Console | Tool::Keys), None)) => {
                 self.sessions.push(Session::new(tool, None));
             }
-            Some(Directive::Setup(_) | Directive::Clone(_)) if !has_begun() => {
+            Some(Directive::Setup(_) | Directive::Clone(_) | Directive::Next(_)) if !has_begun() => {
                 self.setup.extend([line, "\n"]);
             }
             Some(_) => self.mark(number, "this directive has no translation"),

@@ -164,6 +164,10 @@ impl Core {
         let hsm = batch.next.as_ref().unwrap_or(&self.hsm);
         let env = self.published.env(&self.members, &attempt);
         let mut decision = hsm.decide(&attempt.request, attempt.round, attempt.caller, &env);
+        // A change that waits for the store is decided again, and would take a second number.
+        if self.recovery.is_none() {
+            self.published.renumber(hsm, &attempt, &env, &mut decision);
+        }
         let timestamps = hsm.timestamps(&attempt.request, &decision, env.now);
         decision.events.extend(timestamps);
         self.published.count_violations(hsm, &attempt, &decision);

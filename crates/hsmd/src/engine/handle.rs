@@ -94,6 +94,16 @@ impl Engine {
         self.published.violations.get_or_init(|| Arc::clone(violations));
     }
 
+    /// Makes this an HSM of a test cluster, whose new keys and users take the chosen numbers. Only the first call has an
+    /// effect.
+    pub fn set_numbering(&self, numbering: &super::Numbering) {
+        self.published.numbering.get_or_init(|| numbering.clone());
+    }
+
+    pub(crate) fn has_numbering(&self) -> bool {
+        self.published.numbering.get().is_some()
+    }
+
     /// Opens a session for a client; `None` if the HSM is stopping.
     pub async fn open(&self, client: IpAddr) -> Option<SessionId> {
         let (sender, receiver) = oneshot::channel();

@@ -7,7 +7,7 @@
 //!
 //! [`worker`] does slow work on other threads: it hashes passwords, in the order of the `hash_queue`, and generates and
 //! uses keys. [`attester`] signs attestations. `reservations` order the changes of clients among each other, and
-//! against replication.
+//! against replication. The HSMs of a test cluster share a [`Numbering`].
 
 mod attempt;
 pub mod attester;
@@ -19,6 +19,7 @@ mod deferred;
 mod handle;
 pub mod hash_queue;
 mod job;
+mod numbering;
 mod published;
 pub(crate) mod reservations;
 mod shared_store;
@@ -30,5 +31,5 @@ pub mod worker;
 
 pub use attempt::Attempt;
 pub use handle::{Engine, TrustedClients};
-
+pub use numbering::Numbering;
 pub use violations::Violations;

@@ -9,9 +9,9 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::ArcSwap;
 use tokio::sync::Notify;
 
-use super::Violations;
 use super::attempt::Attempt;
 use super::clock::Clock;
+use super::{Numbering, Violations};
 use hsm::{Certificates, Decision, Env, Hsm, Verdict};
 use protocol::ClusterType;
 use protocol::device::Member;
@@ -28,6 +28,8 @@ pub(super) struct PublishedState {
     pub(super) clock: Clock,
     /// Set only if the counts are used, because counting can take a pass over all keys.
     pub(super) violations: OnceLock<Arc<Violations>>,
+    /// Set only on a test cluster.
+    pub(super) numbering: OnceLock<Numbering>,
     /// While the store is failed, only the core can decide the dry run of a change.
     pub(super) is_store_failed: AtomicBool,
     /// Signals that clients need a certificate.
@@ -49,6 +51,7 @@ impl PublishedState {
             certificates,
             clock,
             violations: OnceLock::new(),
+            numbering: OnceLock::new(),
             is_store_failed: AtomicBool::new(false),
             enforced: Notify::new(),
         }
@@ -93,6 +96,18 @@ impl PublishedState {
             self.count_violations(hsm, attempt, &decision);
             decision.verdict
         })
+    }
+
+    /// On a test cluster, repeats a decision that creates a key or a user, with the chosen numbers.
+    pub(super) fn renumber(&self, hsm: &Hsm, attempt: &Attempt, env: &Env<'_>, decision: &mut Decision) {
+        if let Some(numbering) = self.numbering.get()
+            && decision.may_assign_numbers()
+            && let Err(error) = numbering.update_if_used(|chosen| {
+                *decision = hsm.decide_with(chosen, &attempt.request, attempt.round, attempt.caller, env);
+            })
+        {
+            tracing::error!(%error, "the chosen handles and IDs are unavailable");
+        }
     }
 
     pub(super) fn cluster_type(&self) -> ClusterType {

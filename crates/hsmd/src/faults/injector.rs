@@ -16,6 +16,7 @@ use crate::serving::run::RunningHsm;
 use crate::serving::shared::Shared;
 use crate::storage::directory::{DirectoryError, hsm_directories};
 use files::os_error_text;
+use hsm::Choice;
 
 /// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
 pub const CLUSTER_VARIABLE: &str = "CLOUDHSM_CLUSTER_DIR";
@@ -116,6 +117,15 @@ impl Injector {
     /// Fails if the HSM does not respond.
     pub fn unfired(&self) -> Result<Vec<FaultId>, InjectError> {
         self.send(FaultRequest::Report)
+    }
+
+    /// Checks that the HSM could give a number to a new key or user.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it could not, is not part of a test cluster, or does not respond.
+    pub fn check_choice(&self, choice: Choice) -> Result<(), InjectError> {
+        self.send(FaultRequest::CheckChoice(choice)).map(drop)
     }
 
     /// Closes all connections, and returns once the HSM has ended their sessions.

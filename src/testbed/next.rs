@@ -1,0 +1,60 @@
+//! The `#! next key` and `#! next user` directives, which choose the numbers of new keys and users.
+
+use super::{Testbed, TestbedError};
+use hsm::{Choice, ChoiceError, ChosenNumbers};
+use hsmd::engine::Numbering;
+use protocol::key::KeyHandle;
+use protocol::user::UserId;
+
+/// Parses the words after `next`. Returns `None` unless they are `key` or `user`, and at least one number.
+pub(super) fn parse(words: &[&str]) -> Option<Vec<Choice>> {
+    let (choice, numbers): (fn(u32) -> Choice, _) = match words {
+        [_] => return None,
+        ["key", numbers @ ..] => (|number| Choice::Key(KeyHandle(number)), numbers),
+        ["user", numbers @ ..] => (|number| Choice::User(UserId(number)), numbers),
+        _ => return None,
+    };
+    numbers.iter().map(|word| number(word).map(choice)).collect()
+}
+
+fn number(word: &str) -> Option<u32> {
+    match word.strip_prefix("0x") {
+        Some(digits) => u32::from_str_radix(digits, 16).ok(),
+        None => word.parse().ok(),
+    }
+}
+
+impl Testbed {
+    /// Chooses all of these numbers, or none.
+    pub(super) fn choose(&self, choices: &[Choice]) -> Result<(), TestbedError> {
+        self.require_directives()?;
+        for hsm in self.injectors.borrow().iter() {
+            choices.iter().try_for_each(|choice| hsm.check_choice(*choice))?;
+        }
+        self.numbering().update(|chosen| add_all(chosen, choices))??;
+        self.chosen.borrow_mut().extend(choices);
+        Ok(())
+    }
+
+    /// Returns the numbers that this testbed has chosen, and nothing has taken.
+    pub(crate) fn untaken(&self) -> Vec<Choice> {
+        let mut untaken = self.chosen.borrow().clone();
+        if !untaken.is_empty() {
+            // If the list cannot be read, no number is known to be taken.
+            let _ = self.numbering().update(|chosen| untaken.retain(|choice| !chosen.is_taken(*choice)));
+        }
+        untaken
+    }
+
+    /// Returns the list that the HSMs of the cluster and its clone share.
+    pub(super) fn numbering(&self) -> Numbering {
+        self.directory.as_deref().map_or_else(|| self.private_numbering.clone(), Numbering::in_directory)
+    }
+}
+
+fn add_all(chosen: &mut ChosenNumbers, choices: &[Choice]) -> Result<(), ChoiceError> {
+    let mut extended = chosen.clone();
+    choices.iter().try_for_each(|choice| extended.add(*choice))?;
+    *chosen = extended;
+    Ok(())
+}
