@@ -30,10 +30,19 @@ fn the_cmu_reference_is_current() {
         // Nobody looks for an equivalent of the commands that only move between servers.
         match command.name {
             "exit" | "info" | "server" => page.replace(&cmu::successor_line(command.name), ""),
+            "registerQuorumPubKey" => with_keys_unique_by_role(&page),
             _ => page,
         }
     });
     check_below("docs/commands.md", &format!("{table}\n## Commands\n{commands}"));
+}
+
+/// Corrects a sentence of the help, which users' transcripts contain: a CO and a CU may have the same public key.
+fn with_keys_unique_by_role(page: &str) -> String {
+    let printed = "two users may have the same key. To change the key of a second factor, use\nchangePswd";
+    let exact = "two COs may have the same key, and no two CUs. To change the key of a second\nfactor, use changePswd";
+    assert!(page.contains(printed), "the help has changed; review this correction:\n{page}");
+    page.replace(printed, exact)
 }
 
 #[test]
