@@ -229,6 +229,7 @@ fn messages_are_those_of_the_programs(pages: &[Page]) {
 
 fn the_quorum_creates_a_user(printed: &str) {
     let (_, approved) = printed.rsplit_once("aws-cloudhsm>approveToken").unwrap();
+    let (approved, _) = approved.split_once("disconnecting from servers").unwrap();
     assert_eq!(approved.matches("approveToken success on server").count(), 2, "{printed}");
     let (_, created) = approved.split_once("Creating User alice(CU) on 2 nodes\n").unwrap();
     assert_eq!(created.matches("createUser success on server").count(), 2, "{printed}");

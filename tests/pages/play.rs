@@ -133,6 +133,9 @@ impl Sandbox {
             localized = localized.replace(unnamed, named);
         }
         localized = localized.replace("--metrics ", "--metrics 127.0.0.1:9225 ");
+        // The service picks its HSMs' addresses itself, so only a port keeps them apart from other tests'.
+        let service = format!("hsmd service --port {} --dir ", 10000 + self.number);
+        localized = localized.replace("hsmd service --dir ", &service);
         for (documented, own) in self.nets() {
             localized = localized.replace(&documented, &own);
         }
