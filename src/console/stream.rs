@@ -7,10 +7,7 @@ use std::io::{self, IsTerminal, LineWriter, Write};
 use std::process;
 use std::sync::OnceLock;
 
-use rustix::event::{PollFd, PollFlags, poll};
-use rustix::io::Errno;
-
-use files::os_error_text;
+use files::{os_error_text, write_blocking};
 
 /// The message about the first write to standard output that failed, other than on a closed pipe.
 static LOSS: OnceLock<String> = OnceLock::new();
@@ -60,15 +57,9 @@ impl Write for Stream {
             Self::Output => rustix::stdio::stdout(),
             Self::Error => rustix::stdio::stderr(),
         };
-        let error = loop {
-            match rustix::io::write(file, bytes) {
-                Ok(count) => return Ok(count),
-                // Whatever ends the wait, the next write shows the stream's state.
-                Err(Errno::AGAIN | Errno::INTR) => {
-                    let _ = poll(&mut [PollFd::new(&file, PollFlags::OUT)], None);
-                }
-                Err(error) => break io::Error::from(error),
-            }
+        let error = match write_blocking(file, bytes) {
+            Ok(count) => return Ok(count),
+            Err(error) => error,
         };
         // A socket reports a reader that has gone with unread data as a reset.
         match (*self, error.kind()) {

@@ -170,7 +170,7 @@ impl Testbed {
             testbed.origins = Origins::new(NextRun::SameCluster);
         }
         let home = directory.as_deref().and_then(temporary_parent);
-        testbed.protection = home.map(|_| Protection::keeping_keys()).unwrap_or_default();
+        testbed.protection = home.map(Protection::keeping_keys_as_old_as).unwrap_or_default();
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= testbed.dials.len()) {
             testbed.injectors = injectors.into();
             testbed.directory = directory;
@@ -194,7 +194,6 @@ impl Testbed {
             Storage::None | Storage::ForPrograms(_) => Some(temporary_directory()?),
             Storage::Kept(_) => None,
         };
-        let protection = home.as_ref().map(|_| Protection::keeping_keys());
         let directory = match &storage {
             Storage::Kept(directory) => directory.clone(),
             Storage::None | Storage::ForPrograms(_) => {
@@ -208,6 +207,8 @@ impl Testbed {
         let mut testbed = Self::existing(dev.dials.clone());
         testbed.environment.sets_e2e = dev.config.sets_e2e();
         testbed.injectors = dev.injectors().into();
+        // The cluster's directory is the only entry of its home, which so dates the start, also for child processes.
+        let protection = home.as_ref().map(|home| Protection::keeping_keys_as_old_as(home.path()));
         testbed.protection = protection.unwrap_or_default();
         match storage {
             Storage::None => {

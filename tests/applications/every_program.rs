@@ -26,6 +26,12 @@ fn a_test_cluster_replaces_files_and_keeps_old_keys() {
 }
 
 #[test]
+fn output_to_a_standard_stream_joins_what_is_there() {
+    needs!("python");
+    table("standard_streams");
+}
+
+#[test]
 fn a_named_file_may_be_a_pipe_unless_it_carries_the_script() {
     needs!("jq");
     table("pipes");

@@ -49,7 +49,9 @@ fn no_file_is_read_whatever_its_size() {
 #[test]
 fn only_consoles_and_programs_write_to_standard_streams() {
     for (path, text) in ["src", "crates"].into_iter().flat_map(sources) {
-        let may = path.starts_with("src/console") || path.starts_with("src/programs");
+        // The last one writes a file that the user has named `/dev/stdout`.
+        let places = ["src/console", "src/programs", "crates/files/src/standard_stream.rs"];
+        let may = places.iter().any(|place| path.starts_with(place));
         let mut code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         let writes = code.any(|line| line.contains("stdout()") || line.contains("stderr()"));
         assert!(may || !writes, "{}", path.display());

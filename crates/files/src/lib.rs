@@ -13,6 +13,7 @@ mod pipe;
 mod replace;
 mod scratch;
 mod space;
+mod standard_stream;
 mod stream;
 mod text;
 mod warning;
@@ -31,9 +32,11 @@ pub use json::json_error;
 pub use line::read_line;
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
-pub use replace::{StagedFile, replace};
+pub use replace::{StagedFile, replace, replace_report};
 pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
+use standard_stream::is_standard_output;
+pub use standard_stream::write_blocking;
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use warning::{line_break_note, report_warnings_with, warn_of_line_break};
@@ -191,6 +194,7 @@ pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, AccessErr
     }
     let path = &resolve_own_links(&scratch::to_replace(Path::new(path)))?;
     match fs::symlink_metadata(path) {
+        _ if is_standard_output(path) => Ok(None),
         Ok(metadata) if metadata.is_file() => {
             access(path, Access::WRITE_OK).map_err(io::Error::from)?;
             Ok(Some(metadata))
@@ -230,11 +234,6 @@ pub fn is_same(path: &str, other: &str) -> bool {
     path == other || matches!((target(path), target(other)), (Ok(one), Ok(two)) if one == two)
 }
 
-/// Returns whether a path is one of the system's links to this process's open files.
-fn is_standard_output(path: &Path) -> bool {
-    ["/dev/stdout", "/dev/stderr"].iter().any(|link| path == Path::new(link)) || path.starts_with("/dev/fd")
-}
-
 fn parent_directory(path: &Path) -> &Path {
     path.parent().filter(|directory| *directory != Path::new("")).unwrap_or(Path::new("."))
 }
@@ -250,6 +249,7 @@ fn resolve_own_links(path: &Path) -> Result<PathBuf, AccessError> {
     let mut target = path.to_owned();
     for _ in 0..MAX_LINKS {
         let metadata = match fs::symlink_metadata(&target) {
+            _ if standard_stream::named_by(&target).is_some() => return Ok(target),
             Ok(metadata) => metadata,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(target),
             Err(error) => return Err(error.into()),
@@ -293,7 +293,7 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
     let path = scratch::to_write(path.as_ref());
     let target = if is_standard_output(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
-    let staged = StagedFile::at(target, content, readers)?;
+    let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;
     scratch::keep_if_valuable(&path, &staged, readers)?;
     staged.commit().map_err(|error| match Errno::from_io_error(&error) {
         Some(Errno::LOOP) => AccessError::Link,

@@ -5,6 +5,7 @@
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
+use std::os::fd::BorrowedFd;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
@@ -13,9 +14,9 @@ use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::{MAX_LINKS, Readers, is_standard_output, parent_directory};
+use crate::{MAX_LINKS, Readers, is_standard_output, parent_directory, standard_stream};
 
-/// Creates or replaces a file that belongs to the program, such as a report. It follows any symbolic link, and ignores
+/// Creates or replaces a file that belongs to the program, such as a transcript. It follows any symbolic link, and ignores
 /// the thread's [`Protection`](crate::Protection). Commands use [`write`](crate::write()).
 ///
 /// # Errors
@@ -26,8 +27,23 @@ pub fn replace(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> io::
     StagedFile::new(path.as_ref(), content, readers)?.commit()
 }
 
+/// Like [`replace`], for a report that other users' jobs may replace: only the umask limits the mode of a new file.
+///
+/// # Errors
+///
+/// Fails if the file cannot be written, or is read-only. It then has its old content.
+pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
+    let target = resolve_links(path)?;
+    check_writable(&target)?;
+    StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit()
+}
+
 /// A rename would also replace a file that its owner has made read-only.
 pub(crate) fn check_writable(path: &Path) -> io::Result<()> {
+    // An open descriptor needs no permission, and may be another user's, as under sudo.
+    if standard_stream::named_by(path).is_some() {
+        return Ok(());
+    }
     match access(path, Access::WRITE_OK) {
         Ok(()) | Err(Errno::NOENT) => Ok(()),
         // The cause must not depend on who asks: a transcript that root has recorded also runs for others.
@@ -47,10 +63,15 @@ pub struct StagedFile {
 enum Method {
     Rename(NamedTempFile),
     Overwrite,
-    /// The target is a pipe, a device or one of this process's open files.
+    /// The target is a pipe, a device or one of this process's other open files.
     Stream,
+    /// The target is standard output or standard error.
+    Descriptor(BorrowedFd<'static>),
 }
 
+/// The modes of new files, before the umask.
+pub(crate) const NEW_MODE: u32 = 0o644;
+const REPORT_MODE: u32 = 0o666;
 const SECRET_MODE: u32 = 0o600;
 
 /// Refuses a link that has appeared since the path was resolved: somebody else has planted it.
@@ -63,25 +84,31 @@ impl StagedFile {
     ///
     /// Fails if neither the file nor its directory can be written, or if the disk is full.
     pub fn new(path: &Path, content: &[u8], readers: Readers) -> io::Result<Self> {
-        Self::at(resolve_links(path)?, content, readers)
+        Self::at(resolve_links(path)?, content, readers, NEW_MODE)
     }
 
-    /// Like [`new`](Self::new), for a path whose links have been resolved.
-    pub(crate) fn at(target: PathBuf, content: &[u8], readers: Readers) -> io::Result<Self> {
+    /// Like [`new`](Self::new), for a path whose links have been resolved. `mode` is that of a new file without a secret.
+    pub(crate) fn at(target: PathBuf, content: &[u8], readers: Readers, mode: u32) -> io::Result<Self> {
         let method = match fs::symlink_metadata(&target) {
+            _ if let Some(descriptor) = standard_stream::named_by(&target) => Method::Descriptor(descriptor),
             Ok(old) if old.is_file() => method_for(&target, &old, content, readers)?,
             Ok(_) => Method::Stream,
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             Err(_) => {
-                let mode = if readers == Readers::Owner { SECRET_MODE } else { 0o644 };
+                let mode = if readers == Readers::Owner { SECRET_MODE } else { mode };
                 Method::Rename(write_beside(&target, content, mode)?)
             }
         };
         Ok(Self { target, content: Zeroizing::new(content.to_vec()), readers, method })
     }
 
-    /// Keeps the old file, with its owner and mode, under the first unused name. `name` makes one from the file's path
-    /// and a number, which is empty at first.
+    /// Returns whether the content goes to a pipe, a device or an open file, where it replaces nothing that could be kept.
+    pub(crate) fn is_stream(&self) -> bool {
+        matches!(self.method, Method::Stream | Method::Descriptor(_))
+    }
+
+    /// Keeps the old file, with its owner, mode and modification time, under the first unused name. `name` makes one from
+    /// the file's path and a number, which is empty at first.
     ///
     /// # Errors
     ///
@@ -90,6 +117,8 @@ impl StagedFile {
         let old = File::open(&self.target)?;
         let metadata = old.metadata()?;
         let mut copy = write_beside(&self.target, &old, SECRET_MODE)?;
+        // A copy that looked new would not be kept in its turn. Some file systems cannot set the time.
+        let _ = metadata.modified().and_then(|time| copy.as_file().set_modified(time));
         // Only root can give a file away. Anyone else owns the copy.
         let _ = imitate(copy.as_file(), &metadata, Readers::Everybody);
         for count in 1_u32.. {
@@ -128,6 +157,10 @@ impl StagedFile {
                 let mut file = options.write(true).truncate(true).open(&target)?;
                 restrict(&file, readers)?;
                 file.write_all(&content)
+            }
+            Method::Descriptor(descriptor) => {
+                restrict(&descriptor.try_clone_to_owned()?.into(), readers)?;
+                standard_stream::write_all(descriptor, &content)
             }
         }
     }

@@ -5,6 +5,7 @@ use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::{self, Path, PathBuf};
+use std::time::SystemTime;
 
 use rustix::fs::{Access, access};
 use zeroize::Zeroizing;
@@ -34,8 +35,8 @@ enum Rule {
     Scratch(PathBuf),
     /// Every file goes into this directory, but a write that would fail without it still fails.
     Overlay(PathBuf),
-    /// A file that may hold a key is kept under another name.
-    KeepKeys,
+    /// A file that may hold a key is kept under another name, unless it was written after this time.
+    KeepKeys(Option<SystemTime>),
 }
 
 /// While `work` runs, whatever this thread [writes](crate::write()) goes into `directory`, whichever path it names, and
@@ -58,7 +59,14 @@ impl Protection {
     /// Returns a policy that keeps a file under another name if it is a private key in PEM, or if a secret replaces it.
     #[must_use]
     pub fn keeping_keys() -> Self {
-        Self::of(Rule::KeepKeys)
+        Self::of(Rule::KeepKeys(None))
+    }
+
+    /// Like [`keeping_keys`](Self::keeping_keys), but keeps no file that was written after the last entry was added to
+    /// `directory`. That is a time of the file system, whose clock is coarser than the program's.
+    #[must_use]
+    pub fn keeping_keys_as_old_as(directory: &Path) -> Self {
+        Self::of(Rule::KeepKeys(fs::metadata(directory).and_then(|directory| directory.modified()).ok()))
     }
 
     /// Also reads a relative path from `directory`, if neither the scratch directory nor the working directory has it.
@@ -78,7 +86,7 @@ impl Protection {
     pub fn apply<T>(&self, work: impl FnOnce() -> T) -> T {
         let current = Self::current();
         let is_weaker =
-            matches!(self.rule, Rule::None | Rule::KeepKeys) && !matches!(current.rule, Rule::None);
+            matches!(self.rule, Rule::None | Rule::KeepKeys(_)) && !matches!(current.rule, Rule::None);
         let rule = if is_weaker { current.rule } else { self.rule.clone() };
         let before = PROTECTION.replace(Self { rule, fallback: self.fallback.clone().or(current.fallback) });
         let done = work();
@@ -92,7 +100,7 @@ pub(crate) fn to_write(path: &Path) -> PathBuf {
     match Protection::current().rule {
         Rule::Scratch(directory) => stand_in(&directory, path),
         Rule::Overlay(directory) if is_writable_file(path) => stand_in(&directory, path),
-        Rule::None | Rule::Overlay(_) | Rule::KeepKeys => path.to_owned(),
+        Rule::None | Rule::Overlay(_) | Rule::KeepKeys(_) => path.to_owned(),
     }
 }
 
@@ -132,10 +140,11 @@ fn is_writable_file(path: &Path) -> bool {
 
 /// Keeps the file that is about to be replaced, if the policy values it, and says so.
 pub(crate) fn keep_if_valuable(path: &Path, new: &StagedFile, readers: Readers) -> io::Result<()> {
+    let Rule::KeepKeys(start) = Protection::current().rule else { return Ok(()) };
     // An empty file, such as `mktemp` creates, has nothing to lose.
-    let has_content = || fs::metadata(path).is_ok_and(|old| old.is_file() && old.len() > 0);
-    let is_at_risk =
-        matches!(Protection::current().rule, Rule::KeepKeys) && !is_standard_output(path) && has_content();
+    let has_old_content =
+        |old: fs::Metadata| old.is_file() && old.len() > 0 && !is_written_after(&old, start);
+    let is_at_risk = !new.is_stream() && fs::metadata(path).is_ok_and(has_old_content);
     if !is_at_risk || (readers == Readers::Everybody && !is_private_key(path)) {
         return Ok(());
     }
@@ -144,6 +153,12 @@ pub(crate) fn keep_if_valuable(path: &Path, new: &StagedFile, readers: Readers) 
     })?;
     warn(&format!("{}: the old file may be a key, so it was renamed to {}", path.display(), kept.display()));
     Ok(())
+}
+
+/// A time in the future comes from another clock, and does not tell when the file was written.
+fn is_written_after(file: &fs::Metadata, start: Option<SystemTime>) -> bool {
+    let (Ok(written), Some(start)) = (file.modified(), start) else { return false };
+    start < written && written <= SystemTime::now()
 }
 
 fn is_private_key(path: &Path) -> bool {

@@ -13,9 +13,7 @@ const SUITE: &str = "transcripts";
 /// Writes the report, and creates its directory.
 pub(super) fn write(path: &Path, cases: &[Case]) -> Result<(), String> {
     let created = path.parent().map_or(Ok(()), fs::create_dir_all);
-    let written = created
-        .and_then(|()| report(cases))
-        .and_then(|xml| files::replace(path, &xml, files::Readers::Everybody));
+    let written = created.and_then(|()| report(cases)).and_then(|xml| files::replace_report(path, &xml));
     written.map_err(|error| files::unreadable(path)(error).to_string())
 }
 

@@ -18,11 +18,13 @@ for ((row = 0; row < ${#table[@]}; row += 2)); do
     : >key.pem
     expect 0 '!renamed' "$line"
     install -m 600 "$rsa" key.pem
+    touch -d yesterday key.pem
     expect 0 '^key.pem: .* renamed to key-old.pem$' "$line"
     cmp "$rsa" key-old.pem
     [ "$(stat -c %a key-old.pem)" = 600 ]
     fails cmp -s "$rsa" key.pem
     echo notes >key.pem
+    touch -d yesterday key.pem
     if [ "${table[row]}" = yes ]; then
         expect 0 'renamed to key-old2.pem$' "$line"
         [ "$(<key-old2.pem)" = notes ]
@@ -35,6 +37,23 @@ for ((row = 0; row < ${#table[@]}; row += 2)); do
     cd ..
 done
 
+# What was written after the cluster started is not kept: a test's exports leave no plaintext copies.
+mkdir new && cd new || exit
+line='kmu exSymKey -k 9 -w 6 -out data.key'
+expect 0 '!renamed' "$line; $line"
+cp "$rsa" data.key
+expect 0 '!renamed' "$line"
+expect 0 '!renamed' "dev key_mgmt_util 'loginHSM -u CU -s app -p password1' 'exSymKey -k '{7,7}' -w 6 -out dev.key'"
+[ "$(echo *)" = 'data.key dev.key' ]
+# A file as old as the cluster is kept, and so is one whose time cannot be true.
+touch -r "$CLOUDHSM_CLUSTER_DIR/.." data.key
+expect 0 'renamed to data-old.key$' "$line"
+touch -d tomorrow data.key
+expect 0 'renamed to data-old2.key$' "$line"
+# Keeping a file does not make it new.
+expect 0 'renamed to data-old-old.key$' 'kmu exSymKey -k 9 -w 6 -out data-old.key'
+
 # On any other cluster, a file is replaced as with AWS's tools.
 cp "$rsa" key.pem
+touch -d yesterday key.pem
 expect 0 '!renamed' 'unset CLOUDHSM_CLUSTER_DIR; kmu exSymKey -k 9 -w 6 -out key.pem'
