@@ -5,9 +5,11 @@ use std::fs;
 use client::cluster::Dial;
 use cloudhsm::dev::{DevCluster, Faults};
 use serde_json::{Value, json};
+use testutils::needs;
 use testutils::process::{kmu, run, utf8};
 use wire::link::Address;
 
+use crate::shell::exec;
 use crate::{Cluster, cluster, start_scenario, start_test};
 
 #[test]
@@ -180,4 +182,10 @@ fn a_key_is_created_once_whichever_response_is_lost() {
     program.wait_for("), found 1\n");
     program.end().with_code(0);
     dev.stop();
+}
+
+#[test]
+fn a_session_key_works_although_the_only_hsm_has_lost_its_response() {
+    needs!("python");
+    exec("--nodes 1", r#"python3 -B "$PROJECT/tests/applications/lost_responses.py""#);
 }

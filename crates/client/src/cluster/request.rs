@@ -32,6 +32,8 @@ pub struct PreparedRequest<O> {
     pub(super) is_ordered: bool,
     /// The servers that get another form of the operation.
     variants: BTreeMap<usize, Self>,
+    /// The request, if each attempt needs [a new id](Self::never_replayed).
+    renewable: Option<Box<Request>>,
     operation: PhantomData<O>,
 }
 
@@ -67,10 +69,21 @@ impl<O: Operation> PreparedRequest<O> {
     ///
     /// If the operation is longer than an HSM accepts, or no random numbers are available.
     pub fn new(operation: O) -> Result<Self, PrepareError> {
-        // Clients do not know each other, and no two may ever use the same id.
-        let mut id = [0; 16];
-        rand::fill(&mut id).map_err(|_| PrepareError::NoRandom)?;
-        Self::with_id(OperationId(u128::from_be_bytes(id)), operation)
+        Self::with_id(new_id()?, &operation.into_request())
+    }
+
+    /// Prepares an operation whose result ends with its connection, such as a session key. After a lost response, an HSM
+    /// would repeat its response about a result that is gone, so failover sends it under a new id.
+    pub(crate) fn never_replayed(operation: O) -> Result<Self, PrepareError> {
+        let request = operation.into_request();
+        let prepared = Self::with_id(new_id()?, &request)?;
+        Ok(Self { renewable: Some(Box::new(request)), ..prepared })
+    }
+
+    /// Returns the request under a new id, if it must [never be replayed](Self::never_replayed).
+    pub(crate) fn renewed(&self) -> Result<Option<Self>, PrepareError> {
+        let Some(request) = &self.renewable else { return Ok(None) };
+        Ok(Some(Self::with_id(new_id()?, request)?.with_keys(self.keys.clone())))
     }
 
     /// Sends one server this form of the operation instead, as part of the same change. User IDs, for example, differ
@@ -80,7 +93,7 @@ impl<O: Operation> PreparedRequest<O> {
     ///
     /// If the operation is longer than an HSM accepts.
     pub fn with_variant(mut self, number: usize, operation: O) -> Result<Self, PrepareError> {
-        self.variants.insert(number, Self::with_id(self.id, operation)?);
+        self.variants.insert(number, Self::with_id(self.id, &operation.into_request())?);
         Ok(self)
     }
 
@@ -88,18 +101,17 @@ impl<O: Operation> PreparedRequest<O> {
         self.variants.get(&number).unwrap_or(self)
     }
 
-    fn with_id(id: OperationId, operation: O) -> Result<Self, PrepareError> {
-        let request = operation.into_request();
-        let login = LoginEffect::of(&request);
+    fn with_id(id: OperationId, request: &Request) -> Result<Self, PrepareError> {
+        let login = LoginEffect::of(request);
         let since = request.since();
         let limit = if matches!(request, Request::InsertKeys(_)) { MAX_BATCH_CALL } else { MAX_CALL };
-        let dry_run = frame::encode(&Call { round: Round::Rehearse, request: &request })?;
-        let commit = frame::encode(&Call { round: Round::Perform(id), request: &request })?;
+        let dry_run = frame::encode(&Call { round: Round::Rehearse, request })?;
+        let commit = frame::encode(&Call { round: Round::Perform(id), request })?;
         // The dry run is shorter: it has no id.
         if commit.len() > limit {
             return Err(PrepareError::TooLong);
         }
-        let is_ordered = Resource::of(&request).is_some();
+        let is_ordered = Resource::of(request).is_some();
         Ok(Self {
             id,
             dry_run,
@@ -109,6 +121,7 @@ impl<O: Operation> PreparedRequest<O> {
             keys: Vec::new(),
             is_ordered,
             variants: BTreeMap::new(),
+            renewable: None,
             operation: PhantomData,
         })
     }
@@ -119,4 +132,11 @@ impl<O: Operation> PreparedRequest<O> {
     pub fn with_keys(self, keys: impl IntoIterator<Item = KeyRef>) -> Self {
         Self { keys: keys.into_iter().collect(), ..self }
     }
+}
+
+/// Clients do not know each other, and no two may ever use the same id.
+fn new_id() -> Result<OperationId, PrepareError> {
+    let mut id = [0; 16];
+    rand::fill(&mut id).map_err(|_| PrepareError::NoRandom)?;
+    Ok(OperationId(u128::from_be_bytes(id)))
 }

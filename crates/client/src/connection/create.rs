@@ -163,7 +163,7 @@ impl Connection {
         };
         let is_slow = matches!(&create.source, KeySource::Generate(generate) if needs_primes(generate.spec));
         let policy = if is_slow { RetryPolicy::AfterFailure } else { RetryPolicy::Failover };
-        match self.fail_over(from, &request_for(from, create.clone())?, policy).await {
+        match self.fail_over(from, &creation_request(from, create, create.clone())?, policy).await {
             // No separate request sets a property of a later version.
             Err(Error::Refused(Refusal::OlderRelease)) if create.properties.since() < TENTH => {}
             created => {
@@ -177,10 +177,10 @@ impl Connection {
         // HSMs of earlier releases create a token key first, and restrict it afterwards.
         let one = |(creator, handle)| (creator, vec![handle]);
         let (creator, handles) = match create.source.clone() {
-            KeySource::Generate(generate) => self.create_once(from, generate).await?,
-            KeySource::Unwrap(unwrap) => one(self.create_once(from, unwrap).await?),
-            KeySource::Public(public) => one(self.create_once(from, public).await?),
-            KeySource::Derive(derive) => one(self.create_once(from, derive).await?),
+            KeySource::Generate(generate) => self.create_once(from, create, generate).await?,
+            KeySource::Unwrap(unwrap) => one(self.create_once(from, create, unwrap).await?),
+            KeySource::Public(public) => one(self.create_once(from, create, public).await?),
+            KeySource::Derive(derive) => one(self.create_once(from, create, derive).await?),
         };
         let keys: Vec<_> = handles.into_iter().map(|handle| key(creator, handle, None)).collect();
         for (key, properties) in keys.iter().zip(&create.properties) {
@@ -196,9 +196,10 @@ impl Connection {
     async fn create_once<O: Operation>(
         &mut self,
         from: &[&Key],
+        create: &CreateKeys,
         operation: O,
     ) -> Result<(usize, O::Reply), Error> {
-        self.fail_over(from, &request_for(from, operation)?, RetryPolicy::SameMember).await
+        self.fail_over(from, &creation_request(from, create, operation)?, RetryPolicy::SameMember).await
     }
 
     async fn restrict(&mut self, creator: usize, handle: KeyHandle, property: Property) -> Result<(), Error> {
@@ -231,4 +232,16 @@ impl Connection {
         }
         Ok(())
     }
+}
+
+/// Prepares `operation`, which creates the keys of `create`.
+fn creation_request<O: Operation>(
+    from: &[&Key],
+    create: &CreateKeys,
+    operation: O,
+) -> Result<PreparedRequest<O>, Error> {
+    if !Creation::Keys(create).is_for_session() {
+        return request_for(from, operation);
+    }
+    Ok(PreparedRequest::never_replayed(operation)?.with_keys(from.iter().filter_map(|key| key.reference())))
 }

@@ -66,7 +66,8 @@ impl Connection {
             let candidates = self.candidates(keys, members);
             errors.retain(|member, _| candidates.iter().any(|candidate| candidate.member == *member));
             for attempt in schedule::attempts(candidates, policy, effort, self.settings().failover_timeout) {
-                let error = match self.attempt(attempt, request).await {
+                let renewed = request.renewed()?;
+                let error = match self.attempt(attempt, renewed.as_ref().unwrap_or(request)).await {
                     Some(Ok(reply)) => return Ok((attempt.member, reply)),
                     Some(Err(error)) => self.check_failover(attempt.member, error)?,
                     None => self.absence_error(attempt.member),
