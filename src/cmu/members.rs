@@ -14,7 +14,9 @@ use super::Session;
 use super::compare::servers;
 use super::sync::CopyRoute;
 use super::user_ref::UserRef;
-use client::cluster::{Dial, Peers, Server, UnlistedMembers, all_unlisted, authenticated_users, peers};
+use client::cluster::{
+    Dial, Peers, Server, UnlistedMembers, all_unlisted, authenticated_users, peers, peers_of_each,
+};
 use files::config::{Config, ServerConfig};
 use protocol::masked::InsertOutcome;
 use protocol::message::PORT;
@@ -41,10 +43,14 @@ pub(super) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done
         return;
     }
     let known = session.known_members.clone().unwrap_or_else(|| configured(session));
+    let mut servers = Vec::new();
     for members in session.clusters() {
         // A server that has just responded is unlikely to keep the operator waiting.
-        let Some(number) = members.into_iter().find(|number| done.contains(number)) else { continue };
-        for dial in session.uncounted(async |cluster| peers(cluster, &known, number).await).unlisted {
+        servers.extend(members.into_iter().find(|number| done.contains(number)));
+    }
+    let peers = session.uncounted(async |cluster| peers_of_each(cluster, &known, &servers).await);
+    for (number, peers) in servers.iter().zip(peers) {
+        for dial in peers.unlisted {
             session.console.warn(&format!(
                 "{command} was not done on {}, a new member of the cluster of server {number}; start the console with \
                  --all-members, and repeat the command on that server",

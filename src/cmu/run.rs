@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::advice::{for_limited_server, missing_type, show_advice};
 use super::arguments::USER_TYPE;
+use super::commands::sync_key;
 use super::failure_summary::summarize_failure;
 use super::password::PASSWORD;
 use super::session::{NOTHING_CHANGED, RunningCommand};
@@ -16,6 +17,10 @@ use protocol::session::Login;
 impl Session<'_> {
     /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
     pub fn run(&mut self, command: &Command, arguments: &str) -> Outcome {
+        // Any other command may change users, or show that somebody else has.
+        if command.name != sync_key::COMMAND.name {
+            self.recent_users.forget();
+        }
         let arguments = &*self.with_password_prompt(command, arguments);
         let action = match COMMANDS.read(command, arguments) {
             Ok(action) => action,

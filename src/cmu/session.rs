@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 use super::commands::enable_e2e::limited_lines;
+use super::compare::RecentUsers;
 use super::key_source::KeySource;
 use super::password::FdOffsets;
 use super::{Stop, Tally};
@@ -82,6 +83,8 @@ pub struct Session<'a> {
     pub(super) running: Option<RunningCommand>,
     /// The members that the operator knows of: those of the configuration, and those that the startup has warned of.
     pub(super) known_members: Option<Config>,
+    /// The users that the latest `syncKey` lines have fetched.
+    pub(crate) recent_users: RecentUsers,
     /// Lists keys for Tab.
     key_source: KeySource,
 }
@@ -123,6 +126,7 @@ impl<'a> Session<'a> {
             remark: None,
             running: None,
             known_members: None,
+            recent_users: RecentUsers::default(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
+use std::sync::atomic::Ordering;
 
 use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive, help};
 use crate::console::{self, Console, DirectiveSupport};
@@ -190,6 +191,7 @@ impl Listener {
     /// Runs a comment if it is a directive, and returns whether the session continues.
     fn on_comment(&self, line: &str) -> bool {
         let Some(text) = directive(line) else { return true };
+        self.testbed.environment.directives.fetch_add(1, Ordering::Relaxed);
         let line = Directive::redacted(line);
         let stop = match self.run_directive(text) {
             Ok(next) => next,

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use tokio::runtime::Builder;
 
@@ -30,6 +32,8 @@ pub(crate) struct Environment {
     pub(crate) interrupt: Interrupt,
     /// Once this is raised, transcripts and set-ups run no further line.
     pub(crate) cancellation: Interrupt,
+    /// Counts the directives, after which a session must not rely on what it has read from the HSMs.
+    pub(crate) directives: Arc<AtomicU64>,
     /// Whether the console's configuration has the obsolete E2E flag, which the banner mentions.
     pub(crate) sets_e2e: bool,
     /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty if another file lists the HSMs.
@@ -208,6 +212,7 @@ impl Sites {
                 let mut session = cmu::Session::new(console, cluster, interrupt.clone(), runtime);
                 session.caution = options.caution;
                 session.on_refusal = options.on_refusal;
+                session.recent_users.directives = Arc::clone(&self.environment.directives);
                 ToolSession::Console(Box::new(session))
             }
             Tool::Keys => {

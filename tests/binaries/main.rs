@@ -45,6 +45,7 @@ mod password_files;
 mod quorum_and_mfa;
 mod rejected_keys;
 mod replication;
+mod request_counts;
 mod script;
 mod sign_directive;
 mod signatures;

@@ -32,7 +32,7 @@ mod set_attribute;
 mod set_m_value;
 mod share_key;
 mod sync_hsm;
-mod sync_key;
+pub(super) mod sync_key;
 mod sync_user;
 
 use super::Action;

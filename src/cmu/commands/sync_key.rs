@@ -11,7 +11,7 @@ use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::masked::InsertKey;
 
-pub(super) static COMMAND: Command = Command {
+pub(in crate::cmu) static COMMAND: Command = Command {
     name: "syncKey",
     arguments: &[KEY_HANDLE, SERVER],
     summary: "Copy a key to another server (server mode)",

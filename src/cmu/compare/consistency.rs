@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 
 use super::inventory::{Inventory, Name};
 use super::plan::CopyPlan;
+use super::recent_users::users_of_both;
 use crate::cmu::Session;
-use protocol::compare::{KeyFingerprint, PrintKeys, PrintUsers};
+use protocol::compare::{KeyFingerprint, PrintKeys};
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
@@ -47,9 +48,7 @@ pub(in crate::cmu) fn warn_after_key_copy(
     if !(session.wants_diagnostics() && is_officer(source) && is_officer(destination)) {
         return;
     }
-    let mut users =
-        |number| session.uncounted_reply(number, PrintUsers).map(|users| Inventory::new(number, users));
-    let Some((from, to)) = users(source).zip(users(destination)) else { return };
+    let Some([from, to]) = users_of_both(session, [source, destination]) else { return };
     // A CO can find a key's users only in a whole page of keys, which most copies can do without.
     if from.users.keys().all(|name| name.user_type != UserType::Cu || mismatch(&from, &to, name).is_none()) {
         return;

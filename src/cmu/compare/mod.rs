@@ -11,6 +11,7 @@ pub(super) mod others;
 mod plan;
 mod preview;
 mod ranges;
+mod recent_users;
 
 pub(super) use brief::brief;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
@@ -21,3 +22,4 @@ pub(super) use labels::Labels;
 pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan};
 pub(super) use preview::preview;
 pub(super) use ranges::ranges;
+pub(super) use recent_users::RecentUsers;

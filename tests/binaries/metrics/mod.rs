@@ -219,7 +219,7 @@ fn no_page_and_no_log_line_holds_a_password_a_user_or_a_label() {
 }
 
 /// Starts the cluster with a metrics endpoint, and waits until it is ready.
-fn with_metrics(cluster: &Cluster) -> Process {
+pub(crate) fn with_metrics(cluster: &Cluster) -> Process {
     let dir = cluster.path("");
     let address = endpoint(cluster);
     let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", &address]));

@@ -82,7 +82,9 @@ pub use pending::PendingServers;
 pub use request::{PrepareError, PreparedRequest};
 pub use result::{ServerError, ServerResult};
 pub use server::{Dial, Limitation, OpenOutcome, Owner, Server};
-pub use unlisted::{Clusters, Peers, UnlistedMembers, all_unlisted, peers, unlisted, with_all_members};
+pub use unlisted::{
+    Clusters, Peers, UnlistedMembers, all_unlisted, peers, peers_of_each, unlisted, with_all_members,
+};
 pub use users::authenticated_users;
 
 pub use crate::deprecated::cluster::*;

@@ -8,7 +8,7 @@ use tokio::net::lookup_host;
 
 use super::{Cluster, Dial, Server, authenticated_members, members};
 use files::config::{Config, ServerConfig};
-use protocol::device::Member;
+use protocol::device::{ListMembers, Member};
 use wire::Limits;
 use wire::link::Address;
 
@@ -80,7 +80,27 @@ pub struct Peers {
 
 /// Requests the other members of a server's cluster. There are none if it does not respond.
 pub async fn peers(cluster: &mut Cluster, config: &Config, number: usize) -> Peers {
-    let members = members::request_members(cluster, number).await.unwrap_or_default();
+    peers_of_each(cluster, config, &[number]).await.pop().unwrap_or_default()
+}
+
+/// Returns the [`peers`] of each of these servers, which get their requests concurrently.
+pub async fn peers_of_each(cluster: &mut Cluster, config: &Config, numbers: &[usize]) -> Vec<Peers> {
+    let mut responses = cluster.read(numbers, ListMembers).await.unwrap_or_default().into_iter();
+    let mut all = Vec::new();
+    for number in numbers {
+        let members = responses.next().and_then(Result::ok).unwrap_or_default();
+        all.push(peers_among(cluster, config, *number, members).await);
+    }
+    all
+}
+
+async fn peers_among(
+    cluster: &mut Cluster,
+    config: &Config,
+    number: usize,
+    mut members: Vec<Member>,
+) -> Peers {
+    members.sort_by_key(|member| member.node_id);
     let Some(dial) = cluster.servers().get(number).map(Server::dial) else { return Peers::default() };
     let others = cluster.servers().iter().filter(|server| server.number() != number);
     let listed = others.filter(|server| members.iter().any(|member| server.dial().is_at(member)));
