@@ -37,7 +37,12 @@ final class CertificateFile {
   private static final char[] NO_PASSWORD = {};
 
   private final KeyStore file;
+
+  /** The password that was given to {@code load}. */
   private final char[] password;
+
+  /** The password that has opened the file, or that a new file was given. */
+  private final char[] filePassword;
 
   /** Whether the file has a password that was not given. The keys can still be used. */
   private final boolean isLocked;
@@ -58,12 +63,14 @@ final class CertificateFile {
     // As in the JDK, a file with a password opens without it, and a file without one with any.
     isLocked = opened == null && password == null;
     file = opened != null ? opened : read(bytes, isLocked ? null : NO_PASSWORD);
+    filePassword = opened != null ? this.password : NO_PASSWORD;
   }
 
+  /** Writes the file. With a null password, it keeps the one that it has. */
   void store(OutputStream stream, char[] password)
       throws IOException, NoSuchAlgorithmException, CertificateException {
     try {
-      unlocked().store(stream, password == null ? NO_PASSWORD : password);
+      unlocked().store(stream, password == null ? filePassword : password);
     } catch (KeyStoreException e) {
       throw new IOException(e.getMessage(), e);
     }

@@ -291,7 +291,7 @@ final class HsmKeyStore extends KeyStoreSpi {
             label,
             isPair ? "the public key another label" : "each key its own label",
             isPair
-                ? "'attr.label=" + label + "' attr.class=public-key"
+                ? "'attr.label=" + label.replace("'", "'\\''") + "' attr.class=public-key"
                 : "key-reference=REFERENCE");
   }
 

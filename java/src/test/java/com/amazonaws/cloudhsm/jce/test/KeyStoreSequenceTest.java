@@ -58,6 +58,7 @@ class KeyStoreSequenceTest {
   private Random random;
   private List<String> aliases;
   private KeyStore ours;
+  private char[] filePassword;
   private KeyStore jdk;
 
   @BeforeAll
@@ -170,7 +171,8 @@ class KeyStoreSequenceTest {
     InputStream file = stored(ours, password);
     provider.logout();
     ours = keyStore(logIn(provider));
-    ours.load(file, password);
+    filePassword = password == null ? filePassword : password;
+    ours.load(file, filePassword);
     jdk.load(stored(jdk, PASSWORD), PASSWORD);
   }
 

@@ -58,6 +58,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The key store, and JSSE on top of it. */
 class KeyStoreTest {
@@ -101,19 +102,22 @@ class KeyStoreTest {
     assertThrows(UnrecoverableKeyException.class, () -> store.getKey("Runbook", null));
   }
 
-  @Test
-  void aPairWithOneLabelStopsJsseUntilTheRemedyIsFollowed() throws Exception {
-    run(
-        "cloudhsm-cli key generate-asymmetric-pair ec --curve prime256v1 --public-label twin"
-            + " --private-label twin");
+  @ParameterizedTest
+  @ValueSource(strings = {"twin", "bob's", "a \"b\"; $c 'd' \\"})
+  void aPairWithOneLabelStopsJsseUntilTheRemedyIsFollowed(String label) throws Exception {
+    String generate =
+        "cloudhsm-cli key generate-asymmetric-pair ec --curve prime256v1 --public-label \"$0\""
+            + " --private-label \"$0\"";
+    run(new byte[0], "sh", "-c", generate, label);
     KeyStore store = keyStore(logIn(new CloudHsmProvider()));
     KeyManagerFactory factory = KeyManagerFactory.getInstance("SunX509");
     String message =
         assertThrows(UnrecoverableKeyException.class, () -> factory.init(store, null)).getMessage();
-    assertTrue(message.contains("2 match the label \"twin\""), message);
-    run(new byte[0], "sh", "-c", message.substring(message.indexOf("cloudhsm-cli")));
+    assertTrue(message.contains("2 match the label \"" + label + "\""), message);
+    String remedy = message.substring(message.indexOf("cloudhsm-cli"));
+    run(new byte[0], "sh", "-c", remedy.replace("NEW_LABEL", "public" + label.length()));
     factory.init(store, null);
-    assertInstanceOf(PrivateKey.class, store.getKey("twin", null));
+    assertInstanceOf(PrivateKey.class, store.getKey(label, null));
   }
 
   @Test
@@ -121,7 +125,6 @@ class KeyStoreTest {
     Certificate certificate = selfSigned("EC").getCertificate();
     // Certificates need no login.
     KeyStore store = keyStore(new CloudHsmProvider());
-    store.load(null, PASSWORD);
     store.setCertificateEntry("ca", certificate);
     ByteArrayOutputStream open = new ByteArrayOutputStream();
     store.store(open, null);
@@ -134,6 +137,25 @@ class KeyStoreTest {
     store.load(new ByteArrayInputStream(locked.toByteArray()), null);
     assertThrows(KeyStoreException.class, () -> store.setCertificateEntry("other", certificate));
     assertThrows(IOException.class, () -> store.store(open, PASSWORD));
+  }
+
+  @Test
+  void storeWithoutAPasswordKeepsTheOneThatTheFileHas() throws Exception {
+    char[] wrong = "wrong".toCharArray();
+    KeyStore store = keyStore(new CloudHsmProvider());
+    store.load(null, PASSWORD);
+    store.setCertificateEntry("ca", selfSigned("EC").getCertificate());
+    // First a new store, and then one that the password has opened.
+    for (int round = 0; round < 2; round++) {
+      byte[] file = stored(store, null);
+      assertThrows(IOException.class, () -> store.load(new ByteArrayInputStream(file), wrong));
+      store.load(new ByteArrayInputStream(file), PASSWORD);
+      assertTrue(store.isCertificateEntry("ca"));
+    }
+    // The empty password removes it. Any password opens such a file, and does not become its own.
+    store.load(new ByteArrayInputStream(stored(store, new char[0])), wrong);
+    store.load(new ByteArrayInputStream(stored(store, null)), null);
+    assertTrue(store.isCertificateEntry("ca"));
   }
 
   @Test
@@ -225,6 +247,12 @@ class KeyStoreTest {
       Security.removeProvider("CloudHSM");
       Security.addProvider(HSM);
     }
+  }
+
+  private static byte[] stored(KeyStore store, char[] password) throws Exception {
+    ByteArrayOutputStream file = new ByteArrayOutputStream();
+    store.store(file, password);
+    return file.toByteArray();
   }
 
   private static SSLContext context(KeyStore keys, Certificate trusted, String protocol)
