@@ -233,21 +233,22 @@ fn command(tool: &Tool) -> Command {
     let command = command.after_help(super::with_manual(&epilog(tool), "configuration.md"));
     let command = command.override_usage(format!("{0} <OPTIONS>\n       {0} <COMMAND>", tool.name));
     let command = command.mut_arg("config", |file| file.default_value(tool.component.config_path()));
-    let irrelevant = SPECIFIC_OPTIONS.into_iter().filter(|(_, component)| *component != tool.component);
+    let irrelevant =
+        SPECIFIC_OPTIONS.into_iter().filter(|(_, components)| !components.contains(&tool.component));
     irrelevant.fold(command, |command, (option, _)| command.mut_arg(option, |option| option.hide(true)))
 }
 
-/// The options that affect only one component. The other tools accept them, but leave them out of their help.
-const SPECIFIC_OPTIONS: [(&str, Component); 9] = [
-    ("disable_certificate_storage", Component::Pkcs11),
-    ("enable_certificate_storage", Component::Pkcs11),
-    ("disable_ecdh_without_kdf", Component::Pkcs11),
-    ("enable_ecdh_without_kdf", Component::Pkcs11),
-    ("disable_sdk3_token", Component::Pkcs11),
-    ("enable_sdk3_token", Component::Pkcs11),
-    ("aes_key_wrap_mapping", Component::Pkcs11),
-    ("disable_clear_key_extraction_in_software", Component::Jce),
-    ("enable_clear_key_extraction_in_software", Component::Jce),
+/// The options that affect only some components. The other tools accept them, but leave them out of their help.
+const SPECIFIC_OPTIONS: [(&str, &[Component]); 9] = [
+    ("disable_certificate_storage", &[Component::Pkcs11]),
+    ("enable_certificate_storage", &[Component::Pkcs11]),
+    ("disable_ecdh_without_kdf", &[Component::Pkcs11, Component::Jce]),
+    ("enable_ecdh_without_kdf", &[Component::Pkcs11, Component::Jce]),
+    ("disable_sdk3_token", &[Component::Pkcs11]),
+    ("enable_sdk3_token", &[Component::Pkcs11]),
+    ("aes_key_wrap_mapping", &[Component::Pkcs11]),
+    ("disable_clear_key_extraction_in_software", &[Component::Jce]),
+    ("enable_clear_key_extraction_in_software", &[Component::Jce]),
 ];
 
 const PRESERVATION_NOTE: &str = "Other settings are preserved. The file is replaced atomically, and a backup is kept beside it \

@@ -8,7 +8,9 @@ use client::ops::{EcdsaFormat, KeyValue, LoadedKey, NewKey, WrappedKey};
 use client::{Client, Key};
 use files::config::Pkcs11Cluster;
 use protocol::Refusal;
-use protocol::key::{KeyClass, KeySpec, Lifetime};
+use protocol::derivation::Derivation;
+use protocol::flags::Flags;
+use protocol::key::{KeyClass, KeySpec, KeyTemplate, KeyType, Lifetime};
 use protocol::search::KeyRef;
 
 /// The native half of one `CloudHsmProvider`.
@@ -114,7 +116,8 @@ impl JceCluster {
                 self.keys.remove(key);
                 Ok(JceResponse::None)
             }
-            KeyOperation::Export => self.export(key),
+            KeyOperation::Export => Ok(self.export(&self.usable(key)?.key)?),
+            KeyOperation::Agree { public, length } => self.agree(&self.usable(key)?, &public, length),
             KeyOperation::Wrap { mechanism, target } => {
                 let wrapped =
                     self.client.wrap_key(&self.usable(key)?.key, mechanism, &self.usable(target)?.key)?;
@@ -143,10 +146,46 @@ impl JceCluster {
         }
     }
 
+    fn agree(&self, private: &LoadedKey, public: &[u8], length: u32) -> Result<JceResponse, JceError> {
+        let secret = self.derive_secret(private, public, length)?;
+        match self.export_and_discard(&secret) {
+            // The secret was on one HSM only, which has failed since. Another one can derive it again.
+            Err(client::Error::Refused(Refusal::InvalidHandle) | client::Error::Unreachable(_))
+                if self.client.settings().retries =>
+            {
+                Ok(self.export_and_discard(&self.derive_secret(private, public, length)?)?)
+            }
+            exported => Ok(exported?),
+        }
+    }
+
+    /// Returns the shared secret of ECDH as a session key, which can only be exported.
+    fn derive_secret(&self, private: &LoadedKey, public: &[u8], length: u32) -> Result<Key, client::Error> {
+        let template = KeyTemplate {
+            label: String::new(),
+            id: String::new(),
+            flags: Flags { destroyable: true, ..Flags::default() },
+            extractable: true,
+            lifetime: Lifetime::Session,
+        };
+        let derivation = Derivation::Agreement { public: public.to_vec(), kdf: None };
+        self.client.derive_key(private, derivation, KeyType::GenericSecret, length, template.into())
+    }
+
+    fn export_and_discard(&self, key: &Key) -> Result<JceResponse, client::Error> {
+        let exported = self.export(key);
+        if let Err(error) = self.client.run(async |connection| connection.discard(key).await)
+            && !error.is_gone()
+        {
+            tracing::warn!("a shared secret stays until the logout: {error}");
+        }
+        exported
+    }
+
     /// Returns nothing if the key's current attributes or its owner forbid the export, as `getEncoded` does.
-    fn export(&self, key: KeyRef) -> Result<JceResponse, JceError> {
+    fn export(&self, key: &Key) -> Result<JceResponse, client::Error> {
         use Refusal::{KeyAccessDenied, KeyNotExtractable, TrustedKeyNeeded};
-        match self.client.export_key(&self.usable(key)?.key) {
+        match self.client.export_key(key) {
             Err(client::Error::Refused(KeyAccessDenied | KeyNotExtractable | TrustedKeyNeeded)) => {
                 Ok(JceResponse::None)
             }

@@ -44,6 +44,7 @@ fn open(source: ConfigSource) -> Result<JceResponse, JceError> {
     Ok(JceResponse::Opened {
         cluster: number,
         allows_clear_extraction: settings.allows_clear_key_extraction(),
+        allows_ecdh_without_kdf: settings.derives_bare(),
     })
 }
 

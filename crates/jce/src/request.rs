@@ -65,6 +65,11 @@ pub(crate) enum KeyOperation {
     Persist,
     Delete,
     Export,
+    /// ECDH with the peer's point. Returns the shared secret of this length, or nothing if it may not leave the HSMs.
+    Agree {
+        public: Vec<u8>,
+        length: u32,
+    },
     Wrap {
         mechanism: WrapMechanism,
         target: KeyRef,

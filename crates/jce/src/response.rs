@@ -20,7 +20,7 @@ pub(crate) enum JceResponse {
     Bytes(SecretBytes),
     Ciphertext { bytes: Bytes, iv: Bytes },
     Keys(Vec<KeyInfo>),
-    Opened { cluster: u64, allows_clear_extraction: bool },
+    Opened { cluster: u64, allows_clear_extraction: bool, allows_ecdh_without_kdf: bool },
 }
 
 /// The fields of the Java class `KeyInfo`.

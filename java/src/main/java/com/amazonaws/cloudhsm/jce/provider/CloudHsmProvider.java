@@ -69,6 +69,9 @@ public final class CloudHsmProvider extends AuthProvider {
     for (Hash hash : Hash.values()) {
       addServicesWith(hash);
     }
+    if (cluster.allowsEcdhWithoutKdf()) {
+      add("KeyAgreement", "ECDH", HsmKeyAgreement.class, () -> new HsmKeyAgreement(cluster, null));
+    }
     add("Mac", "AESCMAC", HsmMac.class, () -> HsmMac.cmac(cluster));
     add("SecureRandom", "AES-CTR-DRBG", HsmSecureRandom.class, () -> new HsmSecureRandom(cluster));
     add("KeyStore", CLOUDHSM_KEYSTORE_TYPE, HsmKeyStore.class, this::newKeyStore);

@@ -32,10 +32,12 @@ final class Cluster {
 
   private final long id;
   private final boolean allowsClearExtraction;
+  private final boolean allowsEcdhWithoutKdf;
 
-  private Cluster(long id, boolean allowsClearExtraction) {
+  private Cluster(long id, boolean allowsClearExtraction, boolean allowsEcdhWithoutKdf) {
     this.id = id;
     this.allowsClearExtraction = allowsClearExtraction;
+    this.allowsEcdhWithoutKdf = allowsEcdhWithoutKdf;
     CLEANER.register(this, () -> NativeLibrary.send(Map.of("Close", id)));
   }
 
@@ -56,7 +58,9 @@ final class Cluster {
     try {
       Map<?, ?> opened = (Map<?, ?>) NativeLibrary.send(Map.of("Open", source));
       return new Cluster(
-          (Long) opened.get("cluster"), (Boolean) opened.get("allows_clear_extraction"));
+          (Long) opened.get("cluster"),
+          (Boolean) opened.get("allows_clear_extraction"),
+          (Boolean) opened.get("allows_ecdh_without_kdf"));
     } catch (RejectedException e) {
       throw new ProviderInitializationException(e.reason());
     } catch (ProviderException e) {
@@ -71,6 +75,10 @@ final class Cluster {
 
   boolean allowsClearExtraction() {
     return allowsClearExtraction;
+  }
+
+  boolean allowsEcdhWithoutKdf() {
+    return allowsEcdhWithoutKdf;
   }
 
   void logIn(String user, byte[] password) {
@@ -160,6 +168,12 @@ final class Cluster {
   /** Returns a secret or a private key in PKCS #8, or null if the key may not be extracted. */
   byte[] export(HsmKey key) {
     return (byte[]) use(key, "Export");
+  }
+
+  /** Returns the shared secret of ECDH, or null if it may not leave the HSMs. */
+  byte[] agree(HsmKey key, byte[] peerPoint, int length) {
+    return (byte[])
+        use(key, KeyAttribute.DERIVE, "Agree", Map.of("public", peerPoint, "length", length));
   }
 
   Ciphertext wrap(HsmKey key, Object mechanism, HsmKey target) {

@@ -66,6 +66,11 @@ enum Curve {
     return parameters.getCurve().getField().getFieldSize();
   }
 
+  /** Returns the length of a coordinate, in bytes. */
+  int coordinateLength() {
+    return (bits() + 7) / Byte.SIZE;
+  }
+
   /** Parses an uncompressed point. */
   ECPoint decode(byte[] point) {
     int length = point.length / 2;
@@ -75,7 +80,7 @@ enum Curve {
 
   /** Returns a point in uncompressed form. */
   byte[] encode(ECPoint point) {
-    String coordinate = "%0" + 2 * ((bits() + 7) / Byte.SIZE) + "x";
+    String coordinate = "%0" + 2 * coordinateLength() + "x";
     return HexFormat.of()
         .parseHex(
             ("04" + coordinate + coordinate).formatted(point.getAffineX(), point.getAffineY()));

@@ -1,5 +1,6 @@
 package com.amazonaws.cloudhsm.jce.provider;
 
+import com.amazonaws.cloudhsm.jce.jni.exception.KeyUsageException;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttribute;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttributesMap;
 import com.amazonaws.cloudhsm.jce.provider.attributes.ObjectClassType;
@@ -13,18 +14,28 @@ import java.security.PrivateKey;
 import java.security.SecureRandom;
 import java.security.interfaces.ECPublicKey;
 import java.security.spec.AlgorithmParameterSpec;
+import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import javax.crypto.KeyAgreementSpi;
 import javax.crypto.SecretKey;
+import javax.crypto.ShortBufferException;
+import javax.crypto.spec.SecretKeySpec;
 
-/** ECDH with the key derivation function of ANSI X9.63. The result is a key in the HSMs. */
+/**
+ * ECDH. With the key derivation function of ANSI X9.63, the result is a key in the HSMs. Without
+ * one, the application can also have the shared secret.
+ */
 final class HsmKeyAgreement extends KeyAgreementSpi {
-  private static final String KEY_ONLY =
-      "The shared secret stays in the HSM; use generateSecret(String)";
+  /** The name under which JSSE, and programs written for the JDK, ask for the shared secret. */
+  private static final String PREMASTER_SECRET = "TlsPremasterSecret";
 
   private final Cluster cluster;
+
+  /** The hash function of the key derivation, or null for none. */
   private final Hash hash;
+
   private HsmKey key;
   private EcdhWithX963KdfParamSpec parameters;
   private byte[] peerPoint;
@@ -46,11 +57,11 @@ final class HsmKeyAgreement extends KeyAgreementSpi {
       engineInit(key, random);
     } else if (parameters instanceof KeyAttributesMap attributes) {
       init(key, new EcdhWithX963KdfParamSpec(null, attributes));
-    } else if (parameters instanceof EcdhWithX963KdfParamSpec kdf) {
+    } else if (parameters instanceof EcdhWithX963KdfParamSpec kdf && hash != null) {
       init(key, kdf);
     } else {
       throw new InvalidAlgorithmParameterException(
-          "Expected a KeyAttributesMap or an EcdhWithX963KdfParamSpec");
+          "Expected a KeyAttributesMap" + (hash == null ? "" : " or an EcdhWithX963KdfParamSpec"));
     }
   }
 
@@ -70,21 +81,25 @@ final class HsmKeyAgreement extends KeyAgreementSpi {
   @Override
   protected SecretKey engineGenerateSecret(String name)
       throws NoSuchAlgorithmException, InvalidKeyException {
-    if (peerPoint == null) {
-      throw new IllegalStateException("doPhase has not been called");
+    requirePhase();
+    if (hash == null && PREMASTER_SECRET.equalsIgnoreCase(name)) {
+      return new SecretKeySpec(engineGenerateSecret(), PREMASTER_SECRET);
     }
     KeyAlgorithm algorithm = KeyAlgorithm.named(name);
     if (!algorithm.isSecret()) {
       throw new NoSuchAlgorithmException("Not an algorithm for secret keys: " + name);
     }
-    Object kdf = Map.of("hash", hash.nativeName, "shared_info", parameters.getSharedInfo());
-    Object derivation = Map.of("Agreement", Map.of("public", peerPoint, "kdf", kdf));
+    Map<String, Object> agreement = new HashMap<>(Map.of("public", peerPoint));
+    if (hash != null) {
+      agreement.put(
+          "kdf", Map.of("hash", hash.nativeName, "shared_info", parameters.getSharedInfo()));
+    }
     KeyAttributesMap attributes = parameters.getKeyAttributesMap();
     peerPoint = null;
     try {
       return cluster.derive(
           key,
-          derivation,
+          Map.of("Agreement", agreement),
           Template.secretLength(algorithm, attributes),
           new Template(algorithm, ObjectClassType.SECRET_KEY, attributes));
     } catch (InvalidParameterException e) {
@@ -96,20 +111,67 @@ final class HsmKeyAgreement extends KeyAgreementSpi {
 
   @Override
   protected byte[] engineGenerateSecret() {
-    throw new UnsupportedOperationException(KEY_ONLY);
+    int length = sharedSecretLength();
+    byte[] point = peerPoint;
+    peerPoint = null;
+    byte[] secret = cluster.agree(key, point, length);
+    if (secret == null) {
+      throw new KeyUsageException(
+          "The shared secret stays in the HSM, because the private key has WRAP_WITH_TRUSTED or is"
+              + " trusted: "
+              + key);
+    }
+    return secret;
   }
 
   @Override
-  protected int engineGenerateSecret(byte[] output, int offset) {
-    throw new UnsupportedOperationException(KEY_ONLY);
+  protected int engineGenerateSecret(byte[] output, int offset) throws ShortBufferException {
+    int length = sharedSecretLength();
+    if (output.length - offset < length) {
+      throw new ShortBufferException("The shared secret has " + length + " bytes");
+    }
+    byte[] secret = engineGenerateSecret();
+    System.arraycopy(secret, 0, output, offset, length);
+    Arrays.fill(secret, (byte) 0);
+    return length;
+  }
+
+  /** Returns the length of the shared secret, or throws if the application cannot have it now. */
+  private int sharedSecretLength() {
+    if (hash != null) {
+      throw new UnsupportedOperationException(
+          "The shared secret stays in the HSM; use generateSecret(String)");
+    }
+    requirePhase();
+    return key.info().curve().coordinateLength();
+  }
+
+  private void requirePhase() {
+    if (peerPoint == null) {
+      throw new IllegalStateException("doPhase has not been called");
+    }
   }
 
   private void init(Key key, EcdhWithX963KdfParamSpec parameters) throws InvalidKeyException {
     if (!(key instanceof PrivateKey)) {
       throw new InvalidKeyException("Expected a private key");
     }
-    this.key = HsmKey.of(cluster, key, KeyAlgorithm.EC, KeyAttribute.DERIVE);
+    HsmKey own = HsmKey.of(cluster, key, KeyAlgorithm.EC, KeyAttribute.DERIVE);
+    if (hash == null) {
+      leaveToOtherProviders(own);
+    }
+    this.key = own;
     this.parameters = parameters;
     peerPoint = null;
+  }
+
+  /** Other providers have ECDH too, and can use a key that the HSMs cannot, if they can read it. */
+  private static void leaveToOtherProviders(HsmKey key) throws InvalidKeyException {
+    if (key.info().curve() == Curve.Secp256k1) {
+      throw new InvalidKeyException("ECDH on secp256k1 is not supported");
+    }
+    if (key.isExportable() && !key.info().isSet(KeyAttribute.DERIVE)) {
+      throw new InvalidKeyException("The key's attribute DERIVE is not true: " + key);
+    }
   }
 }
