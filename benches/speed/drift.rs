@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -24,8 +25,12 @@ use super::process::{Background, run, wait_for};
 use super::rounds::{Comparison, Row};
 use super::subject;
 
-/// The number of HSMs: the source, twelve that receive all keys, one that receives some, and two for growth rates.
-const NODES: u8 = 16;
+/// The number of HSMs: the source, twelve that receive all keys, one that receives some, and ten for growth rates.
+const NODES: u8 = 24;
+
+/// The destinations of the small and of the large copies. A copy needs an empty HSM, so each gives one time for a median.
+const FOR_FEW: Range<usize> = 14..19;
+const FOR_MANY: Range<usize> = 19..24;
 
 /// The two key counts between which growth is measured.
 const FEW: usize = 2_000;
@@ -48,13 +53,10 @@ pub(crate) fn compare() -> Vec<Row> {
     let bench = Bench { hsms, login: format!("loginHSM CO admin {PASSWORD}") };
     let runtime = Runtime::new().unwrap();
     let mut rows = Vec::from(bench.growth_by_users(&runtime));
-    let sizes = [(FEW, FEW, 14), (MANY, MANY - FEW, 15)].map(|(keys, more, server)| {
+    let sizes = [(FEW, FEW, FOR_FEW), (MANY, MANY - FEW, FOR_MANY)].map(|(keys, more, servers)| {
         runtime.block_on(add_keys(&bench.hsms, more, &Template::default()));
-        (
-            keys,
-            bench.beyond_login(server, || bench.copy_keys(server, keys)),
-            bench.one_comparison(&[0, server]),
-        )
+        let copied = bench.beyond_login(&servers, |server| bench.copy_keys(server, keys));
+        (keys, copied, bench.one_comparison(&[0, servers.start]))
     });
     runtime.block_on(add_keys(&bench.hsms, MAX_KEYS - MANY, &Template::default()));
     rows.extend(bench.copying());
@@ -71,15 +73,15 @@ pub(crate) fn compare() -> Vec<Row> {
 /// Measures a CU copying keys with an M value, for which the HSM must search for approvals and for protected keys with
 /// the same material.
 fn copying_with_quorum(runtime: &Runtime) -> Row {
-    let hsms = Hsms::start(3, 96);
+    let hsms = Hsms::start(11, 96);
     let officer = [format!("loginHSM CO admin {PASSWORD}"), "createUser CU bob bobpassword1".to_owned()];
     session(hsms.console().arg("--yes"), &officer.each_ref().map(String::as_str));
     let bench = Bench { hsms, login: "loginHSM CU alice alicepw1".to_owned() };
     // User 4 is bob, after the CO, the appliance user and alice.
     let template = Template { m_value: 2, shared_with: vec![UserId(4)], ..Template::default() };
-    let [few, many] = [(FEW, FEW, 1), (MANY, MANY - FEW, 2)].map(|(keys, more, server)| {
+    let [few, many] = [(FEW, FEW, 1..6), (MANY, MANY - FEW, 6..11)].map(|(keys, more, servers)| {
         runtime.block_on(add_keys(&bench.hsms, more, &template));
-        (keys, bench.beyond_login(server, || bench.copy_keys(server, keys)))
+        (keys, bench.beyond_login(&servers, |server| bench.copy_keys(server, keys)))
     });
     exponent("copying a CU's keys with an M value, by keys", few, many)
 }
@@ -91,13 +93,16 @@ struct Bench {
 
 impl Bench {
     fn growth_by_users(&self, runtime: &Runtime) -> [Row; 2] {
-        let sizes = [(0, FEW_USERS, 14), (FEW_USERS, MAX_USERS - 3, 15)].map(|(before, users, server)| {
+        let sizes = [(0, FEW_USERS, FOR_FEW), (FEW_USERS, MAX_USERS - 3, FOR_MANY)];
+        let sizes = sizes.map(|(before, users, servers)| {
             runtime.block_on(self.add_users(&(before..users).collect::<Vec<_>>()));
-            let copied = self.beyond_login(server, || self.copy_users(server, users));
-            (users, copied, self.one_comparison(&[0, server]))
+            let copied = self.beyond_login(&servers, |server| self.copy_users(server, users));
+            (users, copied, self.one_comparison(&[0, servers.start]))
         });
-        // Give server 14 the users that server 15 has.
-        self.copy_users(14, MAX_USERS - 3 - FEW_USERS);
+        // Both numbers of keys are copied to HSMs that have all users.
+        for server in FOR_FEW {
+            self.copy_users(server, MAX_USERS - 3 - FEW_USERS);
+        }
         exponents(["copying, by users", "comparing, by users"], sizes)
     }
 
@@ -154,23 +159,20 @@ impl Bench {
         time
     }
 
-    /// Returns the time of `work` minus that of a session that only logs in.
-    fn beyond_login(&self, server: usize, work: impl Fn() -> Duration) -> Duration {
-        let mut logins: Vec<_> = (0..5).map(|_| self.compare_time(&[0, server], 0)).collect();
-        logins.sort();
-        work().saturating_sub(logins[2])
+    /// Returns the median time of `work` on these servers, minus that of a session that only logs in.
+    fn beyond_login(&self, servers: &Range<usize>, work: impl Fn(usize) -> Duration) -> Duration {
+        let (logins, sessions) =
+            servers.clone().map(|server| (self.compare_time(&[0, server], 0), work(server))).unzip();
+        median(sessions).saturating_sub(median(logins))
     }
 
     /// Returns the median time of one comparison, without the logins.
     fn one_comparison(&self, servers: &[usize]) -> Duration {
-        let mut times: Vec<_> = (0..5)
-            .map(|_| {
-                let one = self.compare_time(servers, 1);
-                self.compare_time(servers, 1 + TIMES).saturating_sub(one) / TIMES
-            })
-            .collect();
-        times.sort();
-        times[2]
+        let time = |_| {
+            let one = self.compare_time(servers, 1);
+            self.compare_time(servers, 1 + TIMES).saturating_sub(one) / TIMES
+        };
+        median((0..5).map(time).collect())
     }
 
     /// Copies keys to server 13, with one `syncKey` line for each.
@@ -248,6 +250,11 @@ impl Bench {
         }));
         officers.await;
     }
+}
+
+fn median(mut times: Vec<Duration>) -> Duration {
+    times.sort();
+    times[times.len() / 2]
 }
 
 /// Returns the growth exponents of copying and of comparing.

@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -74,7 +75,8 @@ fn ports(servers: &mut Child, count: usize) -> Vec<u16> {
 fn connector(certificate: CertificateDer<'static>) -> TlsConnector {
     let mut roots = RootCertStore::empty();
     roots.add(certificate).unwrap();
-    let config = ClientConfig::builder_with_protocol_versions(&[&TLS13]);
+    let config = ClientConfig::builder_with_provider(default_provider().into());
+    let config = config.with_protocol_versions(&[&TLS13]).unwrap();
     TlsConnector::from(Arc::new(config.with_root_certificates(roots).with_no_client_auth()))
 }
 
@@ -92,7 +94,8 @@ pub(crate) fn serve(arguments: &[String]) {
     let response: Arc<[u8]> = fs::read(directory.join(RESPONSE_FILE)).unwrap().into();
     let chain = vec![CertificateDer::from(fs::read(directory.join("crt")).unwrap())];
     let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(fs::read(directory.join("key")).unwrap()));
-    let config = ServerConfig::builder_with_protocol_versions(&[&TLS13]).with_no_client_auth();
+    let config = ServerConfig::builder_with_provider(default_provider().into());
+    let config = config.with_protocol_versions(&[&TLS13]).unwrap().with_no_client_auth();
     let acceptor = TlsAcceptor::from(Arc::new(config.with_single_cert(chain, key).unwrap()));
     let servers =
         (0..count.parse().unwrap()).map(|_| echo(acceptor.clone(), request_len, Arc::clone(&response)));

@@ -13,6 +13,7 @@
     reason = "a bench prints, and fails by panicking"
 )]
 
+mod distant;
 mod drift;
 mod durable;
 mod echo;
@@ -49,6 +50,7 @@ const COMPARISONS: &[Named] = &[
     ("durable", durable::compare),
     ("full", full::compare),
     ("drift", drift::compare),
+    ("distant", distant::compare),
     ("memory", memory::compare),
     ("signing", signing::compare),
     ("jce", jce::compare),

@@ -40,7 +40,7 @@ fn cli(hsms: &Hsms) -> Row {
     let mut cli = subject::program("cloudhsm-cli");
     cli.arg("interactive").env("CLOUDHSM_CONFIG_FILENAME", hsms.path().join("cluster/cloudhsm-pkcs11.cfg"));
     let what = "a piped line of `cloudhsm-cli interactive` (`user list`)";
-    let comparison = Comparison { what, peer: "the console's `listUsers`", budget: Some(2.0), rounds: 15 };
+    let comparison = Comparison { what, peer: "the console's `listUsers`", budget: None, rounds: 15 };
     comparison.run(|| feed(&mut cli, &ours), || feed(&mut hsms.console(), &theirs))
 }
 

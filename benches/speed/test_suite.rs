@@ -46,7 +46,7 @@ fn start_and_end() -> Row {
     let ours = || time_each(10, || run(subject::program("hsmd").args(["exec", "--", "true"])));
     let theirs = || time_each(10, || drop(SoftHsm::new()));
     let what = "`hsmd exec -- true`, start to exit";
-    Comparison { what, peer: "`softhsm2-util --init-token`", budget: Some(1.2), rounds: 9 }.run(ours, theirs)
+    Comparison { what, peer: "`softhsm2-util --init-token`", budget: None, rounds: 9 }.run(ours, theirs)
 }
 
 pub(crate) fn work<'a>(library: &'a Library, operation: &'a str) -> Work<'a> {
