@@ -1,5 +1,5 @@
 //! Rust programs written for earlier releases still compile and run. The files in `programs/` are the examples of those
-//! commits, byte for byte: never edit them.
+//! commits, byte for byte: never edit them. The examples of 9bece5c are those of c224223.
 
 #![allow(deprecated, reason = "programs have these names")]
 

@@ -23,7 +23,7 @@ use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, ut
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 16] = [
+const RELEASES: [&str; 18] = [
     "590d861",
     "2e34779",
     "55f2ab8",
@@ -40,6 +40,8 @@ const RELEASES: [&str; 16] = [
     "70765bf-killed",
     "c224223",
     "c224223-killed",
+    "9bece5c",
+    "9bece5c-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

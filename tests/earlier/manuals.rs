@@ -71,18 +71,27 @@ fn the_manual_of_cc0d525_works_twice() {
 
 #[test]
 fn the_manual_of_c224223_works() {
-    let root = unpack("c224223");
-    let mut pages = pages(root.path());
-    // tests/pages runs those that have not changed.
-    let today = Page::all();
-    pages.retain(|page| today.iter().all(|current| current.blocks != page.blocks));
-    play_all(root.path(), &pages, 32, 1);
+    play_changed("c224223", 1);
+}
+
+#[test]
+fn the_manual_of_9bece5c_works() {
+    play_changed("9bece5c", 2);
 }
 
 #[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
-    play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 63, 2);
+    play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);
+}
+
+/// Plays the pages of a release that have changed since. tests/pages runs the others.
+fn play_changed(release: &str, test: usize) {
+    let root = unpack(release);
+    let mut pages = pages(root.path());
+    let today = Page::all();
+    pages.retain(|page| today.iter().all(|current| current.blocks != page.blocks));
+    play_all(root.path(), &pages, test, 1);
 }
 
 fn unpack(release: &str) -> TempDir {
@@ -103,17 +112,18 @@ fn pages(root: &Path) -> Vec<Page> {
     paths.chain(["README.md".to_owned()]).map(read).collect()
 }
 
-/// Plays a few pages at a time, because they mostly wait. `first` numbers their sandboxes apart from other tests'.
-fn play_all(root: &Path, pages: &[Page], first: usize, rounds: usize) {
+/// Plays a few pages at a time, because they mostly wait. `test` numbers their sandboxes apart from other tests'.
+fn play_all(root: &Path, pages: &[Page], test: usize, rounds: usize) {
+    const THREADS: usize = 4;
     // tests/aws/main.rs runs today's version of the excluded script, which takes long.
     let runs = |line: &str| {
         line != "examples/recovery/with-aws.sh" && !NOT_RUN.iter().any(|start| line.starts_with(start))
     };
-    let pages: Vec<_> = (first..).zip(pages).filter(|(_, page)| play::has_tools(page, runs)).collect();
+    let pages: Vec<_> = pages.iter().filter(|page| play::has_tools(page, runs)).collect();
     let pages = Mutex::new(pages);
     let next = || pages.lock().unwrap().pop();
-    let work = || {
-        while let Some((number, page)) = next() {
+    let work = |number| {
+        while let Some(page) = next() {
             let sandbox = Sandbox::new(number);
             for round in 1..=rounds {
                 if let Err(difference) = sandbox.play(page, root, runs) {
@@ -122,5 +132,9 @@ fn play_all(root: &Path, pages: &[Page], first: usize, rounds: usize) {
             }
         }
     };
-    thread::scope(|scope| (0..4).for_each(|_| drop(scope.spawn(work))));
+    thread::scope(|scope| {
+        for thread in 0..THREADS {
+            scope.spawn(move || work(test * THREADS + thread));
+        }
+    });
 }
