@@ -3,6 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use client::ops::KeyValue;
+use client::{Client, Settings};
+use cloudhsm::testbed::{ClusterPlan, Preparation, Testbed};
+use protocol::flags::Flags;
+use protocol::key::{KeyTemplate, KeyType, Lifetime};
 use testutils::cluster::{Cluster, listed_users};
 use testutils::needs;
 use testutils::process::{Exited, console, hsmd, kmu, program_path, run, utf8};
@@ -233,6 +238,25 @@ fn an_application_under_hsmd_exec_finds_and_creates_keys_with_chosen_handles() {
     let expected = "token secret-key application secret-key pair public-key pair private-key";
     assert_eq!(values.join(" "), expected);
     assert!(played.stderr.contains("hsmd: warning: never taken: next key 99\n"), "{}", played.stderr);
+}
+
+/// The client makes a session key of its own to export a key, as for `getEncoded` in Java.
+#[test]
+fn an_export_takes_no_chosen_handle() {
+    let plan = ClusterPlan { nodes: Some(2), ..ClusterPlan::default() };
+    let testbed = Testbed::start(plan, &Preparation::default()).unwrap();
+    testbed.set_up(&format!("{ALICE}#! next key 500 600\n")).unwrap();
+    let client = Client::new(Settings::of_all(testbed.dev().unwrap().dials.clone()));
+    client.log_in("alice", "crypto123").unwrap();
+    let import = || {
+        let [label, id] = [String::new(), String::new()];
+        let flags = Flags::default();
+        let template = KeyTemplate { label, id, flags, extractable: true, lifetime: Lifetime::Session };
+        client.import_key(KeyValue::Secret(KeyType::Aes, &[7; 16]), template.into()).unwrap()
+    };
+    let first = import();
+    assert_eq!(*client.export_key(&first).unwrap(), [7; 16]);
+    assert_eq!([first.handle.0, import().handle.0], [500, 600]);
 }
 
 #[test]
