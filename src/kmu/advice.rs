@@ -10,6 +10,11 @@ use protocol::user::{ListUsers, UserType};
 
 const CREATE_USER: &str = "A CO creates users in cloudhsm_mgmt_util: createUser";
 
+/// The HSM does not say which cause applies, so the advice names both.
+const MARKED_KEY: &str = "\
+The key of -w, its pair or a copy is or was trusted, or a trusted RSA key has unwrapped it by plain OAEP.
+That is permanent. Use a separate key for data, and transfer it with RSA-AES (-m 7) in place of plain OAEP (-m 8).";
+
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
     let (refusal, nodes) = session.refused.take().filter(|_| !session.interrupt.is_raised())?;
@@ -33,6 +38,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let mut keys = handles.filter_map(|(_, word)| word.parse().ok()).map(KeyHandle);
             keys.find_map(|key| approvals(session, command, key, &nodes))
         }
+        Refusal::TrustedKeyDecrypts => Some(MARKED_KEY.to_owned()),
         _ => None,
     }
 }

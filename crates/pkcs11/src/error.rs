@@ -205,7 +205,11 @@ fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
         KeyUnfit => (code!(CKR_KEY_FUNCTION_NOT_PERMITTED), USAGE),
         // The standard prescribes this value.
         TemplateExcludesKey => (code!(CKR_KEY_HANDLE_INVALID), "check the wrapping key's CKA_WRAP_TEMPLATE"),
-        TrustedKeyDecrypts => (code!(CKR_KEY_FUNCTION_NOT_PERMITTED), "use a separate key for data"),
+        TrustedKeyDecrypts => (
+            code!(CKR_KEY_FUNCTION_NOT_PERMITTED),
+            "it is or was trusted, or a trusted RSA key unwrapped it by plain OAEP; use a separate key for data, \
+             and transfer it with CKM_RSA_AES_KEY_WRAP",
+        ),
         KeyNotExtractable => (code!(CKR_KEY_UNEXTRACTABLE), "create the key with CKA_EXTRACTABLE"),
         TrustedKeyNeeded => (code!(CKR_KEY_NOT_WRAPPABLE), "wrap it with a key that has CKA_TRUSTED"),
         WrappedKeyInvalid => {
