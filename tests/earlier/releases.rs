@@ -139,7 +139,7 @@ async fn a_member_of_an_older_release_is_offered_only_keys_that_it_can_hold() {
     }
 }
 
-fn login() -> Login {
+pub(crate) fn login() -> Login {
     let name = "admin".to_owned();
     let password = Secret::new("officer123".to_owned());
     Login { user_type: UserType::Co, name, password, second_factor: None }

@@ -1,7 +1,14 @@
 //! Keys that were trusted under a release without marks. `tests/earlier/make-trust` created them.
 
-use testutils::process::{kmu, run, utf8};
+use client::cluster::{Cluster, Dial, PreparedRequest};
+use client::interrupt::Interrupt;
+use files::config::Config;
+use protocol::masked::{HandleChoice, InsertKey, MaskedObject, OnConflict};
+use serde_json::{Value, json};
+use testutils::process::{Exited, console, kmu, run, utf8};
+use wire::Limits;
 
+use crate::releases::login;
 use crate::{ALICE, Fixture, restore, stop};
 
 const RELEASE: &str = "c224223-trust";
@@ -48,6 +55,47 @@ fn new_copies_of_keys_that_an_earlier_release_trusted_are_marked() {
         assert_protects_keys(&fixture, "clone", key, copy);
     }
     stop(daemon);
+}
+
+/// The upgrade steps of docs/security.md.
+#[test]
+fn compare_hsm_shows_a_copy_without_its_mark_and_sync_key_marks_it() {
+    let [east, west] = [RELEASE; 2].map(Fixture::of);
+    restore(&west, &west.path("data/empty.backup"), "clone");
+    let daemons = [east.run("cluster"), west.run("clone")];
+    // The trust in key 7 was withdrawn, and the earlier release copied it without a mark.
+    tokio::runtime::Runtime::new().unwrap().block_on(insert_as_sync_key(&west, "masked7"));
+    let decrypt = || execute(&west, "clone", "aesWrapUnwrap -m 0 -f wrapped7 -w 7 -out plain");
+    assert!(decrypt().contains("result written to file"));
+
+    let server = |fixture: &Fixture, directory| {
+        let config = std::fs::read(fixture.configure(directory)).unwrap();
+        serde_json::from_slice::<Value>(&config).unwrap()["servers"][0].clone()
+    };
+    let both = east.path("both.cfg");
+    let servers = json!({ "servers": [server(&east, "cluster"), server(&west, "clone")] });
+    std::fs::write(&both, servers.to_string()).unwrap();
+    let play =
+        |lines: &str| run(&mut console(&[utf8(&both)]), &format!("loginHSM CO admin officer123\n{lines}"));
+    let differs = |played: Exited| played.stdout.lines().any(|line| line.starts_with("Key 7"));
+    assert!(differs(play("compareHSM\n")));
+    play("server 0\nsyncKey 7 1\ny\n").with_code(0);
+    assert!(!differs(play("compareHSM\n")));
+    assert!(decrypt().contains("does not decrypt data"));
+    daemons.into_iter().for_each(stop);
+}
+
+/// Inserts a saved masked object into the clone under its own handle, as a CO.
+async fn insert_as_sync_key(fixture: &Fixture, file: &str) {
+    let config = Config::load(&fixture.configure("clone")).unwrap();
+    let dials = vec![Dial::new(&config.entries()[0]).unwrap()];
+    let mut cluster = Cluster::new(dials, Limits::default(), Interrupt::default());
+    cluster.open(&[0], |_| (), |_, _| ()).await;
+    assert!(cluster.execute(&[0], &PreparedRequest::new(login()).unwrap()).await[0].is_ok());
+    let object = MaskedObject(std::fs::read(fixture.path("data").join(file)).unwrap());
+    let insert = InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Compare };
+    assert!(cluster.execute(&[0], &PreparedRequest::new(insert).unwrap()).await[0].is_ok());
+    cluster.close().await;
 }
 
 /// Asserts that `copy` does not reveal the data key that `key` has wrapped.

@@ -135,6 +135,52 @@ fn a_data_key_keeps_the_rules_for_wrapping() {
     assert!(decrypts(&mut sim, unwrapped), "no trusted key has unwrapped it");
 }
 
+/// This and the next two tests keep the limits that docs/security.md states.
+#[test]
+fn a_data_key_that_was_trusted_once_never_decrypts_again() {
+    let mut sim = Simulation::new();
+    let key = data_key(&mut sim);
+    assert!(decrypts(&mut sim, key));
+    sim.trust(key);
+    sim.set(OFFICER, key, Trusted, 0).unwrap();
+    assert!(!decrypts(&mut sim, key));
+}
+
+#[test]
+fn a_private_key_on_a_clone_decrypts_until_its_public_key_is_trusted_there() {
+    let mut sim = Simulation::new();
+    let pair = sim.generate(ALICE, RSA);
+    let [public, private] = [pair[0], pair[1]];
+    let before_trust = sim.mask(OFFICER, private).unwrap();
+    sim.trust(public);
+    sim.set(OFFICER, public, Trusted, 0).unwrap();
+    assert!(!decrypts(&mut sim, private));
+    let marked = sim.mask(OFFICER, public).unwrap();
+    move_to_clone(&mut sim);
+    for object in [before_trust, marked] {
+        sim.insert(OFFICER, &object, HandleChoice::SameHandle).unwrap();
+        assert!(decrypts(&mut sim, private));
+    }
+    sim.trust(public);
+    assert!(!decrypts(&mut sim, private));
+}
+
+#[test]
+fn only_the_hsm_that_wrapped_a_marked_key_marks_it_again() {
+    let mut sim = Simulation::new();
+    let [public, private] = trusted_pair(&mut sim);
+    let by_oaep = sim.wrap_data(ALICE, public, OAEP, Value::secret(1_000_000)).unwrap();
+    let marked = sim.unwrap(ALICE, private, &by_oaep).unwrap();
+    let wrapping = trusted(&mut sim);
+    let other_member = sim.world.hsm.clone();
+    let wrapped = sim.wrap(ALICE, marked, wrapping).unwrap();
+    let here = sim.unwrap(ALICE, wrapping, &wrapped).unwrap();
+    assert!(!decrypts(&mut sim, here));
+    sim.world.hsm = other_member;
+    let there = sim.unwrap(ALICE, wrapping, &wrapped).unwrap();
+    assert!(decrypts(&mut sim, there));
+}
+
 /// Returns whether a key decrypts data, and asserts that all ways to decrypt agree.
 fn decrypts(sim: &mut Simulation, key: KeyHandle) -> bool {
     let attributes = sim.attributes(ALICE, key);

@@ -1,9 +1,10 @@
 //! An HSM that loses a user changes no other HSM.
 
 use hsm::{Event, LostObject};
+use protocol::Secret;
 use protocol::key::DescribeKey;
 use protocol::masked::{ExtractUser, InsertUser, OnConflict};
-use protocol::user::{DeleteUser, UserType};
+use protocol::user::{CreateUser, DeleteUser, UserType};
 
 use crate::key_users::{ALICE, OFFICER};
 use crate::members::{Cluster, KeyChange};
@@ -45,6 +46,24 @@ fn deleting_a_user_also_ends_the_shares_that_an_hsm_has_lost() {
     cluster.members[2].send(OFFICER, 2, delete).unwrap();
     cluster.exchange_all().unwrap();
     sync_user(&mut cluster);
+    assert_eq!(shares(&mut cluster), [false; 3]);
+}
+
+/// A limit that docs/guarantees.md states.
+#[test]
+fn a_new_user_with_the_name_of_a_lost_one_has_the_old_shares_until_replication() {
+    let mut cluster = with_lost_user();
+    let name = || "bob".to_owned();
+    for node in [0, 2] {
+        cluster.members[node].send(OFFICER, 2, DeleteUser { user_type: UserType::Cu, name: name() }).unwrap();
+    }
+    for member in &mut cluster.members {
+        let password = Secret::new("another12".to_owned());
+        let create = CreateUser { user_type: UserType::Cu, name: name(), password, second_factor: None };
+        member.send(OFFICER, 3, create).unwrap();
+    }
+    assert_eq!(shares(&mut cluster), [false, true, false]);
+    cluster.exchange_all().unwrap();
     assert_eq!(shares(&mut cluster), [false; 3]);
 }
 

@@ -65,6 +65,24 @@ fn an_hsm_that_knows_the_earlier_command_needs_no_clock() {
     assert!(drill.exists);
 }
 
+/// A limit that docs/guarantees.md states. Each member records its own time of the deletion.
+#[test]
+fn a_clock_that_is_ahead_undoes_a_restoration_but_not_its_repetition() {
+    for (lead, is_kept) in [(500, true), (5000, false)] {
+        let mut drill = Drill::new([true, true]);
+        let start = drill.now;
+        for (node, now) in [(0, start), (1, start + lead), (2, start)] {
+            drill.now = now;
+            drill.run_step(Step::Delete(node)).unwrap();
+        }
+        drill.now = start + 1000;
+        drill.run_step(Step::Restore(0)).unwrap();
+        drill.exists = is_kept;
+        drill.run_step(Step::Settle).unwrap();
+        [Step::Restore(0), Step::Settle].into_iter().try_for_each(|step| drill.run_step(step)).unwrap();
+    }
+}
+
 #[test]
 fn a_new_member_knows_the_deletions_of_its_donor() {
     let mut drill = Drill::new([true, true]);
