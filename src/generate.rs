@@ -57,7 +57,8 @@ fn completions(mut command: Command, shell: Shell) -> Vec<u8> {
 
 /// Renders one page for a program, its subcommands and its interactive commands.
 fn manual_page(command: Command, section: ManualSection, prompt: &[(String, &str)]) -> io::Result<Vec<u8>> {
-    let mut command = command.disable_help_subcommand(true);
+    // clap's renderer drops the description of an option that `-h` leaves out.
+    let mut command = command.disable_help_subcommand(true).mut_args(|option| option.hide_short_help(false));
     command.build();
     let page = Man::new(with_usage(command.clone()));
     let mut written = title(&command, section);
@@ -101,7 +102,7 @@ fn describe_itself(command: &Command, written: &mut Vec<u8>) -> io::Result<()> {
     // Global options are described once, at the top.
     let own = with_usage(command.clone()).mut_args(|option| {
         let is_described = option.is_global_set() || option.get_id() == "help";
-        option.hide(is_described)
+        option.hide(is_described).hide_short_help(false)
     });
     let page = Man::new(own);
     let mut sections = Vec::new();
@@ -126,7 +127,7 @@ fn at_prompt(commands: &[(String, &str)]) -> Roff {
 /// Renders the examples and exit codes without filling, which would destroy their tables.
 fn note(heading: &str, command: &Command) -> Roff {
     let mut note = Roff::new();
-    if let Some(text) = command.get_after_help() {
+    if let Some(text) = command.get_after_long_help().or(command.get_after_help()) {
         note.control(heading, ["NOTES"]).control("nf", []);
         for line in text.to_string().lines() {
             note.text([roman(line)]);

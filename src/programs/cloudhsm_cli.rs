@@ -31,6 +31,7 @@ use crate::translate::proof::SCRATCH;
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]).conflicts_with("config"))]
 #[command(mut_arg("allow_unreachable", |option| option.global(true).help(ALLOW_UNREACHABLE)))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
+#[command(mut_args = super::help::for_other_tools(&["yes", "on_refusal", "kmu_build", "minimum_nodes"]))]
 struct Arguments {
     /// The configuration file [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]
     #[arg(long, value_name = "FILE", global = true, value_hint = clap::ValueHint::FilePath)]
@@ -50,7 +51,7 @@ struct Arguments {
     terminal: TerminalArguments,
 
     /// Print a completion script or the manual page, and exit
-    #[arg(long, value_name = "KIND", exclusive = true)]
+    #[arg(long, value_name = "KIND", exclusive = true, hide_short_help = true)]
     generate: Option<Artifact>,
 
     #[command(subcommand)]

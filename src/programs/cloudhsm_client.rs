@@ -39,7 +39,7 @@ struct Arguments {
     config: PathBuf,
 
     /// Print a completion script or the manual page, and exit
-    #[arg(long, value_name = "KIND", exclusive = true)]
+    #[arg(long, value_name = "KIND", exclusive = true, hide_short_help = true)]
     generate: Option<Artifact>,
 }
 

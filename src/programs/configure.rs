@@ -36,7 +36,7 @@ struct Arguments {
     members: bool,
 
     /// Accepted for compatibility, and ignored: the HSM is contacted directly
-    #[arg(short = 'i', value_name = "DAEMON_ID", requires = "members")]
+    #[arg(short = 'i', value_name = "DAEMON_ID", requires = "members", hide_short_help = true)]
     daemon_id: Option<u32>,
 
     /// Write one HSM's address into cloudhsm_client.cfg, and its cluster's members into cloudhsm_mgmt_util.cfg
@@ -78,7 +78,7 @@ struct Arguments {
     cmu_config: Option<PathBuf>,
 
     /// Print a completion script or the manual page, and exit
-    #[arg(long, value_name = "KIND", exclusive = true)]
+    #[arg(long, value_name = "KIND", exclusive = true, hide_short_help = true)]
     generate: Option<Artifact>,
 }
 

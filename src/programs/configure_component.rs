@@ -65,47 +65,47 @@ struct Arguments {
     disable_key_availability_check: bool,
 
     /// Require a token key to exist on two HSMs before it is used (default)
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     enable_key_availability_check: bool,
 
     /// Do not store certificates in the HSMs (default)
-    #[arg(long, conflicts_with = "enable_certificate_storage")]
+    #[arg(long, conflicts_with = "enable_certificate_storage", hide_short_help = true)]
     disable_certificate_storage: bool,
 
     /// Allow applications to store certificates in the HSMs
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     enable_certificate_storage: bool,
 
     /// Require a key derivation function for ECDH (default)
-    #[arg(long, conflicts_with = "enable_ecdh_without_kdf")]
+    #[arg(long, conflicts_with = "enable_ecdh_without_kdf", hide_short_help = true)]
     disable_ecdh_without_kdf: bool,
 
     /// Allow ECDH without a key derivation function (CKD_NULL)
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     enable_ecdh_without_kdf: bool,
 
     /// Reject ECDSA signing with a hash weaker than the curve in FIPS mode (default)
-    #[arg(long, conflicts_with = "enable_ecdsa_with_weak_hash_function")]
+    #[arg(long, conflicts_with = "enable_ecdsa_with_weak_hash_function", hide_short_help = true)]
     disable_ecdsa_with_weak_hash_function: bool,
 
     /// Allow ECDSA signing with a hash weaker than the curve in FIPS mode
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     enable_ecdsa_with_weak_hash_function: bool,
 
     /// Present the token of Client SDK 5: label hsm1, slot 0x2000000000000001 (default)
-    #[arg(long, conflicts_with = "enable_sdk3_token")]
+    #[arg(long, conflicts_with = "enable_sdk3_token", hide_short_help = true)]
     disable_sdk3_token: bool,
 
     /// Present the token of Client SDK 3: label cavium, slot 1
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     enable_sdk3_token: bool,
 
     /// Padding of CKM_AES_KEY_WRAP; none rejects it and CKM_AES_KEY_WRAP_PAD
-    #[arg(long, value_name = "PADDING", value_parser = PossibleValuesParser::new(["none", "no-pad", "pkcs5-pad"]))]
+    #[arg(long, value_name = "PADDING", value_parser = PossibleValuesParser::new(["none", "no-pad", "pkcs5-pad"]), hide_short_help = true)]
     aes_key_wrap_mapping: Option<String>,
 
     /// Never reveal key material to the application (default)
-    #[arg(long, conflicts_with = "enable_clear_key_extraction_in_software")]
+    #[arg(long, conflicts_with = "enable_clear_key_extraction_in_software", hide_short_help = true)]
     disable_clear_key_extraction_in_software: bool,
 
     /// Let getEncoded and similar methods return the material of extractable keys
@@ -113,15 +113,15 @@ struct Arguments {
     enable_clear_key_extraction_in_software: bool,
 
     /// Accepted for compatibility; the library reads a key's attributes once
-    #[arg(long, conflicts_with = "enable_validate_key_at_init")]
+    #[arg(long, conflicts_with = "enable_validate_key_at_init", hide_short_help = true)]
     disable_validate_key_at_init: bool,
 
     /// Accepted for compatibility
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     enable_validate_key_at_init: bool,
 
     /// Whether throttled and unanswered requests are retried
-    #[arg(long, value_name = "MODE", value_parser = PossibleValuesParser::new(["off", "standard"]))]
+    #[arg(long, value_name = "MODE", value_parser = PossibleValuesParser::new(["off", "standard"]), hide_short_help = true)]
     default_retry_mode: Option<String>,
 
     /// Log verbosity
@@ -129,7 +129,7 @@ struct Arguments {
     log_level: Option<String>,
 
     /// Log destination; term is standard error
-    #[arg(long, value_name = "TYPE", value_parser = PossibleValuesParser::new(["term", "file"]))]
+    #[arg(long, value_name = "TYPE", value_parser = PossibleValuesParser::new(["term", "file"]), hide_short_help = true)]
     log_type: Option<String>,
 
     /// Log file; implies --log-type file
@@ -137,7 +137,7 @@ struct Arguments {
     log_file: Option<String>,
 
     /// Log rotation interval; the date is appended to the file name
-    #[arg(long, value_name = "INTERVAL", value_parser = PossibleValuesParser::new(["never", "hourly", "daily", "weekly"]))]
+    #[arg(long, value_name = "INTERVAL", value_parser = PossibleValuesParser::new(["never", "hourly", "daily", "weekly"]), hide_short_help = true)]
     log_rotation: Option<String>,
 
     /// Configuration file to edit
@@ -145,7 +145,7 @@ struct Arguments {
     config: Option<PathBuf>,
 
     /// Print a completion script or the manual page, and exit
-    #[arg(long, value_name = "KIND", exclusive = true)]
+    #[arg(long, value_name = "KIND", exclusive = true, hide_short_help = true)]
     generate: Option<Artifact>,
 }
 
@@ -161,7 +161,7 @@ struct ClusterArguments {
     region: Option<Region>,
 
     /// Endpoint of the service [default: from the environment, or http://127.0.0.1:4225]
-    #[arg(long, value_name = "URL", requires = "cluster_id")]
+    #[arg(long, value_name = "URL", requires = "cluster_id", hide_short_help = true)]
     endpoint: Option<String>,
 
     /// Port of the HSMs

@@ -34,6 +34,7 @@ use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
 #[command(name = "key_mgmt_util", version, after_help = super::with_manual(EXIT_CODES, "key_mgmt_util.md"), override_usage = USAGE)]
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
+#[command(mut_args = super::help::for_other_tools(&["allow_unreachable", "yes", "on_refusal"]))]
 struct Arguments {
     #[command(flatten)]
     dev: DevArguments,
@@ -45,7 +46,7 @@ struct Arguments {
     terminal: TerminalArguments,
 
     /// Print a completion script or the manual page, and exit
-    #[arg(long, value_name = "KIND", exclusive = true)]
+    #[arg(long, value_name = "KIND", exclusive = true, hide_short_help = true)]
     generate: Option<Artifact>,
 
     /// The client's or the console's configuration file, and `singlecmd` with a command or `scriptfile` with a file

@@ -8,6 +8,7 @@ use std::str::FromStr;
 
 use clap::{Args, ValueHint};
 
+use super::help;
 use crate::console::{self, TerminalMode};
 use crate::dev::TypeArguments;
 use crate::kmu::Build;
@@ -16,6 +17,7 @@ use crate::testbed::{ClusterPlan, Preparation, SessionArguments, Testbed, Testbe
 // No doc comments on these structs: clap would make them the description of the program.
 #[derive(Args)]
 #[group(skip)]
+#[command(mut_args = help::rare(&["hsm_type", "cluster_mode", "faults"]))]
 pub(super) struct DevArguments {
     /// Run a development cluster of N HSMs (3 by default) inside this program, instead of a configuration
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "")]
@@ -40,7 +42,7 @@ pub(super) struct TerminalArguments {
     pub(super) terminal: Option<TerminalMode>,
 
     /// Do not save the command history
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     pub(super) no_history: bool,
 }
 

@@ -29,10 +29,10 @@ pub(crate) struct SessionArguments {
     allow_unreachable: bool,
 
     /// The time that a server has to connect, and then to respond [default: 5 to connect, 30 to respond]
-    #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..), hide_short_help = true)]
     timeout: Option<u32>,
 
-    /// Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]
+    /// Stop or continue after a failed command [default: continue]
     #[arg(long, value_name = "HOW")]
     pub(crate) on_error: Option<OnError>,
 
@@ -41,15 +41,15 @@ pub(crate) struct SessionArguments {
     yes: bool,
 
     /// Answer the prompt after a server rejects a change: change nothing, or skip the servers that reject it
-    #[arg(long, value_name = "ANSWER")]
+    #[arg(long, value_name = "ANSWER", hide_short_help = true)]
     on_refusal: Option<RefusalAnswer>,
 
     /// The wording of key_mgmt_util, A or B [default: $CLOUDHSM_KMU_BUILD, or A]
-    #[arg(long, value_name = "BUILD", value_parser = |name: &str| Build::parse(name).ok_or("not A or B"))]
+    #[arg(long, value_name = "BUILD", value_parser = |name: &str| Build::parse(name).ok_or("not A or B"), hide_short_help = true)]
     pub(crate) kmu_build: Option<Build>,
 
     /// The number of HSMs on which key_mgmt_util must create a token key [default: the configuration's, or 1]
-    #[arg(long, value_name = "N", value_parser = |number: &str| number.parse::<std::num::NonZero<usize>>().map(usize::from))]
+    #[arg(long, value_name = "N", value_parser = |number: &str| number.parse::<std::num::NonZero<usize>>().map(usize::from), hide_short_help = true)]
     pub(crate) minimum_nodes: Option<usize>,
 }
 

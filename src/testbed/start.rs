@@ -49,7 +49,7 @@ pub struct Preparation {
     pub setup: Option<PathBuf>,
 
     /// After the set-up, start a clone of the development cluster with N HSMs
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", hide_short_help = true)]
     pub clone: Option<u32>,
 
     /// Inject a fault, such as 'server 1 dies after 2'; can be repeated

@@ -25,6 +25,7 @@ mod exec;
 mod exit_code;
 mod faults;
 mod generate;
+mod help;
 mod hints;
 mod import_export;
 mod interrupt;

@@ -13,6 +13,7 @@ use super::translate::TranslateArguments;
 use crate::console::{self, Lines, Output};
 use crate::generate::Artifact;
 use crate::programs::options::{DevArguments, TerminalArguments, with_env};
+use crate::programs::{help, with_manual};
 use crate::shell::OnError;
 use crate::testbed::{Driver, SessionArguments};
 
@@ -21,7 +22,9 @@ use crate::testbed::{Driver, SessionArguments};
 /// Reads commands from the terminal or, one per line, from standard input, and sends each to every HSM of the
 /// configuration. Diagnostics go to standard error; RUST_LOG=debug shows more.
 #[derive(Parser)]
-#[command(name = "cloudhsm_mgmt_util", version, after_help = crate::programs::with_manual(EXIT_CODES, "commands.md"))]
+#[command(name = "cloudhsm_mgmt_util", version, after_help = with_manual(EXIT_CODES, "commands.md"))]
+#[command(after_long_help = with_manual(&format!("{ENVIRONMENT}\n\n{EXIT_CODES}"), "commands.md"))]
+#[command(mut_args = help::described("on_error", ON_ERROR))]
 #[command(group = ArgGroup::new("cluster").required(true).multiple(true).args(["dev", "dev_dir"]))]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(super) struct Arguments {
@@ -36,7 +39,7 @@ pub(super) struct Arguments {
     pub(super) dev: DevArguments,
 
     /// Also connect to members of the configured clusters that CONFIG does not list
-    #[arg(long, requires = "config")]
+    #[arg(long, requires = "config", hide_short_help = true)]
     pub(super) all_members: bool,
 
     /// Run this command; can be repeated. The next -c answers a command's prompt
@@ -58,7 +61,7 @@ pub(super) struct Arguments {
     pub(super) terminal: TerminalArguments,
 
     /// Print a completion script or the manual page, and exit
-    #[arg(long, value_name = "KIND", group = "cluster", exclusive = true)]
+    #[arg(long, value_name = "KIND", group = "cluster", exclusive = true, hide_short_help = true)]
     pub(super) generate: Option<Artifact>,
 }
 
@@ -72,13 +75,17 @@ pub(super) enum Subcommands {
     Translate(TranslateArguments),
 }
 
-const EXIT_CODES: &str = "\
+const ON_ERROR: &str =
+    "Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]";
+
+const ENVIRONMENT: &str = "\
 Environment:
   CLOUDHSM_TERMINAL     the default of --terminal
   CLOUDHSM_KMU_BUILD    the default of --kmu-build
   CLOUDHSM_HINTS        off: print no hints after a failure on a terminal
-  CLOUDHSM_COMMAND_LOG  append the commands, without passwords, to this file for `translate`
+  CLOUDHSM_COMMAND_LOG  append the commands, without passwords, to this file for `translate`";
 
+const EXIT_CODES: &str = "\
 Exit codes, with commands from standard input, -c or -f:
     0  every command succeeded on every server
     1  a command failed: rejected by every server, or invalid

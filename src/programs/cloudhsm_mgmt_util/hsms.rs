@@ -17,6 +17,7 @@ use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup,
 use crate::transcript::Playback;
 
 #[derive(Args)]
+#[command(mut_args = crate::programs::help::rare(&["hsm_type", "cluster_mode", "allow_unreachable", "on_error"]))]
 pub(super) struct HsmArguments {
     /// Run on the HSMs of this configuration; can be repeated
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]

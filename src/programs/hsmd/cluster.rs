@@ -40,16 +40,16 @@ pub(super) enum Command {
         #[arg(long, default_value_t = 2225)]
         port: u16,
         /// Create a CSR for your own CA to sign, instead of a new CA; see `hsmd cluster initialize`
-        #[arg(long)]
+        #[arg(long, hide_short_help = true)]
         csr: bool,
         /// Create a clone from this backup, with the same users, keys and CA
         #[arg(long, value_name = "FILE", conflicts_with = "csr")]
         from_backup: Option<PathBuf>,
         /// Encryption key file of the backup [default: the backup's path plus .key]
-        #[arg(long, requires = "from_backup")]
+        #[arg(long, requires = "from_backup", hide_short_help = true)]
         key_file: Option<PathBuf>,
         /// First node ID of the clone; IDs must be unique in a clone family [default: after the source cluster's]
-        #[arg(long, requires = "from_backup")]
+        #[arg(long, requires = "from_backup", hide_short_help = true)]
         first_node: Option<u32>,
     },
     /// Write the CA certificate and the client configurations, without secrets, for another host or container

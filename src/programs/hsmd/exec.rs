@@ -43,7 +43,7 @@ pub(super) struct Exec {
     #[command(flatten)]
     kind: TypeArguments,
     /// Rules by which a cluster without a type reports what AWS would have rejected
-    #[arg(long, value_name = "RULES", default_value = "current")]
+    #[arg(long, value_name = "RULES", default_value = "current", hide_short_help = true)]
     report: Scope,
     #[command(flatten)]
     preparation: Preparation,

@@ -53,10 +53,10 @@ struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
     /// Format of the log on standard error
-    #[arg(long, global = true, value_enum, default_value_t = LogFormat::Text)]
+    #[arg(long, global = true, value_enum, default_value_t = LogFormat::Text, hide_short_help = true)]
     log_format: LogFormat,
     /// Print a completion script or the manual page, and exit
-    #[arg(long, value_name = "KIND", exclusive = true)]
+    #[arg(long, value_name = "KIND", exclusive = true, hide_short_help = true)]
     generate: Option<Artifact>,
 }
 

@@ -32,17 +32,17 @@ pub(super) struct ServiceArguments {
     #[arg(long, default_value = "us-east-1", value_parser = Region::parse)]
     region: Region,
     /// Duration of each in-progress state
-    #[arg(long, value_name = "SECONDS", default_value_t = 0)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 0, hide_short_help = true)]
     pace: u64,
     /// Port of the HSMs, each of which has its own address
-    #[arg(long, default_value_t = 2225)]
+    #[arg(long, default_value_t = 2225, hide_short_help = true)]
     port: u16,
     /// Also expose the HSMs on these ports of all interfaces, such as in a container. The HSM at 127.10.1.4 gets the
     /// first port
-    #[arg(long, value_name = "FIRST-LAST", value_parser = Ports::parse)]
+    #[arg(long, value_name = "FIRST-LAST", value_parser = Ports::parse, hide_short_help = true)]
     hsm_ports: Option<Ports>,
     /// Assign a subnet to an Availability Zone, such as subnet-0e358c43=us-east-1b; can be repeated
-    #[arg(long = "subnet", value_name = "SUBNET=ZONE", value_parser = subnet_in_zone)]
+    #[arg(long = "subnet", value_name = "SUBNET=ZONE", value_parser = subnet_in_zone, hide_short_help = true)]
     subnets: Vec<(SubnetId, AvailabilityZone)>,
     /// Check the health of the service at --listen, and exit
     #[arg(long, conflicts_with_all = ["dir", "credentials"])]

@@ -1,0 +1,21 @@
+//! Which options a program's help shows. `-h` has the everyday ones, and `--help` all that apply to the program.
+//!
+//! An option that is rare wherever it occurs has `hide_short_help` in its declaration. These functions are for clap's
+//! `mut_args`, where programs share a declaration. They never change what a program accepts.
+
+use clap::Arg;
+
+/// Leaves the options with these IDs out of `-h`.
+pub(super) fn rare(ids: &[&str]) -> impl FnMut(Arg) -> Arg {
+    move |option| if ids.contains(&option.get_id().as_str()) { option.hide_short_help(true) } else { option }
+}
+
+/// Leaves the options with these IDs out of all help. They affect only the other tools, which `#! tool` can start.
+pub(super) fn for_other_tools(ids: &[&str]) -> impl FnMut(Arg) -> Arg {
+    move |option| if ids.contains(&option.get_id().as_str()) { option.hide(true) } else { option }
+}
+
+/// Gives the option with this ID a description that fits the program. Unlike `mut_arg`, it keeps the options' order.
+pub(super) fn described(id: &str, text: &'static str) -> impl FnMut(Arg) -> Arg {
+    move |option| if option.get_id() == id { option.help(text) } else { option }
+}
