@@ -1,29 +1,50 @@
-# Tests a repository's runbooks and its application against software HSMs: copy this to .github/workflows/cloudhsm.yml.
-name: cloudhsm
+# Checks the transcripts and Markdown runbooks in runbooks/: copy this to .github/workflows/runbooks.yml.
+#
+# Set these under Settings > Secrets and variables > Actions > Variables:
+#   CLOUDHSM_GIT_URL  the Git address of cloudhsm_mgmt_util, such as that of your fork
+#   CLOUDHSM_GIT_REF  optional: a branch, a tag or a full commit hash; by default, the default branch
+# The first run for each commit of the tools compiles them, which takes some minutes. Later runs use the cache.
+name: runbooks
 on: push
+permissions:
+  contents: read
 jobs:
-  test:
-    runs-on: ubuntu-latest
+  check:
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.13"
-      - name: Install the wheel
+      - name: Fetch the source of the tools
+        id: source
         env:
-          GH_REPO: OWNER/cloudhsm_mgmt_util # the repository whose release has the wheel
-          GH_TOKEN: ${{ github.token }}
+          GIT_URL: ${{ vars.CLOUDHSM_GIT_URL }}
+          GIT_REF: ${{ vars.CLOUDHSM_GIT_REF }}
         run: |
-          gh release download v1.1.0 --pattern '*x86_64.whl' --dir "$RUNNER_TEMP"
-          pip install "$RUNNER_TEMP"/*.whl pytest python-pkcs11
-      - name: Check the transcripts in runbooks/
+          git init --quiet "$RUNNER_TEMP/cloudhsm"
+          cd "$RUNNER_TEMP/cloudhsm"
+          git fetch --quiet --depth 1 "${GIT_URL:?set the repository variable CLOUDHSM_GIT_URL}" "${GIT_REF:-HEAD}"
+          git checkout --quiet FETCH_HEAD
+          echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
+          echo "$PWD/target/debug" >> "$GITHUB_PATH"
+      - uses: actions/cache@v5
+        id: cache
+        with:
+          key: cloudhsm-console-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.commit }}
+          path: |
+            ${{ runner.temp }}/cloudhsm/target/debug/cloudhsm_mgmt_util
+      - name: Build the console
+        if: steps.cache.outputs.cache-hit != 'true'
+        run: |
+          cd "$RUNNER_TEMP/cloudhsm"
+          cargo build --locked --no-default-features --bin cloudhsm_mgmt_util
+      - name: Check the runbooks
+        env:
+          # Values for the placeholders of Markdown pages. <admin password> is that of a test cluster that is set up.
+          CLOUDHSM_VAR_ADMIN_PASSWORD: password1
+          # <first password> comes from a secret of the repository. No report shows it.
+          CLOUDHSM_VAR_FIRST_PASSWORD: ${{ secrets.FIRST_PASSWORD }}
         run: cloudhsm_mgmt_util check --dev 2 --junit runbooks.xml runbooks
-      - name: Run the tests in tests/, which use the cloudhsm fixture
-        run: pytest --junit-xml tests.xml tests
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: always()
         with:
-          name: reports
-          path: |
-            runbooks.xml
-            tests.xml
+          name: runbooks
+          path: runbooks.xml

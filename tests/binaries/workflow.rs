@@ -1,54 +1,126 @@
-//! Runs the steps of the example CI workflow unchanged, except the one that installs the wheel.
+//! Runs the shell steps of the example CI workflows as a runner does after a cache hit, with a local Git address.
 
 use std::fs;
-use std::path::Path;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use tempfile::TempDir;
 use testutils::needs;
+use testutils::process::{Exited, program_path, run, utf8};
 
-/// Returns the commands of each step.
-fn steps(workflow: &str) -> Vec<String> {
-    let mut steps = Vec::new();
-    let mut is_open = false;
-    for line in workflow.lines() {
-        match (line.strip_prefix("        run: "), line.strip_prefix("          ")) {
-            (Some("|"), _) => steps.push(String::new()),
-            (Some(command), _) => steps.push(format!("{command}\n")),
-            (None, Some(command)) if is_open => steps.last_mut().unwrap().push_str(&format!("{command}\n")),
-            (None, _) => {}
-        }
-        is_open = line.ends_with("run: |") || is_open && line.starts_with("          ");
-    }
-    steps
+const PAGE: &str = "\
+<!-- #! cluster 2 -->
+<!-- #! setup loginHSM CO admin password1 -->
+
+    aws-cloudhsm> loginHSM CO admin <admin password>
+    aws-cloudhsm> createUser CU bob <first password>
+";
+
+const SECRET: &str = "from-the-vault";
+
+#[test]
+fn the_first_workflow_checks_runbooks_with_a_secret() {
+    let job = Job::new("github.yml");
+    job.copy("examples/runbook.transcript", "runbooks/runbook.transcript");
+    fs::write(job.path("work/runbooks/joiner.md"), PAGE).unwrap();
+    job.fetch("v1");
+    job.step("Check the runbooks", &[("secrets.FIRST_PASSWORD", SECRET)]).with_code(0);
+    let report = fs::read_to_string(job.path("work/runbooks.xml")).unwrap();
+    assert!(report.contains("runbook.transcript") && report.contains("joiner.md"), "{report}");
+    assert!(!report.contains(SECRET), "{report}");
+
+    // A secret that is not set is empty. Only a page that needs it fails.
+    assert_ne!(job.step("Check the runbooks", &[("secrets.FIRST_PASSWORD", "")]).code, Some(0));
+    fs::remove_file(job.path("work/runbooks/joiner.md")).unwrap();
+    job.step("Check the runbooks", &[("secrets.FIRST_PASSWORD", "")]).with_code(0);
 }
 
 #[test]
-fn the_workflow_checks_transcripts_and_runs_pytest() {
+fn the_second_workflow_runs_pytest() {
     needs!("pytest");
-    let steps = steps(&fs::read_to_string("examples/ci/github.yml").unwrap());
-    let [install, check, pytest] = &steps[..] else { panic!("{steps:#?}") };
-    assert!(install.contains(concat!("download v", env!("CARGO_PKG_VERSION"), " ")), "{install}");
+    let job = Job::new("github-pytest.yml");
+    job.copy("examples/pytest/test_cluster.py", "tests/test_cluster.py");
+    job.copy("examples/pytest/setup.txt", "tests/setup.txt");
+    job.fetch("");
+    job.step("Run the tests", &[]).with_code(0);
+    assert!(fs::read_to_string(job.path("work/tests.xml")).unwrap().contains("test_failover"));
+}
 
-    let home = tempfile::tempdir().unwrap();
-    for (example, copy) in [
-        ("examples/runbook.transcript", "runbooks/runbook.transcript"),
-        ("examples/pytest/test_cluster.py", "tests/test_cluster.py"),
-        ("examples/pytest/setup.txt", "tests/setup.txt"),
-    ] {
-        let copy = home.path().join(copy);
+#[test]
+fn a_missing_git_address_is_named() {
+    for workflow in ["github.yml", "github-pytest.yml"] {
+        let unset = [("vars.CLOUDHSM_GIT_URL", ""), ("vars.CLOUDHSM_GIT_REF", "")];
+        let failed = Job::new(workflow).step(FETCH, &unset).with_code(1);
+        assert!(failed.stderr.contains("set the repository variable CLOUDHSM_GIT_URL"), "{}", failed.stderr);
+    }
+}
+
+const FETCH: &str = "Fetch the source of the tools";
+
+/// A workflow, and a runner's directories: `work` is the user's checkout, and `temp` is `RUNNER_TEMP`.
+struct Job {
+    workflow: String,
+    home: TempDir,
+}
+
+impl Job {
+    fn new(name: &str) -> Self {
+        let workflow = fs::read_to_string(Path::new("examples/ci").join(name)).unwrap();
+        let job = Self { workflow, home: tempfile::tempdir().unwrap() };
+        fs::create_dir(job.path("work")).unwrap();
+        fs::write(job.path("path"), "").unwrap();
+        job
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.home.path().join(name)
+    }
+
+    fn copy(&self, example: &str, name: &str) {
+        let copy = self.path("work").join(name);
         fs::create_dir_all(copy.parent().unwrap()).unwrap();
         fs::copy(example, copy).unwrap();
     }
-    let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap().display();
-    let mut job = Command::new("bash");
-    job.args(["-ec", &format!("{check}{pytest}")]).current_dir(&home);
-    job.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
-    job.env("PYTHONPATH", fs::canonicalize("packaging/python").unwrap());
-    job.env("PYTEST_PLUGINS", "pytest_cloudhsm").env("PYTHONDONTWRITEBYTECODE", "1");
-    let ran = job.output().unwrap();
-    let output = String::from_utf8_lossy(&[ran.stdout, ran.stderr].concat()).into_owned();
-    assert!(ran.status.success(), "{output}");
-    for (report, case) in [("runbooks.xml", "runbook.transcript"), ("tests.xml", "test_failover")] {
-        assert!(fs::read_to_string(home.path().join(report)).unwrap().contains(case), "{report}: {output}");
+
+    /// Fetches a repository that has the pytest plugin, and puts the programs under test where the cache would.
+    fn fetch(&self, revision: &str) {
+        let origin = self.path("origin");
+        let publish = "git init --quiet \"$1\" && cp -r --parents packaging/python \"$1\" && cd \"$1\" && git add . &&
+            git -c user.name=test -c user.email=test@example.com commit --quiet --no-gpg-sign -m Tools && git tag v1 &&
+            git rev-parse HEAD";
+        let commit =
+            run(Command::new("sh").args(["-c", publish, "sh", utf8(&origin)]), "").with_code(0).stdout;
+        let url = format!("file://{}", origin.display());
+        self.step(FETCH, &[("vars.CLOUDHSM_GIT_URL", &url), ("vars.CLOUDHSM_GIT_REF", revision)])
+            .with_code(0);
+        assert_eq!(fs::read_to_string(self.path("output")).unwrap(), format!("commit={commit}"));
+        fs::create_dir(self.path("temp/cloudhsm/target")).unwrap();
+        symlink(program_path("hsmd").parent().unwrap(), self.path("temp/cloudhsm/target/debug")).unwrap();
+    }
+
+    /// Runs the step of this name, with these values for its expressions.
+    fn step(&self, name: &str, values: &[(&str, &str)]) -> Exited {
+        let (_, rest) = self.workflow.split_once(&format!("      - name: {name}\n")).unwrap();
+        let mut text = rest.split("\n      - ").next().unwrap().to_owned();
+        let temp = self.path("temp");
+        for (expression, value) in values.iter().chain(&[("runner.temp", utf8(&temp))]) {
+            text = text.replace(&format!("${{{{ {expression} }}}}"), value);
+        }
+        assert!(!text.contains("${{"), "{text}");
+        let (settings, script) = text.split_once("        run: ").unwrap();
+        let mut shell = Command::new("bash");
+        shell.args(["-ec", script.trim_start_matches('|')]).current_dir(self.path("work"));
+        for line in settings.lines() {
+            if let Some((variable, value)) =
+                line.strip_prefix("          ").and_then(|line| line.split_once(": "))
+            {
+                shell.env(variable, value);
+            }
+        }
+        let added = fs::read_to_string(self.path("path")).unwrap().replace('\n', ":");
+        shell.env("PATH", added + &std::env::var("PATH").unwrap()).env("RUNNER_TEMP", &temp);
+        shell.env("GITHUB_PATH", self.path("path")).env("GITHUB_OUTPUT", self.path("output"));
+        run(&mut shell, "")
     }
 }
