@@ -1,5 +1,6 @@
 //! Installs the configuration from a cluster directory where scripts expect it.
 
+use std::net::SocketAddr;
 use std::path::Path;
 
 use super::client_file::ClientFile;
@@ -17,13 +18,18 @@ const CA_FILE_NAME: &str = "customerCA.crt";
 
 impl Files {
     /// Copies cloudhsm_mgmt_util.cfg and the CA certificate. The first HSM is written to cloudhsm_client.cfg, and all
-    /// HSMs to the files of Client SDK 5. Missing files are created.
-    pub(super) fn copy_cluster(&self, cluster: &Path) -> Result<Plan, ConfigureError> {
+    /// HSMs to the files of Client SDK 5. Missing files are created. `sockets` replace the addresses of the directory's
+    /// HSMs, in order.
+    pub(crate) fn copy_cluster(
+        &self,
+        cluster: &Path,
+        sockets: &[SocketAddr],
+    ) -> Result<Plan, ConfigureError> {
         let source = cluster.join(CONSOLE_FILE_NAME);
         if !source.exists() {
             return Err(ConfigureError::NoCluster(cluster.to_owned()));
         }
-        let source = ConsoleFile::open(source)?;
+        let source = ConsoleFile::open(source)?.with_sockets(sockets);
         let (client, console) = self.paths();
         let Some(directory) = console.or(client).and_then(Path::parent) else {
             return Ok(Plan { warnings: Vec::new(), replacements: Vec::new() });

@@ -1,5 +1,6 @@
 //! Edits `cloudhsm_mgmt_util.cfg`.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use super::document::Document;
@@ -79,6 +80,20 @@ impl ConsoleFile {
         };
         let texts: Vec<String> = self.entries.iter().map(text).collect();
         self.replace(&texts, ChangeKind::Ssl)
+    }
+
+    /// Moves the servers to these sockets, in order. Nothing is written.
+    pub(super) fn with_sockets(mut self, sockets: &[SocketAddr]) -> Self {
+        for (entry, socket) in self.entries.iter_mut().zip(sockets) {
+            let address = HostPort { hostname: socket.ip().to_string(), port: socket.port() };
+            entry.text = entry.with_address(&address);
+            entry.server.hostname = address.hostname;
+            entry.server.port = address.port;
+        }
+        if let Some(first) = self.entries.iter().find(|entry| entry.server.is_enabled()) {
+            self.template = first.clone();
+        }
+        self
     }
 
     /// Returns the first enabled server.

@@ -149,7 +149,7 @@ impl Files {
             Update::Server(address) => self.set_server(address),
             Update::Members(port) => self.update_members(*port, limits).await,
             Update::Cluster(address) => self.update_cluster(address, limits).await,
-            Update::Folder(cluster) => self.copy_cluster(cluster),
+            Update::Folder(cluster) => self.copy_cluster(cluster, &[]),
             Update::Ssl { certificate, pkey } => self.set_identity(certificate.clone(), pkey.clone()),
         }
     }

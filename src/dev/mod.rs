@@ -13,7 +13,7 @@ mod throwaway;
 pub use crate::deprecated::dev::*;
 pub use cluster_type::{ClusterModeError, TypeArguments};
 pub use error::DevError;
-pub(crate) use throwaway::{temporary_directory, temporary_parent};
+pub(crate) use throwaway::{temporary_directory, temporary_parent, temporary_sockets};
 
 use std::fs::{self, File};
 use std::io;

@@ -1,7 +1,7 @@
 //! A development cluster in a directory that its caller removes afterwards.
 
 use std::ffi::OsStr;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -12,6 +12,7 @@ use hsm::Hsm;
 use hsmd::engine::Violations;
 use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::clone::clone_temporarily;
+use hsmd::storage::directory::SETTINGS;
 use hsmd::storage::private_files::Durability;
 use protocol::device::Member;
 
@@ -30,6 +31,17 @@ pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
 pub(crate) fn temporary_parent(directory: &Path) -> Option<&Path> {
     let is_temporary = |name: &OsStr| name.to_string_lossy().starts_with(PREFIX);
     directory.parent().filter(|parent| parent.file_name().is_some_and(is_temporary))
+}
+
+/// Returns the sockets of a cluster that `hsmd exec` runs, given its directory or that of one of its HSMs. The files in
+/// those directories have only the HSMs' names. Returns `None` for any other cluster.
+pub(crate) fn temporary_sockets(directory: &Path) -> Option<Vec<SocketAddr>> {
+    let directory = directory.canonicalize().ok()?;
+    let cluster = if directory.join(SETTINGS).exists() { directory.parent()? } else { &directory };
+    // A clone's directory is inside that of its original.
+    let is_temporary = cluster.ancestors().any(|ancestor| temporary_parent(ancestor).is_some());
+    let sockets = sharing::read_sockets(cluster);
+    if is_temporary && !sockets.is_empty() { Some(sockets) } else { None }
 }
 
 impl DevCluster {

@@ -9,8 +9,9 @@ use protocol::message::PORT;
 use tokio::runtime::Builder;
 use wire::Limits;
 
-use crate::configure::{ConfigTemplate, Files, HostPort, Update, hostname};
+use crate::configure::{ConfigTemplate, Files, HostPort, Plan, Update, hostname};
 use crate::console;
+use crate::dev::temporary_sockets;
 use crate::generate::{Artifact, ManualSection, generate};
 
 /// Writes the addresses of HSMs, or the client certificate, into the configuration files
@@ -141,8 +142,18 @@ impl Arguments {
 }
 
 fn apply(update: &Update, files: &Files) -> Result<(), String> {
+    if let Update::Folder(cluster) = update
+        && let Some(sockets) = temporary_sockets(cluster)
+    {
+        commit(files.copy_cluster(cluster, &sockets).map_err(text)?)?;
+        console::warn(PROGRAM, &[super::ONLY_FOR_THIS_RUN]);
+        return Ok(());
+    }
     let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
-    let plan = runtime.block_on(files.prepare(update, Limits::default())).map_err(text)?;
+    commit(runtime.block_on(files.prepare(update, Limits::default())).map_err(text)?)
+}
+
+fn commit(plan: Plan) -> Result<(), String> {
     console::warn(PROGRAM, &plan.warnings);
     for replacement in plan.replacements {
         print(replacement.announcement().as_bytes())?;

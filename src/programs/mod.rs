@@ -26,6 +26,10 @@ fn with_manual(text: &str, page: &str) -> String {
     format!("{text}\n\nManual: docs/{page}, which the packages install in share/doc/cloudhsm-mgmt-util")
 }
 
+/// The warning of the programs that write configuration files for a cluster of `hsmd exec`.
+const ONLY_FOR_THIS_RUN: &str = "warning: these files work only on this host, and only until this run of `hsmd exec` \
+    ends; the next run has other ports and another CA";
+
 /// The type of [`ALLOCATOR`].
 pub type Allocator = ZeroAlloc<System>;
 

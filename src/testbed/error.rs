@@ -25,7 +25,10 @@ pub enum TestbedError {
     NoDirective,
     #[error("not a directive; the form is: #! {0}")]
     Malformed(&'static str),
-    #[error("this directive needs a test cluster: use --dev, or run the program under `hsmd exec`")]
+    #[error(
+        "this directive needs a test cluster: use --dev, or run the program under `hsmd exec`, on the configuration \
+         that its variables name"
+    )]
     NotDevelopment,
     #[error("{0} is for a development cluster: use --dev or --dev-dir")]
     NeedsDevelopment(&'static str),

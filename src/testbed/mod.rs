@@ -198,7 +198,10 @@ impl Testbed {
         let parent = self.directory.as_deref().filter(|_| self.home.is_some()).unwrap_or(temporary.path());
         let clone = self
             .with_backup(|backup| DevCluster::start_clone(backup, nodes, &parent.join(CLONE_DIRECTORY)))??;
-        self.violations.iter().for_each(|violations| clone.serve_programs(violations));
+        if let Some(violations) = &self.violations {
+            clone.serve_programs(violations);
+            clone.announce(&parent.join(CLONE_DIRECTORY))?;
+        }
         clone.set_numbering(&self.numbering());
         self.injectors.borrow_mut().extend(clone.injectors());
         self.clone.get_or_init(|| clone);

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use hsmd::provisioning::client_files::{BundleError, OtherBundle, write_bundle_over};
+use hsmd::provisioning::client_files::{BundleError, OtherBundle, write_bundle_with_sockets};
 use hsmd::provisioning::clone::clone_cluster_with;
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
@@ -16,7 +16,8 @@ use crate::console::report;
 
 use super::next::{self, Users};
 use super::{ignore_signals, print, read_backup, text};
-use crate::dev::TypeArguments;
+use crate::dev::{TypeArguments, temporary_sockets};
+use crate::programs::ONLY_FOR_THIS_RUN;
 
 #[derive(Subcommand)]
 pub(super) enum Command {
@@ -159,14 +160,19 @@ pub(super) fn run(command: Command) -> Result<(), String> {
 }
 
 fn bundle(dir: &Path, out: &Path, other: OtherBundle) -> Result<(), String> {
-    match write_bundle_over(dir, out, other) {
+    let sockets = temporary_sockets(dir);
+    let write = |other| write_bundle_with_sockets(dir, out, other, sockets.as_deref().unwrap_or_default());
+    match write(other) {
         Err(other @ BundleError::OtherCluster(_)) => {
-            write_bundle_over(dir, out, OtherBundle::Replace).map_err(text)?;
+            write(OtherBundle::Replace).map_err(text)?;
             report(&format!(
                 "hsmd: warning: {other}; it was replaced, so its clients no longer reach that cluster"
             ));
         }
         written => written.map_err(text)?,
+    }
+    if sockets.is_some() {
+        report(&format!("hsmd: {ONLY_FOR_THIS_RUN}"));
     }
     print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
 }

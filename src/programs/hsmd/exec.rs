@@ -33,7 +33,7 @@ The program's environment:
   CLOUDHSM_JCE_JAR          the JCE provider's jar, if it is installed or built
   CLOUDHSM_OPENSSL_DIR      a value for OPENSSL_ENGINES and OPENSSL_MODULES
   CLOUDHSM_CONSOLE_CONFIG   for cloudhsm_mgmt_util, with the CO admin, password1 by default
-  CLOUDHSM_CLUSTER_DIR      the cluster's directory, for `hsmd fault`";
+  CLOUDHSM_CLUSTER_DIR      the cluster's directory, for `hsmd fault` and `configure --cluster`";
 
 #[derive(clap::Args)]
 pub(super) struct Exec {

@@ -3,6 +3,7 @@
 mod errors;
 mod files;
 mod pkcs11;
+mod temporary;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -2,6 +2,7 @@
 
 use std::fs::{self, Permissions};
 use std::io;
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -68,6 +69,21 @@ pub fn write_bundle(cluster: &Path, out: &Path) -> Result<(), BundleError> {
 ///
 /// See [`write_bundle`].
 pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Result<(), BundleError> {
+    write_bundle_with_sockets(cluster, out, other, &[])
+}
+
+/// Like [`write_bundle_over`], for HSMs that do not listen where their settings say. `sockets` replace the members'
+/// addresses, in order.
+///
+/// # Errors
+///
+/// See [`write_bundle`].
+pub fn write_bundle_with_sockets(
+    cluster: &Path,
+    out: &Path,
+    other: OtherBundle,
+    sockets: &[SocketAddr],
+) -> Result<(), BundleError> {
     let hsm = hsm_directories(cluster)?.into_iter().next().unwrap_or_default();
     if hsm.join(CSR).exists() {
         return Err(BundleError::NotInitialized(cluster.to_owned()));
@@ -77,7 +93,11 @@ pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Resu
     }
     let ca = files::read_regular(hsm.join(CA), files::limit::CONFIG).map_err(unreadable(&hsm.join(CA)));
     let ca = ca.map_err(DirectoryError::from)?;
-    let members = read_settings(&hsm)?.members;
+    let mut members = read_settings(&hsm)?.members;
+    for (member, socket) in members.iter_mut().zip(sockets) {
+        member.hostname = socket.ip().to_string();
+        member.port = socket.port();
+    }
     if let (OtherBundle::Keep, Some(file)) = (other, foreign_file(out, &hsm, &members)) {
         return Err(BundleError::OtherCluster(file));
     }
