@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write;
+use std::path::Path;
 
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
@@ -62,6 +63,15 @@ pub fn escaped(json: &str) -> Cow<'_, str> {
         }
     }
     escaped.into()
+}
+
+/// Returns a path as one argument of a shell command in advice.
+pub(crate) fn shell_argument(path: impl AsRef<Path>) -> String {
+    let path = path.as_ref().to_string_lossy();
+    // The program would take it for an option.
+    let path = if path.starts_with('-') { format!("./{path}").into() } else { path };
+    // Only a NUL cannot be quoted, and no path has one.
+    shlex::try_quote(&path).map_or_else(|_| path.to_string(), Cow::into_owned)
 }
 
 /// The word that a script takes for a prompt, and answers with its secret.

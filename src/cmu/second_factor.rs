@@ -7,6 +7,7 @@ use super::failure::print_failure;
 use super::{COMMANDS, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError, split};
 use crate::console::Input;
+use crate::sanitize::shell_argument;
 use crate::signing::authdata::{AuthData, AuthDataError, must_be_free};
 use client::cluster::PreparedRequest;
 use protocol::Operation;
@@ -81,9 +82,10 @@ impl AuthFile {
         let digests = digests(session, command, scope, digest)?;
         AuthData::new(digests).write(path).map_err(|reason| cannot_write(path, &reason))?;
         session.console.print(&format!("Authentication data written to: \"{path}\"\n{HOW_TO_SIGN}"));
+        let file = shell_argument(path);
         session
             .console
-            .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {path}"));
+            .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {file}"));
         let answer = match session.console.choose(FILE_PROMPT, &is_path) {
             Some(Input::Given(answer)) => answer,
             Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed("nothing was signed")),

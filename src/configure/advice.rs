@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::CONSOLE_FILE;
+use crate::sanitize::shell_argument;
 use client::cluster::{Clusters, UnlistedMembers};
 use files::config::ConfigError;
 use protocol::message::PORT;
@@ -35,7 +36,7 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
         command.push_str(&format!(" --port {port}"));
     }
     if path != Path::new(CONSOLE_FILE) {
-        command.push_str(&format!(" --cmu-config {}", path.display()));
+        command.push_str(&format!(" --cmu-config {}", shell_argument(path)));
     }
     command
 }

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::ConfigTemplate;
+use crate::sanitize::shell_argument;
 use files::{AccessError, ReadError, Readers, StagedFile, Text, limit, os_error_text, unreadable};
 
 /// An error in reading or replacing a file.
@@ -25,9 +26,12 @@ pub enum ReplaceError {
 /// Returns the shell command that creates the file from its template, and its directory if needed.
 fn creation_command(path: &Path, template: ConfigTemplate) -> String {
     let directory = parent_directory(path);
-    let directory =
-        if directory.exists() { String::new() } else { format!("mkdir -p {} && ", directory.display()) };
-    format!("{directory}configure --template {} > {}", template.word(), path.display())
+    let directory = if directory.exists() {
+        String::new()
+    } else {
+        format!("mkdir -p {} && ", shell_argument(directory))
+    };
+    format!("{directory}configure --template {} > {}", template.word(), shell_argument(path))
 }
 
 /// A file in its current state.

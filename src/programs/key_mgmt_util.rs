@@ -23,6 +23,7 @@ use crate::generate::{Artifact, ManualSection, generate};
 use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
 use crate::outcome::Outcome;
 use crate::plural::counted;
+use crate::sanitize::shell_argument;
 use crate::shell::{Prompt, Tool, for_command_line};
 use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
 
@@ -313,7 +314,7 @@ fn announce(testbed: &Testbed, directory: Option<&Path>) {
         let users = match directory {
             _ if testbed.pin().is_some() => "the set-up has created its users".to_owned(),
             Some(directory) => {
-                format!("cloudhsm_mgmt_util --dev --dev-dir {} creates its users", directory.display())
+                format!("cloudhsm_mgmt_util --dev --dev-dir {} creates its users", shell_argument(directory))
             }
             None => "it has no CU; --setup FILE creates users, or keep it with --dev-dir".to_owned(),
         };

@@ -1,5 +1,7 @@
 //! Errors on standard error name the next step.
 
+use std::process::Command;
+
 use testutils::cluster::{Cluster, unused_net};
 use testutils::process::{console, hsmd, kmu, run, utf8};
 
@@ -78,4 +80,28 @@ fn a_user_whom_no_responding_server_has_is_not_said_to_be_on_the_others() {
     let hint =
         "No server that responds has the user. If the name is right, start server 1; then: server 1, then";
     assert!(stderr.contains(hint), "{stderr}");
+}
+
+#[test]
+fn a_shell_reads_the_paths_in_suggested_commands_as_they_are() {
+    let home = tempfile::tempdir().unwrap();
+    for name in ["a;b", "bob's", "$HOME", "a>b*", "\"x\"", "~"] {
+        let arguments = |stderr: &str, before: &str, after: &str| {
+            let (_, rest) = stderr.split_once(before).expect(stderr);
+            let script = format!("printf '[%s]' {}", rest.split_once(after).expect(stderr).0);
+            run(Command::new("sh").args(["-c", &script]).current_dir(home.path()), "").stdout
+        };
+        let login = format!("loginHSM PRECO admin password -2fa {name}\n\n");
+        let stderr = run(console(&["--dev", "1"]).current_dir(home.path()), &login).stderr;
+        assert_eq!(arguments(&stderr, "sign --key <private key> ", "\n"), format!("[{name}]"));
+
+        let directory = format!("my {name}");
+        let stderr = run(kmu(&["--dev", "1", "--dev-dir", &directory]).current_dir(home.path()), "").stderr;
+        assert_eq!(arguments(&stderr, "--dev --dev-dir ", " creates its users"), format!("[{directory}]"));
+    }
+    let cluster = Cluster::new(1);
+    let config = cluster.path("bob's; copy.cfg");
+    std::fs::copy(cluster.config(), &config).unwrap();
+    let stderr = run(&mut console(&[utf8(&config)]), "").stderr;
+    assert!(stderr.contains(&format!(" --cmu-config \"{}\"`", config.display())), "{stderr}");
 }

@@ -29,7 +29,7 @@ const LAYERS: &[Layer] = &[
     Layer { name: "session", uses: "command_log console outcome waiting" },
     Layer { name: "command", uses: "console" },
     Layer { name: "common", uses: "command sanitize" },
-    Layer { name: "configure", uses: "" },
+    Layer { name: "configure", uses: "sanitize" },
     Layer { name: "dev", uses: "plural" },
     Layer { name: "cmu", uses: "command common console sanitize outcome plural session signing successor" },
     Layer { name: "kmu", uses: "command common console sanitize outcome session signing" },
