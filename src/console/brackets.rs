@@ -20,6 +20,8 @@ pub(super) struct PasteFilter {
     partial: Vec<u8>,
     is_open: bool,
     has_opened: bool,
+    /// The number of bytes that have been passed on since the last pasted one.
+    unmarked: usize,
 }
 
 impl PasteFilter {
@@ -64,6 +66,11 @@ impl PasteFilter {
         self.has_opened
     }
 
+    /// Returns how many bytes at the end of the input are no part of a paste.
+    pub(super) fn unmarked(&self) -> usize {
+        self.unmarked
+    }
+
     /// Stops expecting the end of a paste.
     pub(super) fn close(&mut self) {
         self.is_open = false;
@@ -76,6 +83,7 @@ impl PasteFilter {
     }
 
     fn pass(&mut self, byte: u8, keys: &mut VecDeque<u8>) {
+        self.unmarked = if self.is_open { 0 } else { self.unmarked.saturating_add(1) };
         // Ctrl-C is the way out if the end mark never arrives.
         self.is_open &= byte != CTRL_C;
         match byte {

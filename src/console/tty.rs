@@ -122,6 +122,11 @@ impl Tty {
         self.filter().has_opened()
     }
 
+    /// Returns how many bytes have been read since the last marked paste.
+    pub(super) fn unmarked_bytes(&self) -> usize {
+        self.filter().unmarked()
+    }
+
     pub(super) fn phase(&self) -> TtyPhase {
         *self.lock()
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 use testutils::cluster::Cluster;
 use testutils::process::PROMPT;
 use testutils::process::{Exited, console, run, utf8};
-use testutils::terminal::{Session, without_last_state};
+use testutils::terminal::Session;
 
 /// The way in which the console gets its input.
 #[derive(Clone, Copy, Debug)]
@@ -80,9 +80,7 @@ fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> SessionResult {
 /// Types each line when its prompt appears.
 fn typed(mut session: Session, lines: &[String]) -> SessionResult {
     for line in lines {
-        session.wait_until(|output| {
-            PROMPT_ENDINGS.iter().any(|ending| without_last_state(output).ends_with(ending))
-        });
+        session.wait_until(|output| PROMPT_ENDINGS.iter().any(|ending| output.ends_with(ending)));
         session.skip();
         session.send(&format!("{line}\r"));
         session.wait_for("\r\n");

@@ -4,7 +4,7 @@ use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
 
 use crate::interactive::person;
-use crate::tools::{CONSOLE, TOOLS, Tool};
+use crate::tools::{CONSOLE, KEYS, TOOLS, Tool};
 
 const STOPS: &str = "The paste stops here: ";
 
@@ -31,7 +31,7 @@ fn assert_stops(session: &mut Session, report: &str, prompt: &str) -> String {
 }
 
 fn logged_in() -> Session {
-    let mut session = CONSOLE.start("full");
+    let mut session = CONSOLE.start_as_job("full");
     CONSOLE.enter(&mut session, CONSOLE.login);
     session
 }
@@ -39,7 +39,7 @@ fn logged_in() -> Session {
 #[test]
 fn a_failure_drops_the_rest_and_counts_its_lines() {
     for tool @ Tool { prompt, list, .. } in TOOLS {
-        let mut session = tool.start("full");
+        let mut session = tool.start_as_job("full");
         for paste in PASTES {
             paste(&mut session, &[list, "", "nonsense", "sesame01", "", list, "quit"]);
             let before = assert_stops(&mut session, "3 lines were", prompt);
@@ -64,14 +64,16 @@ fn a_command_for_one_server_does_not_run_on_all() {
             session.wait_for(PROMPT);
         }
     }
-    assert!(session.everything().contains("This line is for the prompt server0>; to get there: server 0"));
+    assert!(
+        session.everything().contains("This line is for the prompt server0>; to get there:\r\n  server 0")
+    );
     assert_eq!(CONSOLE.enter(&mut session, "listUsers").matches(" x ").count(), 2);
 }
 
 #[test]
 fn a_line_may_start_with_the_current_prompt() {
     for tool @ Tool { prompt, list, login, .. } in TOOLS {
-        let mut session = tool.start("full");
+        let mut session = tool.start_as_job("full");
         for paste in PASTES {
             paste(
                 &mut session,
@@ -102,7 +104,7 @@ fn a_copied_session_follows_the_prompt_into_server_mode_and_confirms() {
 #[test]
 fn any_other_prompt_drops_the_rest() {
     for tool in TOOLS {
-        let mut session = tool.start("full");
+        let mut session = tool.start_as_job("full");
         for paste in PASTES {
             paste(&mut session, &[tool.prompted_login, "password1", tool.list]);
             assert_stops(&mut session, "2 lines were", "password:");
@@ -125,6 +127,58 @@ fn any_other_prompt_drops_the_rest() {
     session.wait_for("(y/n)?");
     session.paste("createUser CU eve password1\ry\r");
     assert_stops(&mut session, "1 line was", "(y/n)?");
+}
+
+#[test]
+fn outside_a_shell_only_a_marked_paste_stops() {
+    for tool @ Tool { prompt, list, prompted_login, .. } in TOOLS {
+        let mut session = tool.start("full");
+        for marked in [0, 1, 4] {
+            PASTES[marked](&mut session, &["nonsense", list, list]);
+            assert_stops(&mut session, "2 lines were", prompt);
+            session.wait_for(prompt);
+        }
+        let quit = if prompt == KEYS.prompt { "exit" } else { "quit" };
+        session.send(&format!(
+            "\x1b[200~nonsense\r{quit}\r\x1b[201~{prompted_login}\rpassword1\rnonsense\r{list}\r{quit}\r"
+        ));
+        session.wait_for("1 line was dropped");
+        assert!(!session.wait_for("app_user").contains(STOPS));
+        session.wait_for_end();
+    }
+}
+
+#[test]
+fn a_program_may_send_its_password_without_waiting() {
+    for tool in TOOLS {
+        let mut session = tool.start("full");
+        session.send(&format!("{}\rpassword1\r", tool.prompted_login));
+        session.wait_for("password:");
+        session.wait_until(|output| output.contains("[admin(CO)]") || output.contains("[alice("));
+    }
+}
+
+#[test]
+fn a_prompt_that_is_pasted_into_the_editor_hides_only_the_password() {
+    for tool @ Tool { prompt, login, .. } in TOOLS {
+        let mut session = tool.start("full");
+        let masked = login.replace("password1", "*********");
+        session.send("\x0c");
+        session.paste(&format!("{}{login}\r", prompt.trim_end()));
+        session.wait_until(|_| session.screen().starts_with(&format!("{prompt}{masked}\n")));
+        assert!(!session.screen().contains("password1"), "{}", session.screen());
+    }
+    let mut session = logged_in();
+    session.skip();
+    session.send("\x0c");
+    session.paste("aws-cloudhsm> deleteUser CU x\r");
+    session.wait_for("deleteUser success on server 1");
+    assert!(session.screen().starts_with("aws-cloudhsm> deleteUser CU x\n"), "{}", session.screen());
+    // The prompt may also come before text that is there already.
+    session.send("loginHSM CU alice sesame01\x01");
+    session.paste(PROMPT);
+    session.wait_for_row("aws-cloudhsm>aws-cloudhsm>loginHSM CU alice ********");
+    assert!(session.kept("cloudhsm_mgmt_util").contains("deleteUser CU x"));
 }
 
 #[test]

@@ -1,8 +1,12 @@
 //! Passwords stay hidden, whether they are typed in a line or at a prompt, edited or not.
 
+use std::process::Command;
+
+use testutils::needs;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console, wait_for_text};
 
+use crate::tools::{CONSOLE, TOOLS};
 use crate::{LEFT, LOGGED_IN, LOGIN, UP, assert_echoed_once};
 
 #[test]
@@ -80,6 +84,39 @@ fn an_empty_password_is_prompted_for_again_and_not_sent() {
     session.send("loginHSM CO admin -hpswd\r\r\x04");
     session.wait_for_end();
     assert!(session.everything().contains("No password: the input has ended"), "{:?}", session.everything());
+}
+
+#[test]
+fn with_line_editing_ctrl_d_at_a_password_prompt_cancels_only_the_command() {
+    for tool in TOOLS {
+        let mut session = tool.start("full");
+        session.send(&format!("{}\r", tool.prompted_login));
+        session.wait_for("password:");
+        session.send("\x04");
+        session.wait_for(tool.prompt);
+        assert!(tool.enter(&mut session, tool.list).contains("app_user"));
+        session.send("\x04");
+        session.wait_for_end();
+    }
+    let mut session = CONSOLE.start("full");
+    CONSOLE.enter(&mut session, CONSOLE.login);
+    session.send("createUser CU bob -hpswd\rsesame01\r\x04");
+    session.wait_for("Re-enter");
+    session.wait_for(PROMPT);
+    assert!(!CONSOLE.enter(&mut session, "listUsers").contains("bob"));
+}
+
+/// The signal is ignored, as under nohup, so only the end of the input can end the program.
+#[test]
+fn a_closed_terminal_ends_the_program_at_a_password_prompt() {
+    needs!("expect");
+    let script = format!(
+        "spawn -ignore HUP {} --terminal full --no-history; expect {PROMPT}; send \"{LOGIN}\\r\"; expect password:; close; wait",
+        console().join(" ")
+    );
+    let mut command = Command::new("timeout");
+    let output = command.args(["60", "expect", "-c", &script]).env("TERM", "xterm").output().unwrap();
+    assert!(output.status.success() && output.stdout.ends_with(b"Enter password: "), "{output:?}");
 }
 
 /// Dropping the bytes would map several inputs to one password.

@@ -27,6 +27,17 @@ fn every_tool_shows_the_login_and_an_outage() {
     }
 }
 
+/// Scripts anchor the prompt at the end of the output, or at the start of a line.
+#[test]
+fn nothing_follows_the_prompt() {
+    for tool in TOOLS {
+        let mut session = tool.start("full");
+        let before = tool.enter(&mut session, tool.login);
+        assert!(before.contains("[admin(CO)]") || before.contains("[alice("), "{before:?}");
+        session.wait_until(|output| output.ends_with(&format!("\r\n{}", tool.prompt)));
+    }
+}
+
 #[test]
 fn a_login_on_some_servers_names_them() {
     let mut session = CONSOLE.start("full");

@@ -46,14 +46,26 @@ pub(crate) const CLI: Tool = Tool {
 
 pub(crate) const TOOLS: [Tool; 3] = [CONSOLE, KEYS, CLI];
 
+/// The arguments that run the following ones as a job of a shell, as a person does.
+pub(crate) const AS_JOB: [&str; 4] = ["sh", "-mc", "\"$@\"; exit $?", "sh"];
+
 impl Tool {
     /// Starts the tool in this terminal mode, and waits for its first prompt.
     pub(crate) fn start(&self, mode: &str) -> Session {
+        self.start_by(&[], mode)
+    }
+
+    /// Works like [`start`](Self::start), as a job of a shell.
+    pub(crate) fn start_as_job(&self, mode: &str) -> Session {
+        self.start_by(&AS_JOB, mode)
+    }
+
+    fn start_by(&self, parent: &[&str], mode: &str) -> Session {
         let home = tempfile::tempdir().unwrap();
         let setup = home.path().join("setup.txt");
         fs::write(&setup, SETUP).unwrap();
         let options = ["--dev", "2", "--setup", setup.to_str().unwrap()];
-        let arguments = [&self.program[..1], &options, &self.program[1..]].concat();
+        let arguments = [parent, &self.program[..1], &options, &self.program[1..]].concat();
         let arguments: Vec<String> = arguments.into_iter().map(str::to_owned).collect();
         let variables = [("TERM", "xterm"), ("CLOUDHSM_TERMINAL", mode), ("PAGER", "cat")];
         let mut session = Session::start_with(&arguments, &variables);

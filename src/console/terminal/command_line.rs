@@ -23,7 +23,7 @@ impl Terminal {
                     return Input::Given(line.into_text());
                 }
                 TypingEnd::Interrupt => return Input::Interrupted,
-                TypingEnd::EndOfInput => return Input::Ended,
+                TypingEnd::CtrlD | TypingEnd::HangUp => return Input::Ended,
                 // If the whole line is already buffered, the Tab was pasted rather than pressed.
                 TypingEnd::Control(TAB) if self.keyboard.has_complete_line() => line.push(' '),
                 // A late reply to `query_terminal`, over a slow connection.
@@ -53,8 +53,9 @@ impl Terminal {
         let columns = self.tty.screen().columns;
         self.label.set(&mem::take(&mut self.state), prompt.width(), columns);
         let has_label = self.has_screen() && !self.keyboard.has_complete_line();
-        let label = if has_label { self.label.draw(prompt.width(), columns) } else { String::new() };
-        self.tty.write(&format!("{prompt}{label}"));
+        let label =
+            if has_label { self.label.draw_before_prompt(prompt.width(), columns) } else { String::new() };
+        self.tty.write(&format!("{label}{prompt}"));
     }
 
     /// Sends the terminal one status query (DSR) after a line has been typed by hand. A real terminal replies, which

@@ -67,7 +67,7 @@ impl HumanDetector {
 }
 
 /// Returns whether a shell with job control started this process. Such a shell gives each job its own process group.
-fn is_job_of_a_shell() -> bool {
+pub(crate) fn is_job_of_a_shell() -> bool {
     getsid(None).is_ok_and(|session| session != getpgrp())
 }
 

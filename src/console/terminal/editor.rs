@@ -16,6 +16,7 @@ use unicode_width::UnicodeWidthChar;
 
 use super::helper::{EditorHelper, LabelEraser, YankGuard};
 use super::history::{HistoryFile, MAX_ENTRIES};
+use super::paste::PromptEraser;
 use super::secrets::Secrets;
 use super::signals::exit_by_signal;
 use super::state_label::StateLabel;
@@ -53,6 +54,10 @@ impl LineEditor {
             file: None,
             secrets: Secrets::default(),
         })
+    }
+
+    pub(super) fn language(&self) -> &Language {
+        &self.language
     }
 
     /// Replaces the function that Tab calls with one that is made from it.
@@ -114,6 +119,9 @@ impl LineEditor {
         self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty, label))?;
         let eraser = LabelEraser(label.clone(), Arc::clone(tty));
         self.rustyline.bind_sequence(KeyEvent::from('\t'), EventHandler::Conditional(Box::new(eraser)));
+        if let Some((key, eraser)) = PromptEraser::binding(prompt) {
+            self.rustyline.bind_sequence(key, eraser);
+        }
         tty.write(&back_to_prompt(prompt, &typed.visible(), tty.screen().columns));
         let line = self.rustyline.readline_with_initial(prompt, (typed.text(), ""));
         self.with_helper(EditorHelper::cancel_redirect)?;

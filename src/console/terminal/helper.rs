@@ -17,6 +17,7 @@ use rustyline::{
 };
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
+use super::paste::without_prompt;
 use super::secrets::Secrets;
 use super::state_label::{StateLabel, dim, has_colours};
 use crate::console::Language;
@@ -42,8 +43,7 @@ pub(super) struct EditorHelper {
 /// The position of the line on the screen.
 struct LinePosition {
     tty: Arc<Tty>,
-    /// The column after the prompt.
-    start: usize,
+    prompt: String,
     label: StateLabel,
 }
 
@@ -72,7 +72,7 @@ impl EditorHelper {
     ) -> io::Result<()> {
         self.redirect = RefCell::new(Some(input.try_clone_to_owned()?));
         self.position =
-            Some(LinePosition { tty: Arc::clone(tty), start: prompt.width(), label: label.clone() });
+            Some(LinePosition { tty: Arc::clone(tty), prompt: prompt.to_owned(), label: label.clone() });
         self.hint_column.take();
         Ok(())
     }
@@ -98,7 +98,7 @@ impl EditorHelper {
     /// A word that has been a secret stays hidden while the line is edited. If the line currently has no secret, parts
     /// of such words are hidden too, because the command before them may have been erased.
     fn shown(&self, line: &str) -> String {
-        let redacted = (self.language.redact)(line);
+        let redacted = self.redact(line);
         let has_a_secret = redacted != line;
         let mut redacted = redacted.chars();
         line.split_inclusive(' ')
@@ -107,6 +107,13 @@ impl EditorHelper {
                 self.redact_word(word, &shown, has_a_secret)
             })
             .collect()
+    }
+
+    /// Redacts the command in a line that may begin with a pasted prompt, or with as much of one as has arrived.
+    fn redact(&self, line: &str) -> String {
+        let prompt = self.position.as_ref().map_or("", |position| &position.prompt);
+        let command = if prompt.starts_with(line.trim_start()) { "" } else { without_prompt(line, prompt) };
+        format!("{}{}", line.strip_suffix(command).unwrap_or_default(), (self.language.redact)(command))
     }
 
     fn redact_word(&self, word: &str, shown: &str, line_has_a_secret: bool) -> String {
@@ -185,7 +192,7 @@ impl EditorHelper {
     }
 
     fn end_of(&self, line: &str) -> Option<usize> {
-        Some(self.position.as_ref()?.start.saturating_add(line.width()))
+        Some(self.position.as_ref()?.prompt.width().saturating_add(line.width()))
     }
 }
 

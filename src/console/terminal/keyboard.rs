@@ -7,6 +7,7 @@ use std::{mem, str};
 
 use zeroize::{Zeroize, Zeroizing};
 
+use super::detector::is_job_of_a_shell;
 use crate::console::tty::{CHUNK, Tty, pop_and_zeroize};
 
 /// A decoded key press.
@@ -34,14 +35,22 @@ pub(super) struct Keyboard {
     ahead: VecDeque<u8>,
     character: Zeroizing<Vec<u8>>,
     after_return: bool,
-    /// Set while `ahead` holds the rest of a paste, and nothing that was typed later.
+    /// Set while `ahead` holds only what has arrived together with the last line.
     is_pasting: bool,
+    /// Set if only the terminal's marks make a paste. A program that has created the terminal sends its lines as fast.
+    needs_marks: bool,
 }
 
 impl Keyboard {
     pub(super) fn new(tty: Arc<Tty>) -> Self {
-        let character = Zeroizing::new(Vec::with_capacity(4));
-        Self { tty, ahead: VecDeque::with_capacity(CHUNK), character, after_return: false, is_pasting: false }
+        Self {
+            tty,
+            ahead: VecDeque::with_capacity(CHUNK),
+            character: Zeroizing::new(Vec::with_capacity(4)),
+            after_return: false,
+            is_pasting: false,
+            needs_marks: !is_job_of_a_shell(),
+        }
     }
 
     /// Waits for the next keystroke.
@@ -107,9 +116,9 @@ impl Keyboard {
 
     /// Marks the input that has arrived together with a line as the rest of a paste. Call it when the line has ended.
     ///
-    /// Not every terminal marks pastes, so they are recognized by their speed.
+    /// Not every terminal marks pastes, so in a job of a shell they are recognized by their speed.
     pub(super) fn gather_paste(&mut self) {
-        if mem::replace(&mut self.is_pasting, true) {
+        if mem::replace(&mut self.is_pasting, true) || self.needs_marks {
             return;
         }
         let gap = |ahead: &VecDeque<u8>| if ahead.is_empty() { KEY_GAP } else { PASTE_GAP };
@@ -118,15 +127,28 @@ impl Keyboard {
 
     /// Returns whether the next input is the rest of a paste.
     pub(super) fn is_pasting(&self) -> bool {
-        self.is_pasting && (!self.ahead.is_empty() || self.tty.is_in_paste())
+        self.is_pasting && (self.pasted_bytes() > 0 || self.tty.is_in_paste())
     }
 
-    /// Waits for the end of a marked paste, and returns the buffered text.
+    /// Waits for the end of a marked paste, and returns the pasted text that is buffered.
     pub(super) fn rest_of_paste(&mut self) -> &str {
         while self.tty.is_in_paste() && self.tty.read(&mut self.ahead) {}
+        let length = self.pasted_bytes();
         // The buffer holds whole characters.
-        let text = str::from_utf8(self.ahead.make_contiguous()).unwrap_or_default();
+        let text = str::from_utf8(self.ahead.make_contiguous().split_at(length).0).unwrap_or_default();
         text.strip_prefix('\n').filter(|_| self.after_return).unwrap_or(text)
+    }
+
+    /// Discards the pasted text that is buffered.
+    pub(super) fn discard_paste(&mut self) {
+        for _ in 0..self.pasted_bytes() {
+            pop_and_zeroize(&mut self.ahead);
+        }
+    }
+
+    fn pasted_bytes(&self) -> usize {
+        let unmarked = if self.needs_marks { self.tty.unmarked_bytes() } else { 0 };
+        self.ahead.len().saturating_sub(unmarked)
     }
 
     /// Skips the spaces that are buffered next.

@@ -3,6 +3,10 @@
 //! Whoever pastes several lines expects each to find the state that the earlier ones were meant to leave. So the rest of
 //! a paste is dropped after a failure, and at any prompt whose answer cannot have been known in advance.
 
+use rustyline::{
+    Cmd, ConditionalEventHandler, Event, EventContext, EventHandler, KeyEvent, Movement, RepeatCount,
+};
+
 use super::Terminal;
 use crate::console::Console;
 use crate::console::tty_modes::TtyPhase;
@@ -17,7 +21,7 @@ impl Terminal {
         let has_text = |line: &&str| line.contains(|it: char| !it.is_whitespace() && !it.is_control());
         let count = self.pasted_lines(|lines| lines.filter(has_text).count());
         let Some(count) = count else { return };
-        self.keyboard.clear();
+        self.keyboard.discard_paste();
         match count {
             0 => {}
             1 => self.print("The paste stops here: 1 line was dropped.\n"),
@@ -40,6 +44,26 @@ impl Terminal {
         // In these modes, Ctrl-C is a key, and ends the wait.
         self.tty.enter(TtyPhase::Prompting);
         Some(inspect(&mut self.keyboard.rest_of_paste().split(['\r', '\n'])))
+    }
+}
+
+/// Takes a pasted prompt out of the editor's line as soon as its last character arrives, so that it is not shown twice.
+pub(super) struct PromptEraser {
+    /// The prompt without that character.
+    beginning: String,
+}
+
+impl PromptEraser {
+    pub(super) fn binding(prompt: &str) -> Option<(KeyEvent, EventHandler)> {
+        let mut beginning = prompt.trim().to_owned();
+        let last = beginning.pop().filter(|_| !beginning.is_empty())?;
+        Some((KeyEvent::from(last), EventHandler::Conditional(Box::new(Self { beginning }))))
+    }
+}
+
+impl ConditionalEventHandler for PromptEraser {
+    fn handle(&self, _: &Event, _: RepeatCount, _: bool, line: &EventContext<'_>) -> Option<Cmd> {
+        (line.line().trim_start() == self.beginning).then_some(Cmd::Kill(Movement::WholeLine))
     }
 }
 

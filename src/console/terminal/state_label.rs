@@ -58,6 +58,15 @@ impl StateLabel {
         format!("\x1b[J\x1b[{}G{}\x1b[{}G", column.saturating_add(1), dim(&label.text), end.saturating_add(1))
     }
 
+    /// Works like [`draw`](Self::draw) in an empty row, before its prompt is written.
+    ///
+    /// Scripts wait for a prompt as the last output, or at the start of a line. So this goes up a row, scrolling if it
+    /// must, and comes back with a newline.
+    pub(super) fn draw_before_prompt(&self, prompt_end: usize, columns: usize) -> String {
+        let label = self.draw(prompt_end, columns);
+        if label.is_empty() { label } else { format!("{label}\x1bM\n") }
+    }
+
     /// Returns the column of the label on the screen, and records that the caller is removing it.
     pub(super) fn take_column(&self) -> Option<usize> {
         self.lock().column.take()

@@ -13,7 +13,9 @@ use crate::console::Input;
 pub(super) enum TypingEnd {
     Enter,
     Interrupt,
-    EndOfInput,
+    /// Ctrl-D in an empty line.
+    CtrlD,
+    HangUp,
     /// A control byte that only an editor understands.
     Control(u8),
     /// A pause, in which a person may want a hint.
@@ -29,7 +31,11 @@ impl Terminal {
             match self.read_keys(prompt, &mut line, None) {
                 TypingEnd::Enter => return Input::Given(line.into_text()),
                 TypingEnd::Interrupt => return Input::Interrupted,
-                TypingEnd::EndOfInput => return Input::Ended,
+                // Whoever gives up on a password does not want to lose the session, or a cluster that lives in it.
+                TypingEnd::CtrlD if self.has_screen() && matches!(echo, Echo::Nothing) => {
+                    return Input::Interrupted;
+                }
+                TypingEnd::CtrlD | TypingEnd::HangUp => return Input::Ended,
                 TypingEnd::Control(key) => self.apply_editing_key(&mut line, key),
                 TypingEnd::Pause => {}
             }
@@ -86,12 +92,12 @@ impl Terminal {
         let (line_end, end) = match key {
             Keystroke::Enter => ("\n", TypingEnd::Enter),
             Keystroke::Control(CTRL_C) => ("^C\n", TypingEnd::Interrupt),
-            Keystroke::Control(CTRL_D) if line.is_empty() => ("\n", TypingEnd::EndOfInput),
+            Keystroke::Control(CTRL_D) if line.is_empty() => ("\n", TypingEnd::CtrlD),
             Keystroke::Control(other) => ("", TypingEnd::Control(other)),
-            Keystroke::Text(_) | Keystroke::HangUp => ("\n", TypingEnd::EndOfInput),
+            Keystroke::Text(_) | Keystroke::HangUp => ("\n", TypingEnd::HangUp),
         };
         self.tty.write(line_end);
-        if self.tty.is_lost() { TypingEnd::EndOfInput } else { end }
+        if self.tty.is_lost() { TypingEnd::HangUp } else { end }
     }
 
     /// Handles the editing keys that work without the line editor.

@@ -241,11 +241,6 @@ pub fn without_status(text: &str) -> String {
     [first].into_iter().chain(rest).collect()
 }
 
-/// Removes the state that follows the last prompt, if that is the end of the output.
-pub fn without_last_state(text: &str) -> &str {
-    text.rsplit_once("\x1b[J").filter(|(_, state)| state.ends_with('G')).map_or(text, |(before, _)| before)
-}
-
 /// Removes the hint that a program gets when a busy machine takes seconds for a command.
 pub fn without_wait_hint(text: &str) -> String {
     text.split_inclusive('\n').filter(|line| !line.starts_with("hint: Waiting for ")).collect()
