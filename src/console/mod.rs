@@ -38,6 +38,7 @@ use signals::SignalWatch;
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage, standard_output};
+pub(crate) use terminal::is_job_of_a_shell;
 pub use terminal::{DirectiveSupport, Terminal, TerminalMode, history_file};
 
 use client::interrupt::Interrupt;
@@ -132,6 +133,12 @@ pub trait Console {
     /// terminal expects AWS's usage error instead.
     fn has_person(&self) -> bool {
         false
+    }
+
+    /// Returns whether advice may spell out the password of a new HSM, which is "password". At a terminal, a script may
+    /// take that word for a prompt.
+    fn may_name_password(&self) -> bool {
+        true
     }
 
     /// Returns whether another program parses the output, which must then contain no prompts or usage errors.
@@ -319,7 +326,7 @@ fn on_standard_output(
 pub enum Input<T> {
     /// A complete line.
     Given(T),
-    /// Ctrl-C, or a line that is not valid text. The line is discarded and the session continues.
+    /// Ctrl-C, a cancelled prompt, or a line that is not valid text. The line is discarded and the session continues.
     Interrupted,
     /// End of input. No line will follow.
     Ended,

@@ -85,7 +85,10 @@ fn the_hint_comes_once_and_before_the_prompt_if_all_servers_reject() {
     for answer in ["R\r", "A\r"] {
         let before = session.wait_for(RETRY);
         assert_eq!(before.matches("closeSessions failed on server").count(), 2, "{before}");
-        assert!(before.contains("Log in first: ") && before.contains("first answer A"), "{before}");
+        assert!(
+            before.contains("Log in first:\r\n  loginHSM CO ") && before.contains("first answer A"),
+            "{before}"
+        );
         session.send(answer);
     }
     session.wait_for("Nothing was changed");
@@ -107,6 +110,26 @@ fn a_missing_type_is_not_taken_for_a_missing_password() {
         let text = enter(&mut session, &format!("{command} alice {PASSWORD}"), "The user type is missing");
         assert!(text.contains(&format!("{command} failed: user-type is missing")), "{text}");
     }
+}
+
+#[test]
+fn the_commands_after_a_comparison_can_be_pasted_and_leave_the_source_alone() {
+    let east = Cluster::populated(2);
+    let west = east.cloned(2);
+    let login = format!("loginHSM CO admin {PASSWORD}");
+    east.play(&[&login, "deleteUser CU bob"]);
+    let arguments = [east.console(), vec![west.console().remove(1), "--terminal=full".to_owned()]].concat();
+    let mut session = Session::start(&arguments, "xterm");
+    session.wait_for(PROMPT);
+    enter(&mut session, &login, "success on server 3");
+    let advice = enter(&mut session, "compareHSM 0", "To remove");
+    let commands: String = advice.split_inclusive('\n').filter(|line| line.starts_with("  ")).collect();
+    assert_eq!(
+        commands,
+        "  server 2\r\n  deleteUser CU bob\r\n  server 3\r\n  deleteUser CU bob\r\n  exit\r\n"
+    );
+    session.paste(&format!("{commands}compareHSM 0\r"));
+    session.wait_for("3 users and 1 key are the same on servers 0-3");
 }
 
 #[test]

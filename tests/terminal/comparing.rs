@@ -41,7 +41,7 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
     session.wait_for_row(PROMPT);
     for (line, also, end) in [
         ("compareHSM", "choose the source", "<source-server>\r\n"),
-        ("compareHSM 0", "syncHSM all\nexit", "then syncHSM all, then exit\r\n"),
+        ("compareHSM 0", "syncHSM all\nexit", "syncHSM all\r\nexit\r\n"),
     ] {
         session.send(&format!("{line}\r"));
         session.wait_for(end);
@@ -49,7 +49,8 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
         let screen = session.screen();
         assert!(screen.contains(&format!("{PROMPT}{line}\n")), "{screen}");
         assert!(screen.contains("70 users: server 0: present; server 1: missing\n"), "{screen}");
-        assert!(screen.contains(also), "{screen}");
+        assert_eq!(screen.matches(also).count(), 1, "{screen}");
+        assert!(!screen.contains("To make the others match"), "{screen}");
     }
     session.send("compareHSM full\r");
     session.wait_for("somebody_with_a_name_0(CU)");

@@ -221,7 +221,17 @@ fn a_key_whose_owner_is_missing_is_copied_after_its_owner() {
         let mut operator = Operator::start(&cluster.console());
         operator.attempt(&format!("loginHSM {login} -hpswd"));
         operator.run("server 0");
-        follow(&mut operator, &Case { line: "syncKey 7 1", hint: "dave(CU) is missing on server 1", ..CASE });
+        if login == "CO admin" {
+            let text = operator.attempt("syncKey 7 1");
+            assert!(text.ends_with("First run: syncUser 6 1 (as a CO)\n"), "{text}");
+            operator.run("syncUser 6 1");
+            operator.run("syncKey 7 1");
+        } else {
+            follow(
+                &mut operator,
+                &Case { line: "syncKey 7 1", hint: "dave(CU) is missing on server 1", ..CASE },
+            );
+        }
         assert!(!operator.session.everything().contains("is for a"));
     }
 }

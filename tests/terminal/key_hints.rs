@@ -14,22 +14,19 @@ fn a_user_is_deleted_after_its_keys() {
         let cluster = Cluster::populated(2);
         let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
         operator.run(mode);
-        assert_eq!(suggested_commands(&operator.attempt("deleteUser CU alice")), ["findKey, deleteKey"]);
-        for command in [&["findKey"][..], &["deleteKey", "-k", "6"]] {
-            let mut tool = Command::new(env!("CARGO_BIN_EXE_key_mgmt_util"));
-            tool.args([
-                &cluster.console()[1],
-                "singlecmd",
-                "loginHSM",
-                "-u",
-                "CU",
-                "-s",
-                "alice",
-                "-p",
-                PASSWORD,
-            ]);
-            succeed(tool.args(command));
+        let hint = operator.attempt("deleteUser CU alice");
+        for part in ["first, with listKeys,", "with deleteKey in key_mgmt_util", "with changePswd."] {
+            assert!(hint.contains(part), "{hint}");
         }
+        assert!(operator.run("listKeys").contains("alice"));
+        cluster.play(&[
+            &format!("loginHSM CO admin {PASSWORD}"),
+            "closeSessions CU alice",
+            "changePswd CU alice takenover1",
+        ]);
+        let mut tool = Command::new(env!("CARGO_BIN_EXE_key_mgmt_util"));
+        tool.args([&cluster.console()[1], "singlecmd"]);
+        succeed(tool.args("loginHSM -u CU -s alice -p takenover1 deleteKey -k 6".split(' ')));
         // The HSMs may not have noticed yet that the tool has exited.
         operator.run("closeSessions CU alice");
         operator.run("deleteUser CU alice");

@@ -6,6 +6,9 @@ use cloudhsm::{cmu, kmu};
 use testutils::process::{console, program_path, run, utf8};
 use testutils::terminal::Session;
 
+/// The exception, where standard error is no terminal.
+const FIRST_LOGIN: &str = "loginhsm preco admin password";
+
 /// Returns a script that misuses every command of all tools in every state, as users with this name and keys with this label.
 fn misuse(name: &str) -> String {
     let examples = cmu::COMMANDS.iter().map(|command| (command.name, command.example));
@@ -35,12 +38,13 @@ fn misuse(name: &str) -> String {
     )
 }
 
-/// Returns the hints and warnings of a script: standard error, without the errors that repeat standard output.
+/// Returns the hints and warnings of a script: standard error, without the banner, and the errors that repeat standard output.
 fn advice(name: &str) -> String {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("spaced"), "crypto123 \n").unwrap();
     let mut command = console(&["--dev", "1", "--yes", "--on-refusal", "abort"]);
     let log = run(command.current_dir(home.path()).env("BROKEN", "crypto123\r"), &misuse(name)).stderr;
+    let (_, log) = log.split_once("help lists the commands").unwrap();
     log.lines().filter(|line| !line.starts_with("stdin:")).map(|line| line.to_lowercase() + "\n").collect()
 }
 
@@ -57,11 +61,11 @@ fn no_hint_or_warning_has_the_word_whatever_the_names() {
     ] {
         assert!(usual.contains(hint), "{hint}:\n{usual}");
     }
-    // Only the name of a command cannot be reworded.
-    let worded = usual.replace("change-pass\\word", "");
+    // Only the name of a command and the first login cannot be reworded.
+    let worded = usual.replace("change-pass\\word", "").replace(FIRST_LOGIN, "");
     assert!(!worded.contains("password") && !worded.contains("pass\\word"), "{usual}");
 
-    let hostile = advice("my_PassWord");
+    let hostile = advice("my_PassWord").replace(FIRST_LOGIN, "");
     assert!(!hostile.contains("password"), "{hostile}");
     assert_eq!(hostile.replace("my_pass\\word", "alice").lines().count(), usual.lines().count(), "{hostile}");
 }

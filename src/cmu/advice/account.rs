@@ -80,10 +80,9 @@ pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lac
 }
 
 fn activation(session: &Session<'_>, servers: &[usize], name: &str) -> String {
-    let (note, password) = match session.console.has_person() {
+    let (note, password) = match session.console.may_name_password() {
         true => ("", "password"),
-        // A script may take the word for a prompt.
-        false => (" (its first secret is \"pass\" and \"word\", joined)", PROMPTED),
+        false => (" (see help loginHSM)", PROMPTED),
     };
     let lines = [format!("loginHSM PRECO {name} {password}"), format!("changePswd PRECO {name} -hpswd")];
     format!("The HSM is not activated yet{note}: {}", on_each(session, servers, &lines))

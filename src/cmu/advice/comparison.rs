@@ -16,6 +16,10 @@ use protocol::key::KeyHandle;
 pub(in crate::cmu) const NO_SOURCE: &str =
     "You must choose the source, the server whose users and keys are right: compareHSM <source-server>";
 
+/// The advice for users who cannot be deleted yet.
+const KEYS_FIRST: &str = "Keys must go before their owner. List them first, with listKeys, since others may use them. If \
+    the owner has left, a CO can take over the account on those servers with changePswd.";
+
 /// The number of users and keys whose removal is spelled out on a screen.
 const MAX_ON_SCREEN: usize = 8;
 
@@ -28,6 +32,8 @@ pub(in crate::cmu) struct Comparison<'a> {
     pub(in crate::cmu) labels: &'a Labels,
     /// Whether the advice has to fit a screen.
     pub(in crate::cmu) is_brief: bool,
+    /// Whether the commands that copy are on the screen already.
+    pub(in crate::cmu) is_plan_shown: bool,
 }
 
 /// The users and keys of another cluster that no server of the source's cluster has. A different key under one of the
@@ -40,36 +46,70 @@ struct Surplus<'a> {
     keys: BTreeMap<&'a Name, BTreeSet<KeyHandle>>,
 }
 
+impl Surplus<'_> {
+    fn has_user_with_keys(&self) -> bool {
+        self.keys.keys().any(|owner| self.users.contains_key(owner))
+    }
+}
+
 impl Comparison<'_> {
     /// Returns the hints, in the order in which to follow them. A copy can give a key its owner back, and a user can be
     /// deleted only after the user's keys.
     pub(in crate::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
         let mut hints = Vec::new();
-        if self.inventories.missing.is_empty() && !self.plans.iter().all(CopyPlan::is_empty) {
+        let can_copy = self.inventories.missing.is_empty() && !self.plans.iter().all(CopyPlan::is_empty);
+        if can_copy && !self.is_plan_shown {
             let steps = Steps::new(session).in_mode(Some(source), "syncHSM all").text();
             hints.push(format!("To make the others match server {source}: {steps}"));
         }
-        hints.extend(self.plans.iter().flat_map(|plan| self.unlocks(session, plan)));
+        hints.extend(self.unlocks(session));
         let (own, foreign): (Vec<_>, Vec<_>) =
             session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
         let own = own.concat();
         hints.extend(self.within_cluster(&own));
-        let removals: Vec<_> =
-            foreign.iter().flat_map(|cluster| self.removals(session, &own, cluster)).collect();
+        let surpluses: Vec<_> = foreign.iter().map(|cluster| self.surplus(&own, cluster)).collect();
+        let mut removals = Vec::new();
+        for (cluster, surplus) in foreign.iter().zip(&surpluses) {
+            removals.extend(self.removals(session, surplus, cluster));
+            removals.extend(self.others.iter().filter_map(|other| other.removal(&own, cluster)));
+        }
         if !removals.is_empty() {
             hints.push(format!(
                 "What only another cluster has was deleted on server {source}, or never was there. Keep what is still needed."
             ));
+        }
+        if surpluses.iter().any(Surplus::has_user_with_keys) {
+            hints.push(KEYS_FIRST.to_owned());
         }
         hints.extend(removals);
         hints
     }
 
     /// Unlocks users in server mode, because `changePswd` in global mode would reach the source.
-    fn unlocks(&self, session: &Session<'_>, plan: &CopyPlan) -> Vec<String> {
-        let number = plan.destination;
-        let Some((from, to)) = self.inventories.of(self.source).zip(self.inventories.of(number)) else {
+    fn unlocks(&self, session: &Session<'_>) -> Vec<String> {
+        let mut locked = BTreeMap::<&Name, Vec<usize>>::new();
+        for plan in self.plans {
+            for name in self.still_locked(plan) {
+                locked.entry(name).or_default().push(plan.destination);
+            }
+        }
+        let unlock = |(name, numbers): (&Name, Vec<usize>)| {
+            let line = format!("changePswd {} {} -hpswd", name.user_type, name.word());
+            format!(
+                "To unlock {name} on {}, set the same {} again: {}",
+                servers(&numbers),
+                session.secret_word(),
+                on_each(session, &numbers, &[line])
+            )
+        };
+        locked.into_iter().map(unlock).collect()
+    }
+
+    /// Returns the users who are locked on the plan's destination but not on the source, and whom it does not replace.
+    fn still_locked(&self, plan: &CopyPlan) -> Vec<&Name> {
+        let Some((from, to)) = self.inventories.of(self.source).zip(self.inventories.of(plan.destination))
+        else {
             return Vec::new();
         };
         let stays_locked = |name: &&Name| {
@@ -78,18 +118,7 @@ impl Comparison<'_> {
                 .is_some_and(|(ours, theirs)| theirs.locked && !ours.locked)
                 && !plan.users.iter().any(|(_, copied, _)| copied == *name)
         };
-        let unlock = |name: &Name| {
-            let steps = on_each(
-                session,
-                &[number],
-                &[format!("changePswd {} {} -hpswd", name.user_type, name.word())],
-            );
-            format!(
-                "To unlock {name} on server {number}, set the same {} again: {steps}",
-                session.secret_word()
-            )
-        };
-        to.users.keys().filter(stays_locked).map(unlock).collect()
+        to.users.keys().filter(stays_locked).collect()
     }
 
     /// Explains why there are no commands for what other servers of the source's own cluster have.
@@ -109,8 +138,7 @@ impl Comparison<'_> {
         })
     }
 
-    fn removals(&self, session: &Session<'_>, own: &[usize], cluster: &[usize]) -> Vec<String> {
-        let surplus = self.surplus(own, cluster);
+    fn removals(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
         let users = surplus.users.len();
         let keys: usize = surplus.keys.values().map(BTreeSet::len).sum();
         let mut hints = Vec::new();
@@ -123,10 +151,9 @@ impl Comparison<'_> {
                 self.source
             ));
         } else {
-            hints.extend(self.key_removals(&surplus, cluster));
-            hints.extend(user_removals(session, &surplus));
+            hints.extend(self.key_removals(session, surplus, cluster));
+            hints.extend(user_removals(session, surplus));
         }
-        hints.extend(self.others.iter().filter_map(|other| other.removal(own, cluster)));
         hints
     }
 
@@ -149,23 +176,20 @@ impl Comparison<'_> {
         surplus
     }
 
-    fn key_removals(&self, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
+    fn key_removals(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
         let mut hints = Vec::new();
         for (owner, handles) in &surplus.keys {
             let name = owner.word();
             let keys = self.labels.compact(&Items::Keys(handles.iter().copied().collect()));
-            let deletions: String =
-                handles.iter().map(|handle| format!(", then deleteKey -k {handle}")).collect();
-            hints.push(format!(
-                "To remove {keys} from {}, the owner {name} runs key_mgmt_util on that cluster: \
-                 loginHSM -u CU -s {name} -hpswd{deletions}",
-                servers(cluster)
-            ));
-            if surplus.users.contains_key(owner) {
-                hints.push(format!(
-                    "If {name} has left, a CO first takes over the account on those servers, with changePswd."
-                ));
-            }
+            let how = if session.console.screen().is_some() {
+                // On a screen, every command that is spelled out can be pasted at this prompt.
+                "uses deleteKey in key_mgmt_util, on that cluster.".to_owned()
+            } else {
+                let deletions: String =
+                    handles.iter().map(|handle| format!(", then deleteKey -k {handle}")).collect();
+                format!("runs key_mgmt_util on that cluster: loginHSM -u CU -s {name} -hpswd{deletions}")
+            };
+            hints.push(format!("To remove {keys} from {}, the owner {name} {how}", servers(cluster)));
         }
         hints
     }

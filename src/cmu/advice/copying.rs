@@ -3,7 +3,6 @@
 use super::failed_command::FailedCommand;
 use crate::cmu::compare::servers;
 use crate::cmu::steps::{Steps, as_officer};
-use crate::cmu::sync::CopyRoute;
 use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Row, Session};
 
@@ -45,18 +44,6 @@ pub(super) fn copy_users(
     (!names.is_empty()).then(|| {
         format!("{caveat}{} {verb} missing on {}: {}", names.join(", "), servers(&lacking), steps.text())
     })
-}
-
-/// Returns advice for a key copy that failed because the destination lacks the key's users.
-pub(super) fn owner_first(
-    session: &mut Session<'_>,
-    failed: &FailedCommand<'_>,
-    destination: usize,
-) -> Option<String> {
-    let route = CopyRoute { source: session.pinned?, destination };
-    let missing = route.missing_users(session, failed.key?);
-    let missing: Vec<_> = missing.iter().map(|user| UserRef::exactly(user.user_type, &user.name)).collect();
-    copy_users(session, failed, &missing, &[destination])
 }
 
 /// Returns advice for a key that these servers do not have.

@@ -80,7 +80,6 @@ fn for_remedy(
         Remedy::User => Some(account::missing(session, failed, servers)),
         Remedy::Sessions => account::close_sessions(session, failed, servers),
         Remedy::Key => Some(copying::missing_key(session, failed, servers)),
-        Remedy::UsersOfKey => copying::owner_first(session, failed, *servers.first()?),
         Remedy::OtherKey => Some(copying::handle_taken(session)),
         Remedy::Owner => owner::needed(session, *servers.first()?),
         Remedy::Approvals => approvals::needed(session, failed, *servers.first()?),

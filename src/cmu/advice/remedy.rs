@@ -23,8 +23,6 @@ pub(super) enum Remedy {
     Sessions,
     /// The handle is wrong, or the key has to be copied.
     Key,
-    /// The key's owner and the users it is shared with have to be copied first.
-    UsersOfKey,
     /// The handle belongs to another key.
     OtherKey,
     /// The cluster has to be initialized.
@@ -51,11 +49,15 @@ pub(super) fn remedy(refusal: Refusal) -> Remedy {
 
         R::InvalidHandle => Remedy::Key,
         R::KeyAccessDenied => Line("Only the key's owner may do this, or let others use the key: shareKey"),
-        R::UserOwnsKeys => Line("Delete the keys first, as that user in key_mgmt_util: findKey, deleteKey"),
+        R::UserOwnsKeys => Line(
+            "List the keys first, with listKeys, since others may use them. Their owner deletes them with deleteKey in \
+             key_mgmt_util. If the owner has left, a CO can take over the account with changePswd.",
+        ),
         R::MaskedObjectForeign => {
             Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")
         }
-        R::MaskedOwnerMissing => Remedy::UsersOfKey,
+        // `syncKey` prints the `syncUser` lines itself.
+        R::MaskedOwnerMissing => NoAdvice,
         R::HandleTaken => Remedy::OtherKey,
 
         R::PublicKeyInvalid => Line("cloudhsm_mgmt_util sign --public-key writes the right file"),

@@ -88,6 +88,7 @@ impl Action for CompareHsm {
         if let Some(source) = source {
             let plans = plans(session, &inventories, source)?;
             session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
+            let is_plan_shown = self.file.is_none() && session.console.screen().is_some();
             let text = match (self.file, screen) {
                 // The file is meant to be run, so its remarks become comments.
                 (Some(file), _) => file.write(&plan_text(source, &plans, "# "))?,
@@ -95,14 +96,14 @@ impl Action for CompareHsm {
                 (None, None) => format!("\n{}", plan_text(source, &plans, "")),
             };
             session.console.list(&text);
-            let is_brief = screen.is_some();
             let comparison = Comparison {
                 source,
                 inventories: &inventories,
                 plans: &plans,
                 others: &certificates,
                 labels: &labels,
-                is_brief,
+                is_brief: screen.is_some(),
+                is_plan_shown,
             };
             hints.extend(comparison.advice(session));
         } else if matches!(result, Err(Stop::Different)) {

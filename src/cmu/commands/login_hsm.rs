@@ -20,6 +20,11 @@ pub(super) static COMMAND: Command = Command {
 Logs in to every server, or in server mode to the selected one, and replaces any earlier login. The type must be
 PRECO, CO or CU. The type and password are case-sensitive; the name is not.
 
+The first login to a new HSM is: loginHSM PRECO admin password
+
+Then changePswd PRECO admin -hpswd activates the HSM, and makes admin a CO. On a test cluster that a set-up has
+activated (--setup), the CO admin has the password password1, unless the set-up has chosen another.
+
 -hpswd prompts for the password without showing it. -env reads it from an environment variable, -file from the first
 line of a file, and -fd from the next line of an open file descriptor. Five wrong passwords lock the user on the HSM
 that received them, until a CO runs changePswd.

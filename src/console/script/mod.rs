@@ -5,7 +5,7 @@ mod input;
 mod output;
 
 use std::collections::VecDeque;
-use std::io::{self, BufReader, Write};
+use std::io::{self, BufReader, IsTerminal, Write};
 use std::mem;
 
 use zeroize::Zeroizing;
@@ -307,6 +307,10 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn expects_the_original(&self) -> bool {
         false
+    }
+
+    fn may_name_password(&self) -> bool {
+        !io::stderr().is_terminal()
     }
 
     fn prints_only_answers(&self) -> bool {

@@ -1,13 +1,28 @@
-//! Formats advice for an unknown reader: a person who pastes from a guide, or an expect script that must not react to
-//! it.
+//! Formats advice for its reader. An unknown one may be a person who pastes from a guide, or an expect script that must
+//! not react to it.
 
 use std::env;
 
-use super::Audience;
-use crate::sanitize::{PASSWORD_PROMPT, disarmed};
+use super::layout::lay_out;
+use super::{Audience, Terminal};
+use crate::console::diagnostics::harmless;
+use crate::sanitize::{PASSWORD_PROMPT, printed};
 
 /// Words that expect scripts commonly wait for. A hint can contain them only through a name, a label or a path.
 const TRIGGER_WORDS: [&str; 6] = ["success", "failed", "error", "y/n", PASSWORD_PROMPT, "command:"];
+
+impl Terminal {
+    /// Returns the lines of advice for a person, which with line editing are laid out for the screen.
+    pub(super) fn for_person(&self, advice: &str) -> String {
+        let advice = printed(advice);
+        match &self.editor {
+            Some(editor) if self.has_screen() => {
+                lay_out(&advice, editor.language(), self.tty.screen().columns)
+            }
+            Some(_) | None => format!("{advice}\n"),
+        }
+    }
+}
 
 /// Returns whether hints are enabled: for a person or a capable terminal, unless `CLOUDHSM_HINTS` is `off`.
 pub(super) fn are_enabled(reader: Audience) -> bool {
@@ -31,5 +46,5 @@ pub(super) fn plain(line: &str) -> String {
         let is_kept = !(character.is_control() || matches!(character, '<' | '>'));
         is_kept.then(|| if is_placeholder { character.to_ascii_uppercase() } else { character })
     };
-    disarmed(&line.chars().filter_map(convert).collect::<String>(), &TRIGGER_WORDS)
+    harmless(&line.chars().filter_map(convert).collect::<String>(), &TRIGGER_WORDS)
 }

@@ -21,6 +21,7 @@ mod helper;
 mod hints;
 mod history;
 mod keyboard;
+mod layout;
 mod mode;
 mod paste;
 mod secrets;
@@ -29,11 +30,12 @@ mod state_label;
 mod typed_line;
 mod typing;
 
+pub(crate) use detector::is_job_of_a_shell;
 pub use directives::DirectiveSupport;
 pub use history::history_file;
 pub use mode::TerminalMode;
 
-use std::io;
+use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -201,7 +203,7 @@ impl Terminal {
 impl Console for Terminal {
     fn line(&mut self, prompt: &str) -> Input<String> {
         let input = match self.prompting(|terminal| terminal.read_command(prompt)) {
-            // Plain typing has removed a pasted prompt before its echo, but the editor has not.
+            // A pasted prompt is still there if it was echoed already, or inserted before other text.
             Input::Given(mut line) if self.has_screen() => {
                 line.drain(..line.len().saturating_sub(without_prompt(&line, prompt).len()));
                 Input::Given(line)
@@ -307,9 +309,9 @@ impl Console for Terminal {
     }
 
     fn advise(&mut self, message: &str) {
-        match self.reader {
-            Audience::Unknown => {}
-            Audience::Person => self.print(&format!("{message}\n")),
+        if self.has_person() {
+            self.show_status(String::new());
+            self.tty.write(&self.for_person(message));
         }
     }
 
@@ -325,12 +327,19 @@ impl Console for Terminal {
         self.show_status(String::new());
         match self.reader {
             Audience::Unknown => message.lines().for_each(|line| super::report(&hints::plain(line))),
+            Audience::Person if io::stderr().is_terminal() => {
+                super::report(self.for_person(message).trim_end());
+            }
             Audience::Person => super::report(message),
         }
     }
 
     fn has_diagnostics(&self) -> bool {
         true
+    }
+
+    fn may_name_password(&self) -> bool {
+        self.has_person() || !io::stderr().is_terminal()
     }
 
     fn has_person(&self) -> bool {

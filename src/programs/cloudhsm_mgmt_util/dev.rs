@@ -1,5 +1,7 @@
 //! The console's development cluster, and the banner that says what to type first.
 
+use std::io::{self, IsTerminal};
+
 use super::arguments::Arguments;
 use super::text;
 use crate::console::{self, TerminalMode};
@@ -12,13 +14,9 @@ New HSMs are activated by: loginHSM PRECO admin password
 and then:                  changePswd PRECO admin <new password>
 ";
 
-const PROMPTED_ACTIVATION: &str = "\
-New HSMs are activated by: loginHSM PRECO admin -hpswd  (the secret is \"pass\" and \"word\", joined)
-and then:                  changePswd PRECO admin -hpswd
-";
+const PROMPTED_ACTIVATION: &str = "New HSMs must be activated: help loginHSM shows the first login.\n";
 
-const PROMPTED_LOGIN: &str =
-    "Log in with: loginHSM CO admin -hpswd  (the secret is \"pass\" and \"word1\", joined)\n";
+const PROMPTED_LOGIN: &str = "Log in with: loginHSM CO admin -hpswd  (see help loginHSM)\n";
 
 /// Starts or joins the cluster, prepares it, and prints the banner.
 pub(super) fn start(arguments: &Arguments) -> Result<Testbed, String> {
@@ -53,12 +51,15 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
     )
 }
 
-/// Says how to log in. Without line editing it avoids the word "password", which a script may take for a prompt.
+/// Says how to log in. It avoids the word "password" where a script could take it for a prompt: on a terminal that a
+/// program such as expect has created.
 fn first_steps(testbed: &Testbed, mode: Option<TerminalMode>) -> String {
     let (steps, for_scripts) = match testbed.default_login() {
         Some(line) => (format!("Log in with: {line}\n"), PROMPTED_LOGIN),
         None if testbed.is_activated() => return String::new(),
         None => (ACTIVATION.to_owned(), PROMPTED_ACTIVATION),
     };
-    if mode == Some(TerminalMode::Full) { steps } else { for_scripts.to_owned() }
+    let is_plain =
+        mode == Some(TerminalMode::Full) || !io::stderr().is_terminal() || console::is_job_of_a_shell();
+    if is_plain { steps } else { for_scripts.to_owned() }
 }
