@@ -22,8 +22,10 @@ PRECO, CO or CU. The type and password are case-sensitive; the name is not.
 
 The first login to a new HSM is: loginHSM PRECO admin password
 
-Then changePswd PRECO admin -hpswd activates the HSM, and makes admin a CO. On a test cluster that a set-up has
-activated (--setup), the CO admin has the password password1, unless the set-up has chosen another.
+This then activates it, and makes admin a CO: changePswd PRECO admin -hpswd
+
+If a set-up (--setup) has activated a test cluster, the password of the CO admin is password1, unless the set-up has
+chosen another.
 
 -hpswd prompts for the password without showing it. -env reads it from an environment variable, -file from the first
 line of a file, and -fd from the next line of an open file descriptor. Five wrong passwords lock the user on the HSM
