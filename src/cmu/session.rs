@@ -264,7 +264,7 @@ impl<'a> Session<'a> {
         let server = self.server(number)?;
         let is_due = server.is_connected() && server.is_trusted() && server.login().is_none();
         let is_wanted =
-            self.console.has_person() && self.running.as_ref().is_some_and(|running| !running.is_login);
+            self.console.repeats_logins() && self.running.as_ref().is_some_and(|running| !running.is_login);
         self.cluster.kept_login(number).filter(|_| is_due && is_wanted && !self.interrupt.is_raised())?;
         self.uncounted(async |cluster| cluster.resume_login(number).await).ok()?
     }

@@ -31,7 +31,7 @@ pub(crate) use diagnostics::capture_reports;
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
-pub(crate) use redaction::{entered, is_password_flag, known_words};
+pub(crate) use redaction::{PASSWORD_WORDS, entered, is_password_flag, known_words};
 use script::Format;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 use signals::SignalWatch;
@@ -139,6 +139,11 @@ pub trait Console {
     /// take that word for a prompt.
     fn may_name_password(&self) -> bool {
         true
+    }
+
+    /// Returns whether a command first repeats a login that a server has lost. A program expects AWS's error instead.
+    fn repeats_logins(&self) -> bool {
+        self.has_person()
     }
 
     /// Returns whether another program parses the output, which must then contain no prompts or usage errors.

@@ -6,6 +6,9 @@ use super::Redact;
 const DASHES: [char; 9] =
     ['-', '\u{2010}', '\u{2011}', '\u{2012}', '\u{2013}', '\u{2014}', '\u{2015}', '\u{2212}', '\u{ff0d}'];
 
+/// The words that introduce a password, as the name of a flag or the end of a variable's.
+pub(crate) const PASSWORD_WORDS: [&str; 7] = ["pass", "passwd", "password", "pin", "pswd", "pw", "pwd"];
+
 /// Redacts a line that is complete. Unlike one that is still being typed, it can be recognized as invalid.
 pub(crate) fn entered(redact: Redact, line: &str) -> String {
     let mut redacted = redact(&format!("{line}\n"));
@@ -37,7 +40,8 @@ pub(crate) fn known_words(line: &str, is_known: impl Fn(&str) -> bool) -> String
 pub(crate) fn is_password_flag(word: &str) -> bool {
     let name = word.trim_start_matches(DASHES);
     name != word
-        && (["p", "pw", "pwd", "pswd", "pass"].contains(&name)
+        && (name == "p"
+            || PASSWORD_WORDS.contains(&name)
             || name.ends_with("-password")
             || name.len() < 12 && strsim::damerau_levenshtein(&name.to_lowercase(), "password") <= 2)
 }

@@ -49,7 +49,8 @@ impl Shell for Session<'_> {
                 self.console.print(&format!("{unknown}\n").replacen(word, &redacted(word), 1));
                 self.fail(ErrorKind::UnknownCommand, &unknown.without_word());
                 // Without line editing, even the current prompt is not accepted.
-                let other_mode = self.console.screen().and_then(|_| misplaced::other_mode(word));
+                let other_mode =
+                    self.console.screen().and_then(|_| misplaced::other_mode(line, &Session::prompt(self)));
                 if let Some(advice) = other_mode
                     .or_else(|| misplaced::advice(word, Prompt::Console))
                     .or_else(|| misplaced::from_cli(line, Prompt::Console))

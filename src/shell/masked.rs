@@ -2,7 +2,7 @@
 
 use super::Tool;
 use crate::command::is_like_secret;
-use crate::console::{entered, is_password_flag};
+use crate::console::{PASSWORD_WORDS, entered, is_password_flag};
 use protocol::user::UserType;
 
 /// Returns the line with a `*` for each character that stands where some tool has a password. Other text, such as output,
@@ -74,7 +74,7 @@ fn without_variables(line: &str) -> String {
 fn names_secret(text: &str) -> bool {
     let mut words = text.trim_end().rsplit(|it: char| !it.is_ascii_alphanumeric());
     let last = words.next().unwrap_or_default();
-    ["pin", "password", "passwd", "pswd", "pass", "pw"].iter().any(|name| last.eq_ignore_ascii_case(name))
+    PASSWORD_WORDS.iter().any(|name| last.eq_ignore_ascii_case(name))
 }
 
 /// Returns whether help has this word in place of a password: `<password>`, `[--password=<PASSWORD>]`, `password,`.

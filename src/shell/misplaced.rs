@@ -1,5 +1,6 @@
 //! Hints for input that was typed in the wrong place: at another tool's prompt, with a pasted prompt, or in a shell.
 
+use super::Tool;
 use crate::command::{Command, Need};
 use crate::successor::predecessors;
 use crate::{cmu, kmu};
@@ -17,7 +18,11 @@ pub enum Prompt {
 const PROMPTS: [&str; 2] = [">", "Command:"];
 
 /// Programs that an operator may mistake for commands.
-const PROGRAMS: [&str; 5] = ["cloudhsm_mgmt_util", "configure", "hsmd", "key_mgmt_util", "openssl"];
+const PROGRAMS: [&str; 6] =
+    ["cloudhsm-cli", "cloudhsm_mgmt_util", "configure", "hsmd", "key_mgmt_util", "openssl"];
+
+/// The console's commands that work only in server mode.
+const IN_SERVER_MODE: [&str; 5] = ["exit", "getCert", "syncHSM", "syncKey", "syncUser"];
 
 /// Returns a hint for an unknown command that belongs somewhere else. An unrecognized word is never repeated, because
 /// it may be a password.
@@ -25,8 +30,8 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
     if PROMPTS.iter().any(|prompt| is_after_prompt(word, prompt)) {
         return Some("Type the command without the prompt before it".to_owned());
     }
-    if PROGRAMS.contains(&word) {
-        return Some(format!("{word} is a program: run it in a shell"));
+    if let Some(program) = program_named(word) {
+        return Some(format!("{program} is a program: run it in a shell"));
     }
     match at {
         Prompt::Console if word == "whoami" => {
@@ -47,12 +52,29 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
     }
 }
 
-/// Returns a hint for a word that begins with the console's prompt of another mode. Leaving that prompt out would run
+/// Returns the program that has this name or path.
+pub(crate) fn program_named(word: &str) -> Option<&'static str> {
+    PROGRAMS.into_iter().find(|program| word.rsplit('/').next() == Some(program))
+}
+
+/// Returns a hint for a line that begins with the console's prompt of another mode. Leaving that prompt out would run
 /// the command on other servers.
-pub(super) fn other_mode(word: &str) -> Option<String> {
-    let (prompt, _) = word.split_once('>').filter(|_| is_after_prompt(word, ">"))?;
-    let step = prompt.strip_prefix("server").map_or("exit".to_owned(), |number| format!("server {number}"));
-    Some(format!("This line is for the prompt {prompt}>; to get there: {step}"))
+pub(super) fn other_mode(line: &str, current: &str) -> Option<String> {
+    let line = line.trim_start();
+    let (prompt, typed) = line.split_at(line.find('>').filter(|_| is_after_prompt(line, ">"))? + 1);
+    Some(match way_to_prompt(prompt, typed) {
+        Some(step) => format!("This line is for the prompt {prompt}; to get there: {step}"),
+        None => format!("The prompt here is {current}, and the command needs it; type it without {prompt}"),
+    })
+}
+
+/// Returns the command that leads to one of the console's prompts, or `None` if the typed command would not work there.
+pub(crate) fn way_to_prompt(prompt: &str, typed: &str) -> Option<String> {
+    if let Some(number) = prompt.trim_end_matches('>').strip_prefix("server") {
+        return Some(format!("server {number}"));
+    }
+    let needs_server_mode = Tool::Console.command(typed).is_some_and(|name| IN_SERVER_MODE.contains(&name));
+    (!needs_server_mode).then(|| "exit".to_owned())
 }
 
 /// Returns the arguments that run a command from the program's command line, or `None` if `word` is not a command.

@@ -21,6 +21,7 @@ use crate::outcome::{CommandResult, Outcome};
 pub use crate::deprecated::shell::*;
 pub(crate) use masked::masked;
 pub use misplaced::{Prompt, for_command_line};
+pub(crate) use misplaced::{program_named, way_to_prompt};
 pub use startup::start_up;
 pub use status::{Operator, SessionStatus, code};
 pub use tool::Tool;
@@ -69,6 +70,13 @@ pub enum OnError {
     Continue,
 }
 
+impl OnError {
+    /// Returns whether a command that has ended like this ends its session, and keeps later ones from running.
+    pub(crate) fn stops_after(self, outcome: Outcome) -> bool {
+        self == Self::Stop && is_failure(outcome)
+    }
+}
+
 /// An event that [`run_observed`] reports.
 pub enum Event {
     /// A line has run.
@@ -97,7 +105,7 @@ pub fn run_observed(
         observe(Event::Ran(result));
         let Some(latest) = SessionStatus::after(outcome) else { break };
         status = status.max(latest);
-        if is_failure(outcome) && on_error == OnError::Stop {
+        if on_error.stops_after(outcome) {
             break;
         }
     }

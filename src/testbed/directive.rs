@@ -86,6 +86,11 @@ impl<'a> Directive<'a> {
         matches!(self, Self::Tool(..) | Self::Clone(_) | Self::Options(_))
     }
 
+    /// Returns whether a line is `#! file`, the only directive that has output.
+    pub(crate) fn is_file(line: &str) -> bool {
+        matches!(Directive::in_line(line), Some(Directive::File(_)))
+    }
+
     /// Returns whether a line is a directive that [begins a session](Self::begins_session).
     pub(crate) fn is_session_start(line: &str) -> bool {
         Directive::in_line(line).is_some_and(|directive| directive.begins_session())

@@ -32,7 +32,7 @@ pub(super) fn page() -> String {
 }
 
 /// Returns the lines that follow a tool's own help.
-pub(super) fn summary() -> String {
+pub(crate) fn summary() -> String {
     let keywords = FORMS.map(|(keyword, _)| keyword);
     let mut names: Vec<String> = Vec::new();
     for fault in faults() {

@@ -37,6 +37,7 @@ pub(crate) use faults::Unused;
 pub(crate) use file::{ShownFile, is_encoded};
 #[cfg(feature = "service")]
 pub(crate) use help::FAULTS;
+pub(crate) use help::summary as directive_summary;
 pub(crate) use options::SessionArguments;
 pub use options::SessionOptions;
 pub(crate) use origins::{Origins, Printed};
@@ -233,6 +234,8 @@ impl Testbed {
 
 impl Drop for Testbed {
     fn drop(&mut self) {
-        self.clone.take().into_iter().chain(self.dev.take()).for_each(DevCluster::stop);
+        for cluster in [self.clone.take(), self.dev.take()].into_iter().flatten() {
+            cluster.stop();
+        }
     }
 }

@@ -83,6 +83,11 @@ impl Origins {
         (state.next_run == NextRun::NewCluster && !state.has_used_stream && !is_certain).then_some(repeated)
     }
 
+    /// Returns whether a command has used a pipe or a device, which a second run could not use again.
+    pub(crate) fn has_used_stream(&self) -> bool {
+        self.state().has_used_stream
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -108,7 +113,7 @@ impl State {
         let is_stable = inputs.peek().is_some()
             && inputs.all(|origin| self.is_stable(origin))
             && accesses.read.iter().all(|path| self.files.get(path) != Some(&false));
-        self.has_used_stream |= accesses.has_stream;
+        self.has_used_stream = self.has_used_stream || accesses.has_stream;
         self.files.extend(accesses.written.into_iter().map(|path| (path, is_stable)));
         for handle in result.new_keys() {
             // A clone may have given the handle to another key.

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive, help};
 use crate::console::{self, Console, DirectiveSupport};
 use crate::outcome::Effect;
-use crate::shell::{self, Event, OnError, Operator, Shell, Tool, code};
+use crate::shell::{self, Event, OnError, Operator, SessionStatus, Shell, Tool, code};
 
 /// Runs a program's sessions, and the directives in their input, as `record` and `check` do.
 pub struct Piped(Rc<Listener>);
@@ -32,6 +32,8 @@ struct Listener {
     stop: Cell<Option<Stop>>,
     /// Whether a new session of the same tool would differ from the current one, which has logged in or ended.
     is_used: Cell<bool>,
+    /// Whether `--on-error stop` has ended the current session.
+    has_stopped: Cell<bool>,
     /// Tells a terminal that a directive has failed.
     has_failed: Rc<Cell<bool>>,
 }
@@ -74,6 +76,7 @@ impl Piped {
             site: Cell::default(),
             stop: Cell::default(),
             is_used: Cell::default(),
+            has_stopped: Cell::default(),
             has_failed: Rc::default(),
         });
         let weak = Rc::downgrade(&listener);
@@ -123,7 +126,7 @@ impl Piped {
         defaults: SessionOptions,
         mut session: impl FnMut(&mut dyn Console, &Testbed, Target, SessionOptions) -> Result<Ending, String>,
     ) -> Result<u8, String> {
-        let Listener { testbed, own, site, stop, is_used, .. } = &*self.0;
+        let Listener { testbed, own, site, stop, is_used, has_stopped, .. } = &*self.0;
         let mut tool = *own;
         let mut worst = 0;
         loop {
@@ -134,7 +137,8 @@ impl Piped {
                 testbed.protection.apply(|| session(console, testbed, (tool, site.get()), options))?;
             let (Ending::Lines(ended) | Ending::Last(ended)) = ending;
             worst = code::worse(worst, ended);
-            let may_continue = worst == 0 || options.on_error == OnError::Continue;
+            let has_failed = has_stopped.take() || matches!(ending, Ending::Last(_));
+            let may_continue = ended == 0 || !has_failed || options.on_error == OnError::Continue;
             let mut next = stop.take();
             if next.is_none() && may_continue && matches!(ending, Ending::Lines(_)) {
                 next = self.0.after_quit(console);
@@ -157,12 +161,16 @@ impl Piped {
         let status = shell::run_observed(shell, options.on_error, |event| {
             let is_used = match event {
                 Event::Ran(result) => {
+                    self.0.has_stopped.set(options.on_error.stops_after(result.outcome));
                     result.effects.iter().any(|effect| matches!(effect, Effect::LoggedIn(_)))
                 }
                 Event::Ending => true,
             };
             self.0.is_used.update(|was_used| was_used || is_used);
         });
+        if status > SessionStatus::Partial {
+            self.0.has_stopped.set(true);
+        }
         let operator = if self.0.driver == Driver::Person { Operator::Person } else { Operator::Script };
         Ending::Lines(status.report(tool.name(), operator))
     }

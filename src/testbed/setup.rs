@@ -156,6 +156,8 @@ impl Testbed {
         self.set_up_line(&format!("cluster activate --password {DEFAULT_PASSWORD}"))
     }
 
+    /// Runs one command in a session of its own. The cluster is activated first, unless the command is part of that.
+    /// Answers and `quit` are ignored, so that a script can serve as a set-up.
     pub(super) fn set_up_line(&self, line: &str) -> Result<(), TestbedError> {
         self.require_directives()?;
         if self.environment.cancellation.is_raised() {
@@ -184,9 +186,12 @@ impl Testbed {
         }
         let mut accounts = self.accounts.borrow_mut();
         let is_login = tool.command(line) == Some("loginHSM") || words.first() == Some(&"login");
-        let login =
-            accounts.login.as_ref().filter(|_| !is_login).and_then(|account| login_lines(account, tool));
-        let login = if also_activates { Some(activation_lines()) } else { login };
+        // The line's own session begins with the set-up's last login, unless it activates or logs in by itself.
+        let login = match &accounts.login {
+            _ if also_activates => Some(activation_lines()),
+            Some(account) if !is_login => login_lines(account, tool),
+            Some(_) | None => None,
+        };
         let script = format!("{}{line}\n", login.unwrap_or_default());
         self.run_script(tool, script, &mut accounts)?;
         if self.tool.get().is_none() {

@@ -1,6 +1,6 @@
 //! The console's repair advice. Releases may reword it, so only its presence is compared.
 
-use super::line::{is_comment, is_typed};
+use super::line::LineKind;
 
 /// Returns the printed text, with the transcript's wording of each piece of advice that both have.
 pub(super) fn reworded(expected: &str, printed: &str) -> String {
@@ -30,7 +30,8 @@ fn pieces(mut text: &str) -> impl Iterator<Item = &str> {
         if subject(first).is_some() && first.trim_end().ends_with(':') {
             // Advice lists one repair command, between commands that change the mode or log in.
             let mut has_command = false;
-            while let Some(line) = lines.next_if(|line| !is_typed(line) && !is_comment(line)) {
+            let is_output = |kind: LineKind| !kind.is_typed() && !kind.is_remark();
+            while let Some(line) = lines.next_if(|line| is_output(LineKind::of(line))) {
                 let is_frame = matches!(line.split_whitespace().next(), Some("server" | "exit" | "loginHSM"));
                 if !is_frame && std::mem::replace(&mut has_command, true) {
                     break;

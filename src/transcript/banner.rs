@@ -2,32 +2,55 @@
 
 use std::collections::HashMap;
 
+use super::line::LineKind;
 use super::part::words;
+use crate::shell::Tool;
 
 /// The last line of a session of the console.
 const GOODBYE: &str = "disconnecting from servers, please wait...";
 
+/// The console's first line, if its configuration has an obsolete flag.
+pub(super) const OBSOLETE_FLAG: &str = "Ignoring E2E enable flag";
+
+/// The title of the list with which `key_mgmt_util` starts at a terminal.
+pub(super) const COMMAND_LIST: &str = "Help Commands Available";
+
+/// The end of the last line of a tool that fails at startup.
+const FAILED_START: &str = ", exiting...";
+
+/// Phrases of the first line of a banner.
+const OPENINGS: [&str; 3] = [OBSOLETE_FLAG, "Connecting to the server(s)", "Cfm3Initialize() returned"];
+
 /// Phrases of the lines with which a saved banner can begin.
-const PHRASES: [&str; 14] = [
-    "Ignoring E2E enable flag",
-    "Connecting to the server(s)",
-    "depending on the server(s) load",
-    "Connecting to server '",
-    "Connected to server '",
-    "Connection to server ",
-    "E2E enabled on server",
-    "is in unencrypted mode now",
-    ", exiting...",
-    ") is unavailable: ",
-    "Cfm3Initialize() returned",
-    "session_handle ",
-    "Current FIPS mode is",
-    "Help Commands Available",
+const PHRASES: [(&str, Tool); 15] = [
+    (OBSOLETE_FLAG, Tool::Console),
+    ("Connecting to the server(s)", Tool::Console),
+    ("depending on the server(s) load", Tool::Console),
+    ("Connecting to server '", Tool::Console),
+    ("Connected to server '", Tool::Console),
+    ("Connection to server ", Tool::Console),
+    ("E2E enabled on server", Tool::Console),
+    ("is in unencrypted mode now", Tool::Console),
+    ("Connection to every server failed", Tool::Keys),
+    (FAILED_START, Tool::Console),
+    (") is unavailable: ", Tool::Keys),
+    ("Cfm3Initialize() returned", Tool::Keys),
+    ("session_handle ", Tool::Keys),
+    ("Current FIPS mode is", Tool::Keys),
+    (COMMAND_LIST, Tool::Keys),
 ];
 
-/// Returns whether a line is part of a tool's banner, and not the author's text.
-pub(super) fn is_part(line: &str) -> bool {
-    PHRASES.iter().any(|phrase| line.contains(phrase))
+/// Returns the tool whose banner has this line, or `None` for other text.
+pub(super) fn tool(line: &str) -> Option<Tool> {
+    PHRASES.iter().find(|(phrase, _)| line.contains(phrase)).map(|(_, tool)| *tool)
+}
+
+pub(super) fn is_opening(line: &str) -> bool {
+    OPENINGS.iter().any(|phrase| line.contains(phrase))
+}
+
+pub(super) fn is_failed_start(line: &str) -> bool {
+    line.trim_end().ends_with(FAILED_START)
 }
 
 pub(super) fn is_goodbye(line: &str) -> bool {
@@ -58,7 +81,7 @@ fn expected(head: &[impl AsRef<str>], shown: &str) -> String {
         let place = if words.is_empty() { None } else { places.get(&words) }?;
         Some((head.get(..at)?, lines.get(*place..)?))
     });
-    let commands = head.iter().take_while(|line| line.as_ref().starts_with("$ ")).count();
+    let commands = head.iter().take_while(|line| LineKind::of(line.as_ref()) == LineKind::Shell).count();
     let (own, consoles) = found.unwrap_or((head.get(..commands).unwrap_or_default(), &[]));
     own.iter().map(|line| format!("{}\n", line.as_ref())).chain([consoles.concat()]).collect()
 }

@@ -26,13 +26,15 @@ pub(super) enum Change {
     Removed(String),
     /// Lines that were printed but not expected.
     Added(String),
+    /// A comment that was removed from the middle of some output, at its new place below that.
+    Moved(String),
     /// A banner was printed and not expected, and the transcript abbreviates banners.
     AddedShorthand,
 }
 
 /// The state for comparing one transcript, in which each name has one value.
 pub(super) struct Comparison {
-    strictness: Strictness,
+    pub(super) strictness: Strictness,
     pub(super) bindings: Bindings,
     /// Whether a new banner is written as its shorthand.
     abbreviates: bool,
@@ -51,12 +53,21 @@ pub fn as_saved(expected: &str, printed: &str) -> String {
     new_text(&Comparison::new(expected, Strictness::AsSaved).changes(expected, printed, &[]))
 }
 
+/// Returns the changes for a text that stays as it is.
+pub(super) fn unchanged(text: &str) -> Vec<Change> {
+    Vec::from_iter((!text.is_empty()).then(|| Change::Same(text.to_owned())))
+}
+
+pub(super) fn differ(changes: &[Change]) -> bool {
+    !changes.iter().all(|change| matches!(change, Change::Same(_)))
+}
+
 /// Returns the text after the changes.
 pub(super) fn new_text(changes: &[Change]) -> String {
     let mut text = String::new();
     for change in changes {
         let lines = match change {
-            Change::Same(lines) | Change::Added(lines) => lines,
+            Change::Same(lines) | Change::Added(lines) | Change::Moved(lines) => lines,
             Change::AddedShorthand => SHORTHAND,
             Change::Removed(_) => continue,
         };
@@ -77,19 +88,25 @@ impl Comparison {
 
     /// Returns what must change in the expected text so that it matches the printed one.
     pub(super) fn changes(&mut self, expected: &str, printed: &str, unstable: &[Unstable]) -> Vec<Change> {
-        let same = || Vec::from_iter((!expected.is_empty()).then(|| Change::Same(expected.to_owned())));
         let old = expected_parts(expected, self.strictness);
         if self.matches(&old, printed) {
-            return same();
+            return unchanged(expected);
         }
-        let mut printed = with_joined_values(expected, printed, unstable);
-        if self.strictness == Strictness::AsSaved {
-            printed = with_earlier_wording(expected, &advice::reworded(expected, &printed));
-        }
-        if self.matches(&old, &printed) { same() } else { self.align(&old, &printed) }
+        let printed = self.as_worded(expected, printed, unstable);
+        if self.matches(&old, &printed) { unchanged(expected) } else { self.align(&old, &printed) }
     }
 
-    fn matches(&mut self, old: &[Part<'_>], printed: &str) -> bool {
+    /// Returns the printed text in the form of the expected one, where both mean the same.
+    pub(super) fn as_worded(&self, expected: &str, printed: &str, unstable: &[Unstable]) -> String {
+        let printed = with_joined_values(expected, printed, unstable);
+        match self.strictness {
+            Strictness::Exact => printed,
+            Strictness::AsSaved => with_earlier_wording(expected, &advice::reworded(expected, &printed)),
+        }
+    }
+
+    /// Returns whether the printed text is the expected one, and binds the new names if so.
+    pub(super) fn matches(&mut self, old: &[Part<'_>], printed: &str) -> bool {
         let new = printed_parts(printed, self.strictness);
         let mut all_match = |old: Vec<&Part<'_>>, new: Vec<&Part<'_>>| {
             old.len() == new.len()
@@ -106,7 +123,8 @@ impl Comparison {
                 )
     }
 
-    fn align(&mut self, old: &[Part<'_>], printed: &str) -> Vec<Change> {
+    /// Returns the shortest diff that can be found in time.
+    pub(super) fn align(&mut self, old: &[Part<'_>], printed: &str) -> Vec<Change> {
         let new = printed_parts(printed, self.strictness);
         let deadline = Instant::now().checked_add(DIFF_TIMEOUT);
         let mut changes = Vec::new();
@@ -128,6 +146,15 @@ impl Comparison {
         changes
     }
 
+    /// Returns the change that adds a printed part.
+    pub(super) fn addition(&self, part: &Part<'_>) -> Change {
+        if self.abbreviates && part.is_banner() {
+            Change::AddedShorthand
+        } else {
+            Change::Added(part.text.to_owned())
+        }
+    }
+
     /// Aligns two runs of lines that have no equal pair, by matching wildcards.
     fn align_wildcards(&mut self, mut old: &[Part<'_>], new: &[Part<'_>], changes: &mut Vec<Change>) {
         let removed = |part: &Part<'_>| Change::Removed(part.text.to_owned());
@@ -136,12 +163,7 @@ impl Comparison {
             let found =
                 old.iter().take(LOOK_AHEAD).position(|pattern| pattern.matches(part, &mut self.bindings));
             let Some((passed, [pattern, rest @ ..])) = found.and_then(|at| old.split_at_checked(at)) else {
-                let is_short = self.abbreviates && part.is_banner();
-                added.push(if is_short {
-                    Change::AddedShorthand
-                } else {
-                    Change::Added(part.text.to_owned())
-                });
+                added.push(self.addition(part));
                 continue;
             };
             changes.extend(passed.iter().map(removed));

@@ -84,7 +84,7 @@ fn lines(changes: &[Change]) -> Vec<Line<'_>> {
         let (tag, text) = match change {
             Change::Same(text) => (ChangeTag::Equal, text.as_str()),
             Change::Removed(text) => (ChangeTag::Delete, text.as_str()),
-            Change::Added(text) => (ChangeTag::Insert, text.as_str()),
+            Change::Added(text) | Change::Moved(text) => (ChangeTag::Insert, text.as_str()),
             Change::AddedShorthand => (ChangeTag::Insert, SHORTHAND),
         };
         for text in text.split_inclusive('\n') {

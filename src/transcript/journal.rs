@@ -4,10 +4,17 @@ use std::cell::{RefCell, RefMut};
 use std::mem;
 use std::rc::Rc;
 
+use protocol::Secret;
+use protocol::user::UserType;
+
+use super::failure::{UnplayedLine, UnplayedReason};
+use super::finding::{Finding, FindingKind};
 use super::line::{directive, redacted};
-use super::{Stage, UnplayedLine, UnplayedReason};
+use super::password::login_name;
+use super::stage::Stage;
+use super::step::Source;
 use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
-use crate::shell::{self, Event, OnError, SessionStatus, Shell, masked};
+use crate::shell::{self, OnError, Shell, Tool, masked};
 use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused};
 
 /// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
@@ -21,20 +28,29 @@ pub(super) struct Log {
     /// The output since the last entry.
     pub(super) printed: String,
     pub(super) unplayed: Vec<UnplayedLine>,
+    pub(super) findings: Vec<Finding>,
     /// Each injected fault and chosen number, with its line number.
     pub(super) faults: Vec<(usize, Unused)>,
     /// The faults that had not fired, and the numbers that were not taken, when the last session ended.
     pub(super) unfired: Option<Vec<Unused>>,
     /// The error of the first directive that failed.
-    pub(super) error: Rc<RefCell<Option<String>>>,
+    pub(super) error: Option<Finding>,
+    /// The message of that error, for [`Player::error`](super::Player::error).
+    pub(super) shared_error: Rc<RefCell<Option<String>>>,
     /// The whole session as a terminal would show it.
     pub(super) session: Rc<RefCell<String>>,
-    /// Whether a banner, or the failure of a tool at startup, is compared.
+    /// Whether a transcript's banner, or the failure of a tool at startup, is compared.
     pub(super) checks_startup: bool,
+    /// Whether a setup command has run.
+    pub(super) has_set_up: bool,
     /// Whether a command has failed under `--on-error stop`, so that no later session may run.
     pub(super) has_stopped: bool,
+    /// The line of the first login that has failed because a test cluster is not activated.
+    pub(super) login_before_activation: Option<usize>,
     /// The testbed's knowledge of which values are random.
     pub(super) origins: Origins,
+    /// The index of the last command of this turn, to which the pending output belongs.
+    pub(super) current: Option<usize>,
     /// The index of the command whose result is pending. A blank line is not a command.
     running: Option<usize>,
     /// Whether the current session has no entry yet.
@@ -44,57 +60,61 @@ pub(super) struct Log {
 pub(super) enum Entry {
     /// A comment, a directive, or a prompt with what was typed.
     Kept(String),
-    Output {
-        expected: String,
-        /// The number of the first expected line.
-        number: usize,
-        printed: String,
-        /// The index of the command that printed it, if one has begun.
-        command: Option<usize>,
-    },
+    Output(Output),
+}
+
+/// The text between two typed lines.
+pub(super) struct Output {
+    pub(super) expected: String,
+    /// The number of the first expected line.
+    pub(super) number: usize,
+    pub(super) printed: String,
+    /// The index of the command that printed it. `None` for a banner.
+    pub(super) command: Option<usize>,
 }
 
 /// A command or a file comparison that has run.
 pub(super) struct Command {
     pub(super) number: usize,
+    /// The tool and the line that was typed. `None` for a file comparison.
+    pub(super) typed: Option<(Tool, Secret)>,
+    pub(super) source: Source,
     pub(super) result: CommandResult,
+    /// The advice that a person would have seen, and that a copied session therefore may have.
+    pub(super) hints: Vec<String>,
+    /// Whether the file declines a confirmation or gives up on a server, and so shows that the command fails.
+    pub(super) is_declined: bool,
+    /// The message about a prompt that was cancelled because nothing answered it.
+    pub(super) unanswered: Option<&'static str>,
 }
 
 impl Journal {
-    /// Runs a session's commands, and records their results. `shell` is `None` if the tool failed at startup.
+    /// Runs a session's commands, records their results, and disconnects. `shell` is `None` if the tool failed at startup.
     pub fn run(&self, shell: Option<&mut dyn Shell>, on_error: OnError, testbed: &Testbed) {
         let Some(shell) = shell else {
             self.log().checks_startup = true;
             return;
         };
-        let tracer = self.log().origins.tracer();
-        let status = shell::run_observed(shell, on_error, |event| match event {
-            Event::Ran(result) => {
-                tracer.trace(&result);
-                self.log().end_command(result);
-            }
-            // Collect these now: disconnecting would trigger a fault that waits for the next request.
-            Event::Ending => self.log().unfired = Some(testbed.unused()),
-        });
-        self.log().has_stopped |= on_error == OnError::Stop && status != SessionStatus::AllDone;
+        self.run_commands(shell, on_error, testbed);
+        shell.say_goodbye();
     }
 
-    /// Runs commands as [`run`](Self::run) does, but leaves the session connected. Returns the outcome of the command
-    /// that has ended it, or `None` if the input has.
-    pub(super) fn run_commands(&self, shell: &mut dyn Shell, on_error: OnError) -> Option<Outcome> {
+    /// Runs commands until the input ends, or one ends the session or stops the run.
+    pub(super) fn run_commands(&self, shell: &mut dyn Shell, on_error: OnError, testbed: &Testbed) {
         let tracer = self.log().origins.tracer();
-        loop {
-            let result = shell::next_result(shell)?;
+        while let Some(result) = shell::next_result(shell) {
             tracer.trace(&result);
             let outcome = result.outcome;
-            let mut log = self.log();
-            log.end_command(result);
-            log.has_stopped |=
-                on_error == OnError::Stop && !outcome.is_success() && outcome != Outcome::Without;
-            if outcome == Outcome::Quit || log.has_stopped {
-                return Some(outcome);
+            self.log().end_command(result, testbed);
+            if on_error.stops_after(outcome) {
+                self.log().has_stopped = true;
+            }
+            if outcome == Outcome::Quit || self.log().has_stopped {
+                break;
             }
         }
+        // Collect these now: disconnecting would trigger a fault that waits for the next request.
+        self.log().unfired = Some(testbed.unused());
     }
 
     /// Returns what has been printed since the last typed line, and forgets it.
@@ -114,6 +134,11 @@ impl Journal {
         self.0.borrow_mut()
     }
 
+    /// Fails if a directive has.
+    pub(super) fn check_directives(&self) -> Result<(), Finding> {
+        self.log().error.take().map_or(Ok(()), Err)
+    }
+
     /// Records a comment, and runs it if it is a directive.
     pub(super) fn comment(&self, number: usize, line: &str, stage: &mut dyn Stage) {
         self.log().keep(line);
@@ -122,8 +147,12 @@ impl Journal {
 
     pub(super) fn run_directive(&self, number: usize, line: &str, stage: &mut dyn Stage) {
         let Some(text) = directive(line) else { return };
+        if self.log().has_failed_directive() {
+            return;
+        }
         match Directive::parse(text) {
             Ok(Directive::File(path)) => return self.log().show_file(number, &stage.typed(path)),
+            Ok(Directive::Setup(_) | Directive::SetupFile(_)) => self.log().has_set_up = true,
             Ok(other) => self.log().faults.extend(other.into_unused().into_iter().map(|it| (number, it))),
             Err(_) => {}
         }
@@ -132,19 +161,34 @@ impl Journal {
         tracer.trace(&CommandResult::default());
         match directed {
             Ok(shown) => self.print(&shown),
-            Err(reason) => {
-                let log = self.log();
-                // The run ends without a diff, which would show a failure that has caused this one.
-                let cause =
-                    log.commands.iter().rev().find_map(|it| Some((it.number, it.result.error.as_ref()?)));
-                let cause = cause.map(|(number, error)| {
-                    format!("\nBefore that, line {number}: {}", masked(&error.message))
-                });
-                let error =
-                    || format!("line {number}: {}: {reason}{}", redacted(line), cause.unwrap_or_default());
-                log.error.borrow_mut().get_or_insert_with(error);
-            }
+            Err(reason) => self.log().fail_directive(number, line, reason),
         }
+    }
+}
+
+impl Command {
+    pub(super) fn typed(number: usize, tool: Tool, line: &str) -> Self {
+        Self { typed: Some((tool, Secret::new(line.to_owned()))), ..Self::at(number) }
+    }
+
+    fn at(number: usize) -> Self {
+        Self {
+            number,
+            typed: None,
+            source: Source::Prompted,
+            result: CommandResult::default(),
+            hints: Vec::new(),
+            is_declined: false,
+            unanswered: None,
+        }
+    }
+
+    /// Returns whether the HSMs have rejected a login as a user who exists only on an activated cluster.
+    fn is_rejected_login(&self) -> bool {
+        let Some((tool, line)) = &self.typed else { return false };
+        self.result.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Execution)
+            && login_name(*tool, line.expose()).is_some()
+            && !line.expose().split_whitespace().any(|word| UserType::parse(word) == UserType::PreCo)
     }
 }
 
@@ -154,15 +198,40 @@ impl Log {
         self.unfired = None;
     }
 
-    pub(super) fn begin_command(&mut self, number: usize) {
-        self.commands.push(Command { number, result: CommandResult::default() });
-        self.running = self.commands.len().checked_sub(1);
+    pub(super) fn begin_command(&mut self, command: Command) {
+        self.current = Some(self.commands.len());
+        self.running = self.current;
+        self.commands.push(command);
     }
 
-    fn end_command(&mut self, result: CommandResult) {
-        if let Some(command) = self.running.take().and_then(|running| self.commands.get_mut(running)) {
-            command.result = result;
+    /// Returns the command that is running.
+    pub(super) fn running(&mut self) -> Option<&mut Command> {
+        self.commands.get_mut(self.running?)
+    }
+
+    fn end_command(&mut self, result: CommandResult, testbed: &Testbed) {
+        let Some(command) = self.running.take().and_then(|index| self.commands.get_mut(index)) else {
+            return;
+        };
+        command.result = result;
+        if command.is_rejected_login() && testbed.supports_directives() && !testbed.is_activated() {
+            self.login_before_activation.get_or_insert(command.number);
         }
+    }
+
+    pub(super) fn has_failed_directive(&self) -> bool {
+        self.error.is_some()
+    }
+
+    fn fail_directive(&mut self, number: usize, line: &str, mut reason: String) {
+        // The run ends without a diff, which would show a failure that has caused this one.
+        let cause = self.commands.iter().rev().find_map(|it| Some((it.number, it.result.error.as_ref()?)));
+        if let Some((number, error)) = cause {
+            reason.push_str(&format!("\nBefore that, line {number}: {}", masked(&error.message)));
+        }
+        let finding = FindingKind::Directive { directive: redacted(line.trim_start()), reason }.at(number);
+        self.shared_error.replace(Some(finding.clone().message()));
+        self.error = Some(finding);
     }
 
     /// Records the pending output, and then a line that stays as it is.
@@ -185,12 +254,7 @@ impl Log {
             printed.push('\n');
         }
         if !(expected.is_empty() && printed.is_empty()) {
-            self.entries.push(Entry::Output {
-                expected,
-                number,
-                printed,
-                command: self.commands.len().checked_sub(1),
-            });
+            self.entries.push(Entry::Output(Output { expected, number, printed, command: self.current }));
         }
     }
 
@@ -212,7 +276,9 @@ impl Log {
         match ShownFile::read(path) {
             Ok(ShownFile { text, random }) => {
                 self.printed.push_str(&text);
-                random.iter().for_each(|value| result.random("content", value));
+                for value in &random {
+                    result.random("content", value);
+                }
             }
             Err(error) => {
                 self.printed.push_str(&format!("Error: {error}\n"));
@@ -221,6 +287,7 @@ impl Log {
             }
         }
         tracer.trace(&result);
-        self.commands.push(Command { number, result });
+        self.current = Some(self.commands.len());
+        self.commands.push(Command { result, ..Command::at(number) });
     }
 }

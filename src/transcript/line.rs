@@ -32,6 +32,69 @@ pub(super) const CONTINUATION_PROMPT: &str = "> ";
 /// The prompt of key_mgmt_util.
 const KMU_PROMPT: &str = "Command:";
 
+/// What a line of a session is. Everything else matches on this, instead of looking at the text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LineKind {
+    Blank,
+    Comment,
+    Directive,
+    /// A command prompt of this tool, with what was typed there.
+    Command(Tool),
+    /// The next line of a command that ends with a backslash.
+    Continuation,
+    /// One of [`PROMPTS`], with what was typed there.
+    Answer,
+    /// A prompt whose answer a page leaves to its reader.
+    Unanswered,
+    /// A line of a page's script that is no command: an answer without its prompt.
+    Input,
+    /// A command for a shell, which never runs.
+    Shell,
+    Output,
+}
+
+impl LineKind {
+    /// Classifies a line by its text. The kinds that depend on other lines are assigned by whoever reads the file.
+    pub(super) fn of(line: &str) -> Self {
+        let text = line.trim_start();
+        if text.is_empty() {
+            Self::Blank
+        } else if directive(text).is_some() {
+            Self::Directive
+        } else if text.starts_with('#') {
+            Self::Comment
+        } else if let Some((prompt, _)) = command(line) {
+            Self::Command(tool_of(prompt))
+        } else if answer(line).is_some() {
+            Self::Answer
+        } else if shell_command(line).is_some() {
+            Self::Shell
+        } else {
+            Self::Output
+        }
+    }
+
+    /// Returns whether the line is typed into a session.
+    pub(super) fn is_typed(self) -> bool {
+        matches!(self, Self::Command(_) | Self::Continuation | Self::Answer | Self::Input)
+    }
+
+    /// Returns whether the line has an effect, so that `check` must run it or report it.
+    pub(super) fn is_step(self) -> bool {
+        self.is_typed() || self == Self::Directive
+    }
+
+    /// Returns whether the line begins with `#`.
+    pub(super) fn is_remark(self) -> bool {
+        matches!(self, Self::Comment | Self::Directive)
+    }
+
+    /// Returns whether the line can stand above the start of a session.
+    pub(super) fn is_lead(self) -> bool {
+        self == Self::Blank || self.is_remark()
+    }
+}
+
 /// Splits a line into a command prompt and the command.
 pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     if let Some(typed) = line.strip_prefix(KMU_PROMPT) {
@@ -46,6 +109,29 @@ pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     (is_console || is_cli).then(|| line.split_at(end.saturating_add(1)))
 }
 
+/// Returns the command after a shell's prompt: `$ `, or one that names a user and a host, as `[ops@host ~]$ ` does.
+pub(super) fn shell_command(line: &str) -> Option<&str> {
+    if let Some(command) = line.strip_prefix("$ ") {
+        return Some(command);
+    }
+    let (user, _) = line.split_once('@')?;
+    let user = user.strip_prefix('[').unwrap_or(user);
+    if user.is_empty() || !user.chars().all(|it| it.is_alphanumeric() || "-_.".contains(it)) {
+        return None;
+    }
+    let (_, command) = line.split_once(if user == "root" { "# " } else { "$ " }).or(line.split_once("$ "))?;
+    Some(command)
+}
+
+/// Returns the prompt of a tool outside server mode.
+pub(super) fn prompt_of(tool: Tool) -> &'static str {
+    match tool {
+        Tool::Console => "aws-cloudhsm>",
+        Tool::Keys => KMU_PROMPT,
+        Tool::Cli => "aws-cloudhsm >",
+    }
+}
+
 /// Removes a line's indentation and quotation marks.
 pub(super) fn without_margin(line: &str) -> &str {
     line.trim_start_matches(|character: char| character.is_whitespace() || character == '>')
@@ -54,7 +140,7 @@ pub(super) fn without_margin(line: &str) -> &str {
 /// Returns whether a line, perhaps indented or quoted, has a command or `#! file`, whose output follows it.
 pub(super) fn begins_output(line: &str) -> bool {
     let line = without_margin(line);
-    command(line).is_some() || matches!(Directive::in_line(line), Some(Directive::File(_)))
+    command(line).is_some() || Directive::is_file(line)
 }
 
 /// Returns the tool that has this prompt.
@@ -67,7 +153,7 @@ pub(crate) fn tool_of(prompt: &str) -> Tool {
 }
 
 /// Splits a line into one of [`PROMPTS`] and the operator's answer.
-pub(crate) fn answer(line: &str) -> Option<(&str, &str)> {
+pub(crate) fn answer(line: &str) -> Option<(&'static str, &str)> {
     PROMPTS.iter().find_map(|prompt| Some((*prompt, strip_prompt(line, prompt)?)))
 }
 
@@ -79,9 +165,8 @@ pub(super) fn strip_prompt<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
     }
 }
 
-/// Returns whether a command ends the session of the tool that has this prompt.
-pub(super) fn is_quit(prompt: &str, typed: &str) -> bool {
-    let tool = tool_of(prompt);
+/// Returns whether a command ends the tool's session.
+pub(super) fn is_quit(tool: Tool, typed: &str) -> bool {
     match tool {
         Tool::Console => tool.command(typed) == Some("quit") && tool.accepts(typed),
         Tool::Keys => tool.command(typed) == Some("exit") && tool.accepts(typed),
@@ -100,28 +185,51 @@ pub(super) fn option_answer(prompt: &str, options: SessionOptions) -> Option<&'s
     }
 }
 
-/// Returns whether the line contains input.
-pub(super) fn is_typed(line: &str) -> bool {
-    command(line).is_some() || answer(line).is_some()
+/// Returns whether a line is a command of `cloudhsm-cli`, or a part of one, that goes on in the next line.
+pub(super) fn is_continued(kind: LineKind, line: &str) -> bool {
+    matches!(kind, LineKind::Command(Tool::Cli) | LineKind::Continuation) && line.ends_with('\\')
+}
+
+/// Returns whether a line of a page stands for omitted output.
+pub(super) fn is_ellipsis(line: &str) -> bool {
+    matches!(line.trim(), "…" | "...")
+}
+
+/// Returns whether a line of a page could begin or end a fenced block.
+pub(super) fn is_fence(line: &str) -> bool {
+    ["```", "~~~"].iter().any(|fence| line.trim_start().starts_with(fence))
 }
 
 /// Returns whether a line that was read at this prompt begins a command.
 pub(super) fn is_command(prompt: &str, typed: &str) -> bool {
-    prompt != CONTINUATION_PROMPT && !typed.trim().is_empty() && !is_comment(typed.trim_start())
+    prompt != CONTINUATION_PROMPT && !LineKind::of(typed).is_lead()
 }
 
 /// Returns whether a line of a transcript is a valid command whose prompt is missing, indented or misspelt.
 pub(super) fn lacks_prompt(line: &str) -> bool {
     let is_prompt = |(before, _): &(&str, &str)| !before.trim().contains(char::is_whitespace);
     let typed = line.split_once(['>', ':', '$']).filter(is_prompt).map_or(line, |(_, typed)| typed).trim();
-    // Abbreviations would turn too many ordinary words into commands.
-    let is_spelt_out = |tool: Tool| tool.command(typed).is_none_or(|name| typed.starts_with(name));
-    Tool::intended(typed).is_some_and(|tool| is_spelt_out(tool) && tool.accepts(typed))
+    named_tool(typed).is_some_and(|tool| tool.accepts(typed))
 }
 
-/// Returns whether the line is a comment. Directives are comments, too.
-pub(super) fn is_comment(line: &str) -> bool {
-    line.starts_with('#')
+/// Returns the tool whose command the text begins with. Abbreviations would turn too many ordinary words into commands.
+pub(super) fn named_tool(text: &str) -> Option<Tool> {
+    let text = text.trim_start();
+    Tool::intended(text).filter(|tool| tool.command(text).is_none_or(|name| text.starts_with(name)))
+}
+
+/// Returns whether a line of a script is a comment even where a password is due, which may begin with `#`, too.
+pub(super) fn is_spaced_comment(line: &str) -> bool {
+    line.trim_start().starts_with("# ")
+}
+
+pub(super) fn is_confirmation(prompt: &str) -> bool {
+    prompt.ends_with("(y/n)?")
+}
+
+/// Returns whether a line shows a confirmation, but leaves the answer to the reader.
+pub(super) fn is_open_confirmation(line: &str) -> bool {
+    answer(line).is_some_and(|(prompt, typed)| is_confirmation(prompt) && typed.trim().is_empty())
 }
 
 pub(crate) fn is_password_prompt(prompt: &str) -> bool {

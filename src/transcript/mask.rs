@@ -2,8 +2,12 @@
 
 use std::collections::HashSet;
 
-use super::line::{answer, command, is_password_prompt, redacted, tool_of, without_margin};
-use crate::shell::masked;
+use super::line::{answer, command, directive, is_password_prompt, redacted, tool_of, without_margin};
+use super::markdown::PageDirective;
+use crate::cmu;
+use crate::console::entered;
+use crate::shell::{Tool, masked};
+use crate::testbed::Directive;
 
 /// The mask has a fixed length, so that it does not reveal the password's.
 const STARS: &str = "********";
@@ -12,46 +16,118 @@ const STARS: &str = "********";
 const SHORTEST: usize = 7;
 
 /// The passwords of one file.
-pub(super) struct Mask(HashSet<String>);
+#[derive(Clone, Default)]
+pub(super) struct Mask {
+    passwords: HashSet<String>,
+    /// The words that a valid command shows, such as the names of users.
+    public: HashSet<String>,
+    /// The placeholders of a page. Each counts as one word, so that its line is valid.
+    pub(super) placeholders: Vec<String>,
+}
 
 impl Mask {
     pub(super) fn of(transcript: &str) -> Self {
-        let mut passwords = HashSet::new();
-        let mut public = HashSet::new();
+        Self::default().with_file(transcript)
+    }
+
+    /// Returns a mask that also hides the passwords of this text.
+    pub(super) fn with_file(&self, text: &str) -> Self {
+        let mut mask = self.clone();
+        let text = self.with_words(text);
         let mut suspects = Vec::new();
-        for line in transcript.lines() {
-            let hidden = hidden(line);
-            let words = differing(line, &hidden);
-            let typed = answer(line).filter(|(prompt, _)| is_password_prompt(prompt));
-            passwords.extend(typed.into_iter().flat_map(|(_, typed)| typed.split(is_separator)));
-            let Some((prompt, typed)) = command(without_margin(line)) else {
-                passwords.extend(words);
-                continue;
-            };
-            passwords.extend(differing(typed, &tool_of(prompt).redact()(typed)));
-            public.extend(typed.split(is_separator).filter(|word| !words.contains(word)));
+        for line in text.lines() {
+            let words = differing(line, &hidden(line));
+            if let Some((prompt, typed)) = answer(line)
+                && is_password_prompt(prompt)
+            {
+                mask.add(typed);
+            }
+            if let Some((tool, typed)) = command_in(line) {
+                for password in differing(typed, &tool.redact()(typed)) {
+                    mask.add(password);
+                }
+                let shown = typed.split(is_separator).filter(|word| !words.contains(word));
+                mask.public.extend(shown.map(str::to_owned));
+            }
             suspects.extend(words);
         }
-        // Any word of an invalid line may be its password, unless another command shows that it is a name.
-        passwords.extend(suspects.into_iter().filter(|word| !public.contains(word)));
+        // Any word of an invalid line or of prose may be a password, unless a command shows that it is a name.
+        for word in suspects {
+            if !mask.public.contains(word) {
+                mask.add(word);
+            }
+        }
+        mask
+    }
+
+    pub(super) fn add(&mut self, password: &str) {
         // The factory default is public, and also an ordinary word.
-        passwords.retain(|word| word.len() >= SHORTEST && *word != "password");
-        Self(passwords.into_iter().map(str::to_owned).collect())
+        let words = password.split(is_separator).filter(|word| word.len() >= SHORTEST && *word != "password");
+        self.passwords.extend(words.map(str::to_owned));
     }
 
     /// Returns a line without the file's passwords, and without whatever stands where a command has one.
     pub(super) fn line(&self, line: &str) -> String {
+        let line = self.with_words(line);
+        let mut masked = self.without_passwords(&hidden(&line), &line);
+        for (index, placeholder) in self.placeholders.iter().enumerate() {
+            masked = masked.replace(&word_for(index), placeholder);
+        }
+        masked
+    }
+
+    /// Returns a tool's message without the file's passwords. The tool has left out those that it can recognize.
+    pub(super) fn message(&self, message: &str) -> String {
+        self.without_passwords(message, message)
+    }
+
+    fn without_passwords(&self, text: &str, original: &str) -> String {
         let mask = |piece: &str| {
             let word = piece.trim_end_matches(is_separator);
             // Stars that the line already had, such as a banner's frame, keep their length.
-            let stars = word.find('*').filter(|_| !line.contains(word)).and_then(|start| word.get(start..));
-            match self.0.get(word).map(String::as_str).or(stars) {
+            let stars =
+                if original.contains(word) { None } else { word.find('*').and_then(|at| word.get(at..)) };
+            let bare = word.trim_matches(|it: char| "`,.;:()".contains(it));
+            match self.passwords.get(word).or(self.passwords.get(bare)).map(String::as_str).or(stars) {
                 Some(secret) => piece.replacen(secret, STARS, 1),
                 None => piece.to_owned(),
             }
         };
-        hidden(line).split_inclusive(is_separator).map(mask).collect()
+        text.split_inclusive(is_separator).map(mask).collect()
     }
+
+    fn with_words(&self, text: &str) -> String {
+        let replace = |text: String, (index, placeholder): (usize, &String)| {
+            text.replace(placeholder, &word_for(index))
+        };
+        self.placeholders.iter().enumerate().fold(text.to_owned(), replace)
+    }
+}
+
+fn word_for(placeholder: usize) -> String {
+    format!("placeholder{placeholder}_")
+}
+
+/// Returns the command of a line, which has it after a prompt, `#! setup` or `#! run`.
+fn command_in(line: &str) -> Option<(Tool, &str)> {
+    if let Some((prompt, typed)) = command(without_margin(line)) {
+        return Some((tool_of(prompt), typed));
+    }
+    let (_, remark, _) = split_directive(line)?;
+    let ((Some(Directive::Setup(typed)), _) | (_, Some(PageDirective::Run(typed)))) =
+        (Directive::in_line(remark), PageDirective::parse(remark))
+    else {
+        return None;
+    };
+    Some((Tool::intended(typed)?, typed))
+}
+
+/// Splits a line into a directive, and the margin and the marks of an HTML comment around it.
+fn split_directive(line: &str) -> Option<(&str, &str, &str)> {
+    let (before, rest) = line.split_at(line.find("#!")?);
+    let is_framed = without_margin(before).is_empty() || before.trim_end().ends_with("<!--");
+    let remark = rest.split_once("-->").map_or(rest, |(remark, _)| remark).trim_end();
+    (is_framed && directive(remark).is_some()).then_some((before, remark, rest.strip_prefix(remark)?))
 }
 
 fn is_separator(character: char) -> bool {
@@ -71,7 +147,11 @@ fn differing<'l>(line: &'l str, hidden: &str) -> Vec<&'l str> {
     words.flat_map(within).flatten().collect()
 }
 
+/// Hides whatever stands in the place of a password.
 fn hidden(line: &str) -> String {
+    if let Some((before, remark, after)) = split_directive(line) {
+        return format!("{}{}{}", masked(before), hidden_directive(remark), masked(after));
+    }
     let line = match line.split_at(line.len().saturating_sub(without_margin(line).len())) {
         _ if answer(line).is_some() => masked(line),
         (indent, text) if command(text).is_some() => indent.to_owned() + &masked(&redacted(text)),
@@ -83,6 +163,22 @@ fn hidden(line: &str) -> String {
         (!typed.trim().is_empty()).then(|| format!("{before}{prompt} {STARS}"))
     });
     prompt.unwrap_or(line)
+}
+
+fn hidden_directive(remark: &str) -> String {
+    match PageDirective::parse(remark) {
+        None => masked(&redacted(remark)),
+        Some(PageDirective::Run(typed)) => match Tool::intended(typed) {
+            Some(tool) => format!("#! run {}", masked(&entered(tool.redact(), typed))),
+            None if cmu::is_answer(typed) => remark.to_owned(),
+            None if typed.contains(char::is_whitespace) => format!("#! run {}", hidden(typed)),
+            None => format!("#! run {STARS}"),
+        },
+        // No report shows a value.
+        Some(PageDirective::Variable(Some((name, _)))) => format!("#! var {name}={STARS}"),
+        Some(PageDirective::Variable(None)) => "#! var …".to_owned(),
+        Some(PageDirective::Skip | PageDirective::RunBlock | PageDirective::Output) => remark.to_owned(),
+    }
 }
 
 #[cfg(test)]
@@ -102,6 +198,13 @@ mod tests {
             "> --password=secret123",
             "# was: changePswd CU alice secret123",
             "#! setup user create --username a --role admin --password 'secret123'",
+            "<!-- #! run loginHSM CU ann secret123 -->",
+            "<!-- #! run $ cloudhsm-cli user create --password secret123 -->",
+            "<!-- #! run secret123 -->",
+            "#! var new password=secret123 -->",
+            "Log in with `officer123`.",
+            "# ADMIN_PWD=secret123",
+            "# tool --pin secret123",
             "#! stup createUser CU alice secret123",
             "#!setup loginHSM admin secret123",
             "Confirm password:secret123",
@@ -119,6 +222,7 @@ mod tests {
             "****************************************************************",
             "aws-cloudhsm>deleteUser CU alice",
             "loginHSM CO admin -hpswd",
+            "<!-- #! run deleteUser CO officer2 -->",
         ] {
             assert_eq!(mask.line(line), line);
         }

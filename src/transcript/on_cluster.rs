@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use tokio::runtime::Runtime;
 
+use super::finding::Finding;
 use super::scenario::{record_with, replay_with, run_session};
 use super::{Journal, Playback, Stage, Strictness};
 use crate::cmu::{Caution, Session};
@@ -67,13 +68,14 @@ pub fn record_on(
     runtime: Rc<Runtime>,
 ) -> Result<Playback, String> {
     let mut parts = Some((cluster, interrupt, runtime));
-    record_with(script, &Testbed::existing(Vec::new()), stage, |console, journal, _, head| {
-        let (cluster, interrupt, runtime) = parts.take().ok_or(ONE_SESSION)?;
+    let recorded = record_with(script, &Testbed::existing(Vec::new()), stage, |console, journal, _, head| {
+        let (cluster, interrupt, runtime) = parts.take().ok_or_else(|| Finding::unusable(ONE_SESSION))?;
         let mut session = Session::new(console, cluster, interrupt, runtime);
         session.caution = caution;
         run(session, journal, head);
         Ok(())
-    })
+    });
+    recorded.map_err(Finding::message)
 }
 
 fn run(mut session: Session<'_>, journal: &Journal, head: Option<&[String]>) {

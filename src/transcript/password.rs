@@ -1,6 +1,8 @@
 //! Passwords in scripts and transcripts.
 
-use super::line::{CONTINUATION_PROMPT, answer, command, directive, is_comment, is_password_prompt, tool_of};
+use super::line::{
+    CONTINUATION_PROMPT, LineKind, answer, command, directive, is_password_prompt, is_spaced_comment, tool_of,
+};
 use super::section::sections;
 use crate::cli;
 use crate::command::PROMPTED;
@@ -19,7 +21,7 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
         (Some((prompt, typed)), _) => has_stars(tool_of(prompt), typed),
         // After an accidental Enter, the prompt is repeated.
         (None, Some((prompt, typed))) if is_password_prompt(prompt) => {
-            typed.trim().bytes().all(|character| character == b'*') && !next(*at).starts_with(prompt)
+            is_masked_answer(typed) && !next(*at).starts_with(prompt)
         }
         (None, _) => false,
     };
@@ -38,7 +40,7 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
         let lines = (section.body_offset()..).zip(body.lines());
         let lines = lines.filter(|(_, line)| !(pin == PinUse::ForLogin && cli::is_login_by_pin(line)));
         found.extend(numbers(
-            lines.filter(|(_, line)| !is_comment(line.trim_start()) && has_password(tool, line)),
+            lines.filter(|(_, line)| !LineKind::of(line).is_remark() && has_password(tool, line)),
         ));
     }
     found
@@ -77,23 +79,40 @@ pub(super) fn pin_use(tool: Tool, lines: &[impl AsRef<str>]) -> PinUse {
     if shows_no_login { PinUse::Ignored } else { PinUse::AtStart }
 }
 
-/// A password may begin with `#`, too.
-fn is_spaced_comment(line: &str) -> bool {
-    line.starts_with("# ")
+/// Returns whether the text after a password prompt is what a terminal shows there: stars or nothing.
+pub(super) fn is_masked_answer(typed: &str) -> bool {
+    typed.trim().bytes().all(|character| character == b'*')
+}
+
+/// Returns the name of the user whom a command logs in, or `None` for other commands.
+pub(super) fn login_name(tool: Tool, line: &str) -> Option<&str> {
+    let mut words = line.split(|it: char| it.is_whitespace() || it == '=').filter(|word| !word.is_empty());
+    match tool {
+        Tool::Console if tool.command(line) == Some("loginHSM") => words.nth(2),
+        Tool::Keys if tool.command(line) == Some("loginHSM") => words.skip_while(|word| *word != "-s").nth(1),
+        Tool::Cli if words.next() == Some("login") => {
+            words.skip_while(|word| *word != "--username").nth(1).map(|name| name.trim_matches(['\'', '"']))
+        }
+        Tool::Console | Tool::Keys | Tool::Cli => None,
+    }
 }
 
 fn has_password(tool: Tool, line: &str) -> bool {
+    may_prompt(tool, line) || tool.redact()(line) != line
+}
+
+/// Returns whether a command prompts for a password, unless its line has one.
+pub(super) fn may_prompt(tool: Tool, line: &str) -> bool {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
-    let is_asked = match (tool, words.as_slice()) {
+    match (tool, words.as_slice()) {
         (Tool::Cli, ["login", ..] | ["cluster", "activate", ..]) => true,
         (Tool::Cli, ["user", "create" | "change-password" | "change-mfa", ..]) => true,
         (_, words) => words.contains(&PROMPTED),
-    };
-    is_asked || tool.redact()(line) != line
+    }
 }
 
 /// Returns whether a command has stars in place of its password.
-fn has_stars(tool: Tool, typed: &str) -> bool {
+pub(super) fn has_stars(tool: Tool, typed: &str) -> bool {
     let letters = typed.replace('*', "x");
     let redacted = tool.redact()(&letters);
     let is_star = |word: &str| word.bytes().all(|character| character == b'*');

@@ -46,10 +46,26 @@ impl Bindings {
         let has_succeeded = work(self);
         if !has_succeeded {
             for name in self.order.split_off(before) {
-                self.values.remove(&name).iter().for_each(|value| self.numbered.remove(&name, value));
+                if let Some(value) = self.values.remove(&name) {
+                    self.numbered.remove(&name, &value);
+                }
             }
         }
         has_succeeded
+    }
+
+    /// Returns the result of `work`, and forgets the names that it binds.
+    pub(super) fn probe<T>(&mut self, work: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+        let mut result = None;
+        self.attempt(|bindings| {
+            result = work(bindings);
+            false
+        });
+        result
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.values.get(name).map(String::as_str)
     }
 
     /// Returns each name with its value, in the order of their binding.
@@ -100,7 +116,7 @@ impl Bindings {
         match token {
             Token::Text(text) => Some(text),
             Token::Any | Token::Digest(_) => None,
-            Token::Named(name) => self.values.get(*name).map(String::as_str),
+            Token::Named(name) => self.get(name),
         }
     }
 }
@@ -135,6 +151,13 @@ fn splits<'l>(
     let inner = line.match_indices(following).take(limit);
     last.into_iter()
         .chain(inner.filter_map(|(at, text)| Some((line.get(..at)?, line.get(at + text.len()..)?))))
+}
+
+/// Returns the names in a pattern.
+pub(super) fn names(pattern: &str) -> impl Iterator<Item = &str> {
+    tokens(pattern)
+        .into_iter()
+        .filter_map(|token| if let Token::Named(name) = token { Some(name) } else { None })
 }
 
 /// Returns the pattern that matches exactly this text.

@@ -1,17 +1,27 @@
-//! The verdict on a run: what differs, what was not played, and which commands failed.
+//! The result of a run: what differs, what was not played, and which commands failed.
 
-use std::collections::HashMap;
-use std::fmt;
+use std::mem;
 
-use super::compare::{Change, Comparison, new_text};
+use super::compare::{Change, differ, new_text};
 use super::diff::{first_difference, unified};
-use super::journal::{Command, Entry, Log};
+use super::evaluation::Evaluation;
+use super::failure::{Failure, UnplayedLine, UnplayedReason};
+use super::finding::{Finding, FindingKind};
+use super::journal::{Entry, Journal, Log, Output};
+use super::line::{self, LineKind};
 use super::mask::Mask;
-use super::part::Strictness;
+use super::pattern::{Bindings, names};
+use super::step::Form;
 use super::wildcards::Wildcards;
-use super::{line, saved_outcome};
 use crate::outcome::{CommandResult, Outcome, Unstable};
-use crate::testbed::Unused;
+use crate::testbed::{Testbed, Unused};
+
+/// The number of new lines in which a line with a changed name is looked for.
+const MAX_CANDIDATES: usize = 50;
+
+/// The directive that activates a test cluster, as a transcript and as a page have it.
+const ACTIVATION: &str = "#! setup loginHSM CO admin password1";
+const HIDDEN_ACTIVATION: &str = "<!-- #! setup loginHSM CO admin password1 -->";
 
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
@@ -22,118 +32,75 @@ pub struct Playback {
     pub unplayed: Vec<UnplayedLine>,
     /// The commands that failed.
     pub failures: Vec<Failure>,
-    /// Whether the run checked anything: a command other than `quit`, a file, or a tool's startup.
+    /// Whether the run checked anything: a command other than `quit`, a file, a setup, or a tool's startup.
     pub has_run: bool,
     /// The number of commands that have run.
     pub(crate) commands: usize,
+    /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
+    pub(crate) has_used_stream: bool,
+    /// What else the run has found.
+    pub(crate) findings: Vec<Finding>,
     pub(super) changes: Vec<Change>,
-    /// The placeholders of a page.
-    pub(super) placeholders: Vec<String>,
-}
-
-/// A line that had no effect.
-pub struct UnplayedLine {
-    /// The line number, counted from 1.
-    pub number: usize,
-    /// The reason why the line had no effect.
-    pub reason: UnplayedReason,
-    /// The line without its password.
-    pub line: String,
-}
-
-/// The reason why a line had no effect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum UnplayedReason {
-    /// The line's prompt did not appear, or no command followed its directive.
-    NotPlayed,
-    /// The line is a command without its prompt, and so was treated as output.
-    NoPrompt,
-    /// No request or connection triggered the line's fault.
-    NeverFired,
-    /// No new key or user took a number of the line's `#! next`.
-    NeverTaken,
-}
-
-/// A command that failed.
-pub struct Failure {
-    /// The line number, counted from 1.
-    pub number: usize,
-    /// The tool's reason, without passwords.
-    pub reason: String,
-    /// Whether the transcript expected the failure.
-    pub kind: FailureKind,
-}
-
-/// How a failure relates to the transcript.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FailureKind {
-    /// The transcript shows the failure, perhaps in other words.
-    Expected,
-    /// The file has no output yet, and so expects nothing.
-    FirstRun,
-    /// The transcript expected the command to succeed, or to fail on fewer servers.
-    Regression,
-}
-
-/// Whether the handles of new keys are the same in the next run.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Handles {
-    /// The handles repeat, because each run has a new cluster.
-    Repeatable,
-    Unstable,
-}
-
-impl fmt::Display for UnplayedReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::NotPlayed => "not played",
-            Self::NoPrompt => "not played, as it lacks its prompt",
-            Self::NeverFired => "never fired",
-            Self::NeverTaken => "never taken",
-        })
-    }
+    /// Hides the file's passwords.
+    pub(super) mask: Mask,
 }
 
 impl Playback {
-    /// Compares the output of a run with the transcript, which is empty for a script.
-    pub(super) fn evaluate(mut log: Log, transcript: &str, strictness: Strictness, handles: Handles) -> Self {
-        let mut comparison = Comparison::new(transcript, strictness);
-        let compare = |entry: &Entry| match entry {
-            Entry::Kept(line) => vec![Change::Same(line.clone())],
-            Entry::Output { expected, printed, .. } => {
-                let unstable = result_of(entry, &log).map(|result| result.unstable.as_slice());
-                comparison.changes(expected, printed, unstable.unwrap_or_default())
-            }
-        };
-        let compared: Vec<Vec<Change>> = log.entries.iter().map(compare).collect();
-        let mut unplayed = std::mem::take(&mut log.unplayed);
+    /// Concludes a run.
+    pub(super) fn of_run(journal: &Journal, evaluation: &mut Evaluation, testbed: &Testbed) -> Self {
+        let mut log = mem::take(&mut *journal.log());
+        log.unfired.get_or_insert_with(|| testbed.unused());
+        evaluation.advance(&log);
+        let compared = mem::take(&mut evaluation.compared);
+        let is_page = evaluation.form == Form::Page;
+        let mut unplayed = mem::take(&mut log.unplayed);
         unplayed.extend(never_fired(&log));
-        unplayed.extend(log.entries.iter().zip(&compared).flat_map(without_prompts));
-        unplayed.sort_by_key(|line| line.number);
-        let failures = failures(&log, &compared);
+        let mut findings = mem::take(&mut log.findings);
+        findings.append(&mut evaluation.findings);
+        findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
+        if let Some(line) = log.login_before_activation {
+            findings.push(
+                FindingKind::NotActivated(if is_page { HIDDEN_ACTIVATION } else { ACTIVATION }).at(line),
+            );
+        }
         // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
-        let mut wildcards = Wildcards::new(&comparison.bindings, &log.origins.stable());
+        let bindings = &evaluation.comparison.bindings;
+        let mut wildcards = Wildcards::new(bindings, &log.origins.stable());
         let mut changes = Vec::new();
         for (entry, compared) in log.entries.iter().zip(compared) {
-            if let Some(result) = result_of(entry, &log) {
-                wildcards.begin(&unstable(result, handles));
+            if let Entry::Output(output) = entry {
+                for (number, text) in removed_lines(output, &compared) {
+                    unplayed.extend(without_prompt(number, text, output));
+                    findings.extend(changed_name(text, &compared, bindings).map(|it| it.at(number)));
+                }
+                if let Some(command) = output.command.and_then(|index| log.commands.get(index)) {
+                    wildcards.begin(&unstable(&command.result, testbed));
+                }
             }
             changes.extend(stabilized(compared, &mut wildcards));
         }
-        let has_run = log.checks_startup || log.commands.iter().any(|it| it.result.outcome != Outcome::Quit);
-        let commands = log.commands.len();
+        unplayed.sort_by_key(|line| line.number);
+        let has_command = log.commands.iter().any(|command| command.result.outcome != Outcome::Quit);
+        // The author of a page has meant its blocks to run, so its setup alone proves nothing.
+        let has_other_check = if is_page { evaluation.has_whole_banner } else { log.has_set_up };
+        let text = new_text(&changes);
         let mut played = Self {
-            text: new_text(&changes),
+            mask: Mask::of(&text),
+            text,
             unplayed,
-            failures,
-            has_run,
-            commands,
+            failures: mem::take(&mut evaluation.failures),
+            has_run: has_command || log.checks_startup || has_other_check,
+            commands: log.commands.len(),
+            has_used_stream: log.origins.has_used_stream(),
+            findings,
             changes,
-            ..Self::default()
         };
-        let mask = Mask::of(&played.text);
-        played.unplayed.iter_mut().for_each(|it| it.line = mask.line(&it.line));
-        played.failures.iter_mut().for_each(|it| it.reason = mask.line(&it.reason));
+        for unplayed in &mut played.unplayed {
+            unplayed.line = played.mask.line(&unplayed.line);
+        }
+        for failure in &mut played.failures {
+            failure.reason = played.mask.message(&failure.reason);
+        }
         played
     }
 
@@ -152,7 +119,7 @@ impl Playback {
     /// Returns whether the output differs from what the transcript expected.
     #[must_use]
     pub fn differs(&self) -> bool {
-        !self.changes.iter().all(|change| matches!(change, Change::Same(_)))
+        differ(&self.changes)
     }
 
     /// Returns the unified diff from the transcript to [`text`](Self::text), without passwords.
@@ -161,45 +128,32 @@ impl Playback {
         if !self.differs() {
             return String::new();
         }
-        unified(&self.changes, name, self.mask())
+        let mask = self.mask.with_file(&self.text);
+        unified(&self.changes, name, |line| mask.line(line))
     }
 
     /// Returns the line number and the text of the first command whose output differs, without its password. If that
     /// output is above all commands, returns its own line.
     pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
         let (number, line) = first_difference(&self.changes)?;
-        Some((number, self.mask()(line).trim().to_owned()))
+        Some((number, self.mask.with_file(&self.text).line(line).trim().to_owned()))
     }
 
-    /// Returns the function that masks a line's passwords. A placeholder counts as one word, so that its line is valid.
-    fn mask(&self) -> impl Fn(&str) -> String {
-        let words: Vec<(&String, String)> = self
-            .placeholders
-            .iter()
-            .enumerate()
-            .map(|(index, it)| (it, format!("placeholder{index}_")))
-            .collect();
-        let mask =
-            Mask::of(&words.iter().fold(self.text.clone(), |text, (it, word)| text.replace(*it, word)));
-        move |line| {
-            let masked =
-                mask.line(&words.iter().fold(line.to_owned(), |line, (it, word)| line.replace(*it, word)));
-            words.iter().fold(masked, |line, (it, word)| line.replace(word, it))
-        }
+    /// Counts the file's lines that the run has not borne out.
+    pub(crate) fn unconfirmed_lines(&self) -> usize {
+        let is_lost = |change: &&Change| matches!(change, Change::Removed(text) if !text.trim().is_empty());
+        self.changes.iter().filter(is_lost).count() + self.unplayed.len()
     }
 }
 
-/// Returns the result of the command that printed an entry.
-fn result_of<'l>(entry: &Entry, log: &'l Log) -> Option<&'l CommandResult> {
-    let Entry::Output { command, .. } = entry else { return None };
-    Some(&log.commands.get((*command)?)?.result)
-}
-
-fn unstable(result: &CommandResult, handles: Handles) -> Vec<Unstable> {
+fn unstable(result: &CommandResult, testbed: &Testbed) -> Vec<Unstable> {
     let mut unstable = result.unstable.clone();
-    for handle in result.new_keys().filter(|_| handles == Handles::Unstable) {
-        unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
-        unstable.extend(["Key Handle", "key handle"].map(Unstable::Measured));
+    // Only on a new cluster do the keys of the next run get the same handles.
+    if testbed.is_configured() {
+        for handle in result.new_keys() {
+            unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
+            unstable.extend(["Key Handle", "key handle"].map(Unstable::Measured));
+        }
     }
     unstable
 }
@@ -211,8 +165,8 @@ fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
         Change::Added(text) => {
             Change::Added(text.split_inclusive('\n').map(|line| wildcards.expected(line)).collect())
         }
-        Change::Removed(line) if line.starts_with("# ") => {
-            comments.push(Change::Added(line.clone()));
+        Change::Removed(line) if LineKind::of(&line) == LineKind::Comment => {
+            comments.push(Change::Moved(line.clone()));
             Change::Removed(line)
         }
         other => other,
@@ -237,52 +191,44 @@ fn never_fired(log: &Log) -> Vec<UnplayedLine> {
     log.unfired.iter().flatten().map(locate).collect()
 }
 
-/// Returns the commands among the expected lines that were not printed: an update would drop them.
-fn without_prompts((entry, changes): (&Entry, &Vec<Change>)) -> Vec<UnplayedLine> {
-    let Entry::Output { expected, number, .. } = entry else { return Vec::new() };
-    let mut found = Vec::new();
-    let mut number = *number;
+/// Returns the expected lines that were not printed, with their numbers.
+fn removed_lines<'c>(output: &Output, changes: &'c [Change]) -> Vec<(usize, &'c str)> {
+    let mut removed = Vec::new();
+    let mut number = output.number;
     for change in changes {
         let (Change::Same(text) | Change::Removed(text)) = change else { continue };
-        if matches!(change, Change::Removed(_))
-            && line::lacks_prompt(text)
-            && !super::advice::lists(expected, text)
-        {
-            found.push(UnplayedLine {
-                number,
-                reason: UnplayedReason::NoPrompt,
-                line: text.trim().to_owned(),
-            });
+        if matches!(change, Change::Removed(_)) {
+            removed.push((number, text.as_str()));
         }
         number += text.lines().count();
     }
-    found
+    removed
 }
 
-fn failures(log: &Log, compared: &[Vec<Change>]) -> Vec<Failure> {
-    // The expected and the printed text of each command, and whether they differ.
-    let mut texts: HashMap<usize, (String, String, bool)> = HashMap::new();
-    for (entry, changes) in log.entries.iter().zip(compared) {
-        let Entry::Output { expected, printed, command: Some(command), .. } = entry else { continue };
-        let (all_expected, all_printed, differs) = texts.entry(*command).or_default();
-        all_expected.push_str(expected);
-        all_printed.push_str(printed);
-        *differs |= !changes.iter().all(|change| matches!(change, Change::Same(_)));
+/// Reports a removed line if it is a command: an update would drop it.
+fn without_prompt(number: usize, text: &str, output: &Output) -> Option<UnplayedLine> {
+    let is_command = LineKind::of(text) == LineKind::Output
+        && line::lacks_prompt(text)
+        && !super::advice::lists(&output.expected, text);
+    is_command.then(|| UnplayedLine {
+        number,
+        reason: UnplayedReason::NoPrompt,
+        line: text.trim().to_owned(),
+    })
+}
+
+/// Reports a removed line if it was printed, but with another value than one of its names has elsewhere.
+fn changed_name(text: &str, changes: &[Change], bindings: &Bindings) -> Option<FindingKind> {
+    names(text).next()?;
+    let added =
+        changes.iter().filter_map(|change| if let Change::Added(line) = change { Some(line) } else { None });
+    for line in added.take(MAX_CANDIDATES) {
+        let mut own = Bindings::default();
+        if own.matches(text.trim(), line.trim()) {
+            let differs =
+                |(name, value): &(&str, &str)| bindings.get(name).is_some_and(|other| other != *value);
+            return own.iter().find(differs).map(|(name, _)| FindingKind::NameDiffers(name.to_owned()));
+        }
     }
-    // Prompts without any output are a script in another form, which expects nothing.
-    let expects_output = texts.values().any(|(expected, ..)| !expected.trim().is_empty());
-    let failure = |(index, Command { number, result }): (usize, &Command)| {
-        let is_worse = |(expected, printed, differs): &(String, String, bool)| {
-            *differs && saved_outcome::is_worse(expected, printed)
-        };
-        let reason =
-            result.error.as_ref().map_or_else(|| "the command failed".to_owned(), ToString::to_string);
-        let kind = match texts.get(&index).is_some_and(is_worse) {
-            _ if !expects_output => FailureKind::FirstRun,
-            true => FailureKind::Regression,
-            false => FailureKind::Expected,
-        };
-        Failure { number: *number, reason, kind }
-    };
-    log.commands.iter().enumerate().filter(|(_, it)| !it.result.outcome.is_success()).map(failure).collect()
+    None
 }

@@ -5,8 +5,8 @@ use std::io::{self, Read, Sink};
 use std::rc::Rc;
 
 use super::Stage;
-use super::journal::Journal;
-use super::line::{directive, is_command, is_comment, redacted};
+use super::journal::{Command, Journal};
+use super::line::{LineKind, is_command, redacted};
 use crate::console::{Console, EchoedBy, Input, Script, entered};
 use crate::shell::Tool;
 use crate::testbed::Directive;
@@ -71,7 +71,9 @@ impl<'a> Recorder<'a> {
     /// Records the lines after the last command.
     pub(super) fn finish(&mut self) {
         let mut log = self.journal.log();
-        self.exhausted_at.into_iter().for_each(|length| log.printed.truncate(length));
+        if let Some(length) = self.exhausted_at {
+            log.printed.truncate(length);
+        }
         log.trim_printed();
         drop(log);
         self.has_ended = true;
@@ -85,11 +87,11 @@ impl<'a> Recorder<'a> {
         let lines = self.lines.get(self.recorded..until).unwrap_or_default();
         for (number, line) in (self.offset + self.recorded + 1..).zip(lines) {
             let line = line.trim_start();
-            let is_file = matches!(Directive::in_line(line), Some(Directive::File(_)));
-            if self.has_ended && directive(line).is_some() && !is_file {
+            let kind = LineKind::of(line);
+            if self.has_ended && kind == LineKind::Directive && !Directive::is_file(line) {
                 self.journal.log().keep(line);
                 self.journal.log().not_played(number, redacted(line));
-            } else if is_comment(line) {
+            } else if kind.is_remark() {
                 self.journal.comment(number, line, self.stage);
             } else if !line.is_empty() && !self.tool.is_answer()(line) {
                 self.journal.log().not_played(number, without_secrets(self.tool, line));
@@ -151,8 +153,14 @@ impl Console for Recorder<'_> {
             return input;
         }
         self.record_input(prompt, by_ref(&input));
-        if matches!(&input, Input::Given(line) if is_command(prompt, line)) {
-            self.journal.log().begin_command(self.offset + self.recorded);
+        // The directives above the line have run only now.
+        if self.journal.log().has_failed_directive() {
+            return Input::Ended;
+        }
+        if let Input::Given(line) = &input
+            && is_command(prompt, line)
+        {
+            self.journal.log().begin_command(Command::typed(self.offset + self.recorded, self.tool, line));
         }
         input
     }

@@ -1,6 +1,6 @@
 //! Transcripts as editors save them.
 
-use super::line::{command, is_comment, is_typed};
+use super::line::{LineKind, command};
 use crate::shell::Tool;
 
 /// A file's text with normalized line endings, and the information to restore them.
@@ -46,15 +46,14 @@ impl SavedText {
     /// Returns the lines that are not expected output, with their numbers.
     pub fn input_lines(&self) -> impl Iterator<Item = (usize, &str)> {
         let has_output = self.kind() == Kind::Transcript;
-        (1..)
-            .zip(self.text.lines())
-            .filter(move |(_, line)| !has_output || is_typed(line) || is_comment(line))
+        let is_input = |kind: LineKind| kind.is_typed() || kind.is_remark();
+        (1..).zip(self.text.lines()).filter(move |(_, line)| !has_output || is_input(LineKind::of(line)))
     }
 
     /// Returns the kind of the text.
     #[must_use]
     pub fn kind(&self) -> Kind {
-        let has_content = |line: &&str| !line.trim().is_empty() && !is_comment(line.trim_start());
+        let has_content = |line: &&str| !LineKind::of(line).is_lead();
         let mut lines = self.text.lines().filter(has_content).peekable();
         let first = lines.peek().copied().unwrap_or_default();
         let is_command = Tool::of(first).command(first).is_some() || Tool::Cli.accepts(first);

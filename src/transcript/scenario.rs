@@ -1,18 +1,19 @@
-//! Runs the sessions of a file on a testbed, one after another.
+//! The library's functions that replay a transcript or record a script on a testbed.
 
-use std::mem;
+use std::cell::RefCell;
 
 use super::compare::Change;
+use super::evaluation::{Evaluation, StopRule};
+use super::finding::Finding;
 use super::journal::{Entry, Journal};
 use super::layout::Layout;
 use super::line::{AS_SCRIPT, directive};
 use super::password::pin_use;
-use super::playback::{Handles, Playback};
 use super::recorder::Recorder;
-use super::section::{Section, sections};
-use super::{Player, Stage, Strictness, banner};
+use super::section::{Section, sections, turns};
+use super::step::Form;
+use super::{Playback, Player, Stage, Strictness, banner, sessions};
 use crate::console::Console;
-use crate::kmu;
 use crate::shell::{OnError, Shell, Tool};
 use crate::testbed::{SessionOptions, Site, Testbed};
 
@@ -24,13 +25,8 @@ use crate::testbed::{SessionOptions, Site, Testbed};
 pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Playback, String> {
     let layout = Layout::of_transcript(transcript);
     let mut played = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
-    layout.restore(&mut played, str::to_owned);
+    layout.restore(&mut played, |_, line| line.to_owned());
     Ok(played)
-}
-
-/// Returns the sessions of a transcript without their indentation, and with blank lines in place of the text around them.
-pub(crate) fn without_prose(transcript: &str) -> String {
-    Layout::of_transcript(transcript).transcript()
 }
 
 /// Replays sessions that have no text around them, with a custom stage for the directives.
@@ -44,21 +40,8 @@ pub fn replay_staged(
     stage: impl Stage,
     strictness: Strictness,
 ) -> Result<Playback, String> {
-    replay_with(transcript, testbed, stage, strictness, |player, target| {
-        let journal = player.journal();
-        let head = player.head();
-        let before = journal.log().printed.len();
-        let pin = pin_use(target.0, player.rest());
-        let options = player.take_answers(testbed.options(SessionOptions::default()));
-        let work = |shell: Option<&mut dyn Shell>| {
-            // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
-            if head.iter().any(|line| line.contains("Help Commands Available")) {
-                journal.print(&kmu::list());
-            }
-            run_session(shell, &journal, Some((before, &head)), options.on_error, testbed);
-        };
-        testbed.session_with_pin(target, player, options, pin, work).map_err(|error| error.to_string())
-    })
+    let player = Player::of_transcript(transcript, strictness, stage);
+    sessions::play(player, &turns(transcript), testbed, StopRule::Never).map_err(Finding::message)
 }
 
 /// Replays as [`replay`] does, with a custom stage for the directives. `session` starts each session, and runs it with
@@ -74,22 +57,11 @@ pub fn replay_with<S: Stage>(
     strictness: Strictness,
     mut session: impl FnMut(&mut Player<S>, (Tool, Option<Site>)) -> Result<(), String>,
 ) -> Result<Playback, String> {
-    let lines: Vec<&str> = transcript.lines().collect();
-    let mut player = Player::new(transcript, stage);
-    player.strictness = strictness;
-    let journal = player.journal();
-    journal.log().origins = testbed.origins.clone();
-    for section in sections(&lines) {
-        player.play_until(section.end());
-        player.read_comments();
-        check_directives(&journal)?;
-        if !player.rest().is_empty() && !journal.log().has_stopped {
-            session(&mut player, section.target)?;
-        }
-        player.finish_session();
-        check_directives(&journal)?;
-    }
-    Ok(evaluate(&journal, transcript, strictness, testbed))
+    let player = RefCell::new(Player::of_transcript(transcript, strictness, stage));
+    let played = sessions::run_turns(&player, &turns(transcript), testbed, |turn, _| {
+        session(&mut player.borrow_mut(), turn.target).map_err(Finding::unusable)
+    });
+    played.map_err(Finding::message)
 }
 
 /// Runs a script as a pipe does, and returns its transcript.
@@ -98,6 +70,15 @@ pub fn replay_with<S: Stage>(
 ///
 /// If a directive fails.
 pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -> Result<Playback, String> {
+    record_sessions(script, testbed, options).map_err(Finding::message)
+}
+
+/// Works like [`record_script`], with a typed error.
+pub(crate) fn record_sessions(
+    script: &str,
+    testbed: &Testbed,
+    options: SessionOptions,
+) -> Result<Playback, Finding> {
     record_with(script, testbed, testbed, |console, journal, section, head| {
         let before = journal.log().printed.len();
         let body = section.body();
@@ -107,9 +88,7 @@ pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -
         let work = |shell: Option<&mut dyn Shell>| {
             run_session(shell, journal, head.map(|head| (before, head)), options.on_error, testbed);
         };
-        testbed
-            .session_with_pin(section.target, console, options, pin, work)
-            .map_err(|error| error.to_string())
+        testbed.session_with_pin(section.target, console, options, pin, work).map_err(Finding::unusable)
     })
 }
 
@@ -118,8 +97,8 @@ pub(super) fn record_with(
     script: &str,
     testbed: &Testbed,
     mut stage: impl Stage,
-    mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), String>,
-) -> Result<Playback, String> {
+    mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), Finding>,
+) -> Result<Playback, Finding> {
     let script = script.replace("\r\n", "\n").replace('\r', "\n");
     let lines: Vec<&str> = script.lines().collect();
     let journal = Journal::default();
@@ -127,9 +106,10 @@ pub(super) fn record_with(
     let mut has_skipped_prompts = false;
     for mut section in sections(&lines) {
         section.start_at_first_fault();
+        journal.log().current = None;
         for (number, line) in (section.offset + 1..).zip(section.lead()) {
             journal.comment(number, line, &mut stage);
-            check_directives(&journal)?;
+            journal.check_directives()?;
         }
         journal.log().begin_session();
         let body = section.body();
@@ -141,13 +121,14 @@ pub(super) fn record_with(
             session(&mut recorder, &journal, &section, head)?;
         }
         recorder.finish();
-        has_skipped_prompts |= recorder.has_skipped_prompts.get();
-        check_directives(&journal)?;
+        has_skipped_prompts = has_skipped_prompts || recorder.has_skipped_prompts.get();
+        journal.check_directives()?;
     }
     if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
-    let mut played = evaluate(&journal, "", Strictness::Exact, testbed);
+    let mut evaluation = Evaluation::new("", &[], Form::Script, Strictness::Exact);
+    let mut played = Playback::of_run(&journal, &mut evaluation, testbed);
     // The whole transcript is new text, so the diff shows all of it.
     played.changes = vec![Change::Added(played.text.clone())];
     Ok(played)
@@ -164,33 +145,9 @@ pub(super) fn run_session(
 ) {
     if let Some((start, head)) = banner {
         let mut log = journal.log();
-        log.checks_startup |= banner::trim(&mut log.printed, start, head, shell.is_some());
+        if banner::trim(&mut log.printed, start, head, shell.is_some()) {
+            log.checks_startup = true;
+        }
     }
     journal.run(shell, on_error, testbed);
-}
-
-pub(super) fn check_directives(journal: &Journal) -> Result<(), String> {
-    journal.log().error.take().map_or(Ok(()), Err)
-}
-
-pub(super) fn evaluate(
-    journal: &Journal,
-    transcript: &str,
-    strictness: Strictness,
-    testbed: &Testbed,
-) -> Playback {
-    let mut log = mem::take(&mut *journal.log());
-    log.unfired.get_or_insert_with(|| testbed.unused());
-    let handles = if testbed.is_configured() { Handles::Unstable } else { Handles::Repeatable };
-    Playback::evaluate(log, transcript, strictness, handles)
-}
-
-impl Stage for &Testbed {
-    fn direct(&mut self, directive: &str) -> Result<String, String> {
-        self.run_directive(directive).map(|()| String::new()).map_err(|error| error.to_string())
-    }
-
-    fn is_cancelled(&self) -> bool {
-        self.environment.cancellation.is_raised()
-    }
 }

@@ -1,6 +1,7 @@
 //! The sessions of a file: each `#! tool` directive begins a new one.
 
-use super::line::{command, is_comment, tool_of};
+use super::line::{LineKind, command, tool_of};
+use super::step::Turn;
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
 
@@ -15,7 +16,7 @@ pub(super) struct Section<'a> {
 
 /// Splits a transcript or a script into sessions. Without a directive, the prompts or the commands identify the tool.
 pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
-    let is_lead = |line: &&str| line.trim().is_empty() || is_comment(line.trim_start());
+    let is_lead = |line: &&str| LineKind::of(line).is_lead();
     let mut starts = vec![0];
     let mut lead_start = 0;
     for (at, line) in lines.iter().enumerate() {
@@ -37,6 +38,18 @@ pub(super) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
     starts.iter().zip(ends).filter_map(section).collect()
 }
 
+/// Returns the turns of a transcript, in which each has a session of its own.
+pub(super) fn turns(transcript: &str) -> Vec<Turn> {
+    let lines: Vec<&str> = transcript.lines().collect();
+    let turn = |section: &Section<'_>| Turn {
+        end: section.offset.saturating_add(section.lines.len()),
+        target: section.target,
+        ends_sessions: true,
+        shows_banner: false,
+    };
+    sections(&lines).iter().map(turn).collect()
+}
+
 impl Section<'_> {
     /// Starts a script's body at its first fault, because a tool on a pipe connects before it reads that line.
     pub(super) fn start_at_first_fault(&mut self) {
@@ -54,11 +67,6 @@ impl Section<'_> {
 
     pub(super) fn body(&self) -> String {
         self.lines.iter().skip(self.lead).map(|line| format!("{line}\n")).collect()
-    }
-
-    /// Returns how many lines of the file come before the next session.
-    pub(super) fn end(&self) -> usize {
-        self.offset.saturating_add(self.lines.len())
     }
 
     /// Returns the number of the file's lines before the body.

@@ -4,7 +4,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::line::{answer, command, is_comment, is_password_prompt};
+use super::line::{LineKind, answer, is_ellipsis, is_password_prompt};
 use super::pattern::{ANY, Bindings, ESCAPE, digest_of, literal};
 use super::release::without_release;
 use crate::outcome::Unstable;
@@ -142,12 +142,21 @@ fn joined(text: &str) -> String {
     text.replace('\n', "")
 }
 
-/// Returns whether a printed line would be read as input or a comment. Confirmation prompts are not escaped: the
-/// console prints them with the answer that an option gave, and `check` must type that answer.
+/// Returns whether a printed line would be read as anything but output.
 fn is_syntax(line: &str) -> bool {
-    is_comment(line.trim_start())
-        || command(line).is_some()
-        || answer(line).is_some_and(|(prompt, _)| is_password_prompt(prompt))
+    match LineKind::of(line) {
+        LineKind::Blank => false,
+        LineKind::Output => is_ellipsis(line),
+        // The console prints a confirmation with the answer that an option gave, and `check` must type that answer.
+        LineKind::Answer => answer(line).is_some_and(|(prompt, _)| is_password_prompt(prompt)),
+        LineKind::Comment
+        | LineKind::Directive
+        | LineKind::Command(_)
+        | LineKind::Continuation
+        | LineKind::Unanswered
+        | LineKind::Input
+        | LineKind::Shell => true,
+    }
 }
 
 fn without_numbers(line: &str, label: &str) -> String {

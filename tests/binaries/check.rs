@@ -1,15 +1,21 @@
 //! `check` and `record`, run as programs.
 
+mod containers;
 mod earlier_wording;
+mod forms;
 mod generated;
 mod golden;
+mod lasting;
 mod markdown;
 mod names;
+mod omissions;
+mod page;
 mod passwords;
 mod pipes;
 mod reports;
 mod scenarios;
 mod sessions;
+mod updates;
 mod world;
 
 use std::fs;
@@ -24,6 +30,18 @@ const RUNBOOK: &str = include_str!("../../examples/runbook.transcript");
 fn the_example_runbook_passes() {
     let played = check(&["--dev", "2", "examples/runbook.transcript"]).with_code(0);
     assert_eq!((played.stdout.as_str(), played.stderr.as_str()), ("1 transcript passed\n", ""));
+}
+
+#[test]
+fn the_examples_pass_without_options_and_with_a_cluster() {
+    for options in [&["examples"][..], &["--dev", "2", "examples"]] {
+        let played = check(options).with_code(0);
+        assert!(
+            played.stdout.ends_with("\n5 transcripts passed\n") && played.stderr.is_empty(),
+            "{}",
+            played.stderr
+        );
+    }
 }
 
 /// A server fails and recovers where the transcript says so.

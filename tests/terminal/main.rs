@@ -14,6 +14,7 @@ mod clones;
 mod cluster;
 mod comparing;
 mod completion;
+mod copied_sessions;
 mod copying;
 mod directives;
 mod first_login;

@@ -71,6 +71,22 @@ fn a_command_for_one_server_does_not_run_on_all() {
 }
 
 #[test]
+fn a_pasted_line_is_sent_out_of_server_mode_only_if_it_works_there() {
+    for (line, advises_exit) in [("aws-cloudhsm> listUsers", true), ("aws-cloudhsm> syncKey 6 1", false)] {
+        let mut session = logged_in();
+        session.send("server 0\r");
+        session.wait_for("server0>");
+        session.paste(&format!("{line}\r"));
+        session.wait_for(if advises_exit {
+            "to get there:\r\n  exit"
+        } else {
+            "The prompt here is server0>"
+        });
+        assert_eq!(session.everything().contains("  exit"), advises_exit);
+    }
+}
+
+#[test]
 fn a_line_may_start_with_the_current_prompt() {
     for tool @ Tool { prompt, list, login, .. } in TOOLS {
         let mut session = tool.start_as_job("full");

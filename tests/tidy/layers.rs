@@ -36,7 +36,7 @@ const LAYERS: &[Layer] = &[
     Layer { name: "cli", uses: "common console sanitize outcome signing successor waiting" },
     Layer { name: "shell", uses: "cli cmu command console sanitize kmu outcome session successor" },
     Layer { name: "testbed", uses: "cli cmu console dev kmu outcome shell signing" },
-    Layer { name: "transcript", uses: "cli cmu command console kmu outcome shell testbed" },
+    Layer { name: "transcript", uses: "cli cmu command console kmu outcome plural sanitize shell testbed" },
     Layer {
         name: "translate",
         uses: "cmu command command_log console dev kmu outcome shell successor testbed transcript::line",

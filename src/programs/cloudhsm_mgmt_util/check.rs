@@ -2,22 +2,25 @@
 
 use std::num::NonZero;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Instant;
 
 use clap::Args;
+use files::AccessLog;
 
 use super::batch::{self, Ended, Worker};
+use super::case::{self, Case};
 use super::hsms::{HsmArguments, Hsms};
 use super::record::{Recording, reject_passwords};
-use super::text_file::{Found, TextFile};
-use super::verdict::{self, Case, Verdict};
-use super::{PROGRAM, junit, text};
+use super::search::{self, Found};
+use super::text_file::TextFile;
+use super::verdict::{self, Mode, Verdict};
+use super::{junit, left_out, text};
 use crate::console;
+use crate::sanitize::printed;
 use crate::testbed::Testbed;
-use crate::transcript::markdown::{Page, Values};
-use crate::transcript::{self, FailureKind, Kind, Playback};
+use crate::transcript::{Finding, FindingKind, Kind, Operator, Playback, Prepared, StopRule};
 
 /// Replay transcripts and show the lines that differ
 ///
@@ -31,8 +34,12 @@ use crate::transcript::{self, FailureKind, Kind, Playback};
 ///
 /// In a Markdown page, the code blocks that show a prompt run in order, on one cluster; no shell is run. A page may omit
 /// output, whole or with a line `...`, but a command must succeed unless its failure is shown. Any HSM address matches.
-/// Directives can stand in HTML comments, and `<!-- #! skip -->` leaves out the next block. On a test cluster,
-/// confirmations that the page does not show are answered.
+/// Directives can stand in HTML comments: `#! skip` leaves out what follows, `#! run COMMAND` types a hidden line,
+/// `#! run` takes the next block as commands, `#! output` takes it as output, and `#! var NAME=VALUE` fills a placeholder;
+/// docs/runbooks.md explains them. On a test cluster, confirmations that the page does not show are answered.
+///
+/// On any other cluster, the first command that differs or fails unexpectedly ends the whole check, unless you pass
+/// --on-error continue.
 #[derive(Args)]
 #[expect(
     rustdoc::broken_intra_doc_links,
@@ -66,6 +73,10 @@ pub(super) struct CheckArguments {
     #[arg(long = "var", value_name = "NAME=VALUE")]
     values: Vec<String>,
 
+    /// Name each block and shell command that a page leaves out
+    #[arg(long)]
+    verbose: bool,
+
     /// Check this many files at once, unless they share the HSMs of --config [default: the number of processors]
     #[arg(short = 'j', long, value_name = "N")]
     jobs: Option<NonZero<usize>>,
@@ -77,20 +88,13 @@ Exit codes:
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
   2  usage or configuration error, or an invalid transcript or set-up; other files still run";
 
-const NEWLY_FAILS: &str = "not updated, as a command newly fails; --accept-failures accepts that";
-
-const NO_BLOCKS: &str = "not updated, as prose could be lost; put the session into code blocks";
-
-const MASKED: &str = "this password is masked; write it out, or use -env NAME in its place";
-
-const SCRIPT: &str =
-    "a script without prompts; `check --update` makes a transcript of it, `record` prints one";
-
 /// The result of one file, before anything is printed or written.
 struct Checked {
     case: Case,
-    stdout: String,
-    stderr: String,
+    /// The line that says what a page has run.
+    account: String,
+    /// What the sessions have reported on standard error.
+    reports: String,
     /// The file, and the text that is to replace it.
     update: Option<(TextFile, String)>,
 }
@@ -102,164 +106,179 @@ impl CheckArguments {
         if !self.values.iter().all(|argument| argument.contains('=')) {
             return Err("--var: the form is NAME=VALUE".to_owned());
         }
-        let found: Arc<[Found]> = self.transcripts.iter().flat_map(|path| TextFile::find(path)).collect();
-        let mut cases: Vec<Case> = found.iter().map(|(path, _)| Case::new(path, Verdict::NotRun)).collect();
+        let found: Arc<[Found]> = self.transcripts.iter().flat_map(|path| search::find(path)).collect();
+        let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
         let junit = self.junit.clone();
-        let write_junit = |cases: &[Case]| junit.iter().try_for_each(|path| junit::write(path, cases));
+        let start = Instant::now();
+        let write_junit = |cases: &[Case]| match &junit {
+            Some(path) => junit::write(path, cases, start.elapsed()).map_err(text),
+            None => Ok(()),
+        };
         // CI must not show the report of an earlier run, even if this one is killed.
-        junit.iter().for_each(|path| junit::supersede(path, &cases));
+        if let Some(path) = &junit {
+            junit::supersede(path, &cases);
+        }
         let hsms = match self.hsms.load() {
             Ok(hsms) => hsms,
             Err(error) => {
-                cases.iter_mut().for_each(|case| case.fail(Verdict::Invalid, &error));
+                for case in &mut cases {
+                    case.conclude(Verdict::Invalid, vec![Finding::unusable(&error)]);
+                }
                 return write_junit(&cases).and(Err(error));
             }
         };
-        let processors = || thread::available_parallelism().ok();
-        let jobs =
-            self.jobs.or_else(processors).filter(|_| !self.hsms.is_configured()).map_or(1, usize::from);
+        let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
+        let jobs = if self.hsms.is_configured() { 1 } else { jobs };
         let count = found.len();
-        let work = move |index, worker: &Worker| found.get(index).map(|it| self.checked(&hsms, it, worker));
+        let stopped_by = OnceLock::new();
+        let work =
+            move |index, worker: &Worker| Some(self.checked(&hsms, found.get(index)?, worker, &stopped_by));
         let signal = batch::run(count, jobs, work, |index, ended| match (cases.get_mut(index), ended) {
             (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(),
             (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
             (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
         });
         let written = write_junit(&cases);
-        super::print(&verdict::summary(&cases));
-        signal.map_err(text)?.into_iter().for_each(console::exit_by_signal);
-        written.map(|()| verdict::exit_code(&cases))
+        super::print(&case::summary(&cases));
+        if let Some(signal) = signal.map_err(text)? {
+            console::exit_by_signal(signal);
+        }
+        written.map(|()| case::exit_code(&cases))
     }
 
-    /// Checks a file, and keeps what it has to say until those before it have had their turn.
-    fn checked(&self, hsms: &Hsms, (path, error): &Found, worker: &Worker) -> Checked {
+    /// Checks a file, and keeps what it has to say until those before it have had their turn. `stopped_by` gets the name of
+    /// the file after which no other may run.
+    fn checked(&self, hsms: &Hsms, found: &Found, worker: &Worker, stopped_by: &OnceLock<String>) -> Checked {
         let start = Instant::now();
-        let case = Case::new(path, Verdict::Passed);
-        let mut checked = Checked { case, stdout: String::new(), stderr: String::new(), update: None };
-        let ((), stderr) = console::capture_reports(|| {
-            let file = error.clone().map_or_else(|| TextFile::read_runbook(path), Err);
-            match file.and_then(|file| Ok((self.play(hsms, &file, worker)?, file))) {
-                Ok((played, file)) => self.judge(file, played, &mut checked),
-                Err(error) => checked.invalidate(&error),
-            }
+        let case = Case::new(&found.path, Verdict::NotRun);
+        let mut checked = Checked { case, account: String::new(), reports: String::new(), update: None };
+        if let Some((verdict, finding)) = &found.verdict {
+            checked.case.conclude(*verdict, vec![finding.clone()]);
+            return checked;
+        }
+        if let Some(name) = stopped_by.get() {
+            checked.case.conclude(Verdict::NotRun, vec![FindingKind::AfterStop(name.clone()).into()]);
+            return checked;
+        }
+        let (played, reports) = console::capture_reports(|| {
+            let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
+            Ok((self.play(hsms, &file, worker)?, file))
         });
+        match played {
+            Ok((played, file)) => self.judge(file, played, &mut checked),
+            Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
+        }
+        if checked.case.has_stopped() {
+            stopped_by.get_or_init(|| checked.case.name.clone());
+        }
         checked.case.time = start.elapsed();
-        Checked { stderr, ..checked }
+        Checked { reports, ..checked }
     }
 
     fn judge(&self, file: TextFile, played: Playback, checked: &mut Checked) {
-        let diff = played.diff(&file.name);
-        checked.stdout.push_str(&diff);
-        checked.stdout.extend(file.describe_page(played.commands));
-        let regressions = || played.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
-        // A page may show no output, so the diff alone does not say that a command has failed.
-        let mut report =
-            file.describe_failures(regressions().filter(|_| file.page.is_some() && !self.update));
-        report += &file.describe(&played.unplayed);
-        if !played.has_run && report.is_empty() {
-            report += &(file.error("it runs no command") + "\n");
+        let mut findings = verdict::findings(&played);
+        if let Some(page) = file.page() {
+            findings.extend(page.warnings.iter().cloned());
+            checked.account = left_out::account(&file.name, page, played.commands, self.verbose);
         }
-        report.lines().for_each(console::report);
-        if report.is_empty() && diff.is_empty() && regressions().next().is_none() {
-            return;
+        if self.update && played.differs() {
+            findings.extend(file.obstacle_to_update(&played.text));
         }
-        if self.update {
-            let new = played.failures.iter().filter(|failure| failure.kind != FailureKind::Expected);
-            let mut failures = file.describe_failures(new);
-            // Without a difference, the file has no place for the failure's output.
-            if (!self.accept_failures || diff.is_empty()) && regressions().next().is_some() {
-                failures += &(file.error(NEWLY_FAILS) + "\n");
-                report += &failures;
-            }
-            failures.lines().for_each(console::report);
-            if file.lacks_blocks() {
-                console::report(&file.error(NO_BLOCKS));
-                report += &(file.error(NO_BLOCKS) + "\n");
-            }
-        }
-        if self.update && report.is_empty() {
+        let (verdict, findings) = verdict::judge(findings, self.mode());
+        checked.case.diff = played.diff(&file.name);
+        checked.case.conclude(verdict, findings);
+        if verdict == Verdict::Updated {
             checked.update = Some((file, played.text));
-            return;
         }
-        let difference = played.first_difference();
-        report.extend(difference.map(|(number, line)| file.errors(&[number], &format!("differs: {line}\n"))));
-        checked.case.fail(if self.update { Verdict::Kept } else { Verdict::Differs }, &(report + &diff));
     }
 
-    fn play(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, String> {
-        let text = &file.saved.text;
-        if let Some(page) = &file.page {
-            return self.play_page(hsms, file, page, worker);
+    fn mode(&self) -> Mode {
+        match (self.update, self.accept_failures) {
+            (false, _) => Mode::Check,
+            (true, false) => Mode::Update,
+            (true, true) => Mode::AcceptFailures,
         }
-        match file.saved.kind() {
-            Kind::Transcript => {
-                match transcript::masked_passwords(&transcript::without_prose(text)).as_slice() {
-                    [] => self.replay(hsms, file, worker, |testbed| transcript::replay(text, testbed)),
-                    masked => Err(file.errors(masked, MASKED)),
+    }
+
+    fn play(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, Vec<Finding>> {
+        let played = match (&file.runbook, file.saved.kind()) {
+            (Some(runbook), _) => {
+                let prepared = runbook.prepare(&self.values, hsms.kind())?;
+                if !runbook.has_sessions() {
+                    return Ok(Playback::default());
+                }
+                let may_be_copied = !runbook.is_recording() && !self.hsms.is_configured();
+                if may_be_copied {
+                    self.replay_as_either(hsms, file, &prepared, worker)
+                } else {
+                    self.replay(hsms, file, &prepared, Operator::Program, worker)
                 }
             }
-            Kind::Script if self.update => {
+            (None, Kind::Script) if self.update => {
                 reject_passwords(&self.hsms, file)?;
                 let setup = self.hsms.setup.as_deref();
                 Recording { script: file, setup, directives: &[], destination: file.directory() }
                     .run(hsms, worker)
             }
-            Kind::Script => Err(file.error(SCRIPT)),
-            Kind::Other => Err(file.error("neither a session with its prompts nor a script of commands")),
-        }
+            (None, Kind::Script) => Err(FindingKind::Script.into()),
+            (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
+        };
+        played.map_err(|error| vec![error])
     }
 
-    fn play_page(
+    /// Plays a file as a program's session. If it shows lines that a program does not get, it may be a person's, and is
+    /// played again as such on a new cluster. The play that bears out more lines counts.
+    fn replay_as_either(
         &self,
         hsms: &Hsms,
         file: &TextFile,
-        page: &Page,
+        prepared: &Prepared<'_>,
         worker: &Worker,
-    ) -> Result<Playback, String> {
-        if !page.crowded.is_empty() {
-            return Err(file.errors(&page.crowded, "each directive needs a line of its own"));
+    ) -> Result<Playback, Finding> {
+        let accesses = AccessLog::start();
+        let played = self.replay(hsms, file, prepared, Operator::Program, worker)?;
+        // A pipe cannot be read twice.
+        if played.unconfirmed_lines() == 0 || played.has_used_stream || accesses.take().has_stream {
+            return Ok(played);
         }
-        let masked = transcript::masked_passwords(&file.saved.text);
-        if !masked.is_empty() {
-            return Err(
-                file.errors(&masked, "this password is masked; write a placeholder such as <password>")
-            );
+        match console::capture_reports(|| self.replay(hsms, file, prepared, Operator::Person, worker)) {
+            (Ok(again), _) if again.unconfirmed_lines() < played.unconfirmed_lines() => Ok(again),
+            (Ok(_) | Err(_), _) => Ok(played),
         }
-        let values = Values::of(page, &self.values).map_err(|errors| {
-            errors.iter().map(|(number, error)| file.errors(&[*number], error)).collect::<Vec<_>>().join("\n")
-        })?;
-        if !page.has_commands() {
-            return Ok(Playback::default());
-        }
-        self.replay(hsms, file, worker, |testbed| page.replay(&values, testbed))
     }
 
     fn replay(
         &self,
         hsms: &Hsms,
         file: &TextFile,
+        prepared: &Prepared<'_>,
+        operator: Operator,
         worker: &Worker,
-        play: impl Fn(&Testbed) -> Result<Playback, String>,
-    ) -> Result<Playback, String> {
+    ) -> Result<Playback, Finding> {
+        let stop_rule = match self.mode() {
+            Mode::Check => StopRule::AtDifference,
+            Mode::Update => StopRule::AtNewFailure,
+            Mode::AcceptFailures => StopRule::Never,
+        };
+        let play = |testbed: &Testbed| prepared.replay(testbed, operator, stop_rule);
         if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 }
 
 impl Checked {
-    /// Prints the result, and updates the file. Only the main thread does so, which a signal does not cut off.
+    /// Updates the file, and prints the result. Only the main thread does so, which a signal does not cut off.
     fn publish(mut self) -> Case {
-        super::print(&self.stdout);
-        self.stderr.lines().for_each(console::report);
-        match self.update.take().map(|(file, text)| file.write(&text)) {
-            Some(Ok(())) => self.case.verdict = Verdict::Updated,
-            Some(Err(error)) => self.invalidate(&error),
-            None => {}
+        super::print(&printed(&self.case.diff));
+        super::print(&printed(&self.account));
+        if let Some((file, text)) = self.update
+            && let Err(error) = file.write(&text)
+        {
+            let is_refusal = error.kind == FindingKind::ChangedOnDisk;
+            self.case.conclude(if is_refusal { Verdict::Kept } else { Verdict::Invalid }, vec![error]);
+        }
+        for line in self.reports.lines().chain(self.case.messages().lines()) {
+            console::report(line);
         }
         self.case
-    }
-
-    fn invalidate(&mut self, error: &str) {
-        console::report(&format!("{PROGRAM}: {error}"));
-        self.case.fail(Verdict::Invalid, error);
     }
 }

@@ -21,7 +21,9 @@ const PROMPTED_LOGIN: &str = "Log in with: loginHSM CO admin -hpswd  (see help l
 /// Starts or joins the cluster, prepares it, and prints the banner.
 pub(super) fn start(arguments: &Arguments) -> Result<Testbed, String> {
     let testbed = arguments.dev.start().map_err(text)?.ok_or("the development cluster has stopped")?;
-    testbed.dev().iter().for_each(|dev| console::report(&banner(dev, &testbed, arguments)));
+    if let Some(dev) = testbed.dev() {
+        console::report(&banner(dev, &testbed, arguments));
+    }
     Ok(testbed)
 }
 

@@ -14,7 +14,7 @@ use crate::dev::{DEFAULT_NODES, TypeArguments};
 use crate::kmu::Build;
 use crate::programs::options::{Size, with_env};
 use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup, Testbed};
-use crate::transcript::Playback;
+use crate::transcript::{ClusterKind, Finding, FindingKind, Playback};
 
 #[derive(Args)]
 #[command(mut_args = crate::programs::help::rare(&["hsm_type", "cluster_mode", "allow_unreachable", "on_error"]))]
@@ -53,8 +53,6 @@ enum Source {
 /// Even a random byte is the same in four plays only once in 16 million times.
 const MAX_PLAYS: usize = 4;
 
-const NO_CLUSTER: &str = "no cluster: --dev N, --config CONFIG or a line `#! cluster N` is required";
-
 impl HsmArguments {
     /// Reads the files that the arguments name.
     pub(super) fn load(&self) -> Result<Hsms, String> {
@@ -77,6 +75,13 @@ impl HsmArguments {
 }
 
 impl Hsms {
+    pub(super) fn kind(&self) -> ClusterKind {
+        match &self.source {
+            Source::Configured(config) if !config.testbed().supports_directives() => ClusterKind::Other,
+            Source::Configured(_) | Source::Development(..) => ClusterKind::Test,
+        }
+    }
+
     /// Returns the line that states the development cluster of a file with this text.
     pub(super) fn directive(&self, text: &str) -> Option<String> {
         let Source::Development(plan, _) = &self.source else { return None };
@@ -91,11 +96,13 @@ impl Hsms {
         &self,
         file: &TextFile,
         worker: &Worker,
-        play: impl Fn(&Testbed) -> Result<Playback, String>,
-    ) -> Result<Playback, String> {
+        play: impl Fn(&Testbed) -> Result<Playback, Finding>,
+    ) -> Result<Playback, Finding> {
         let run = |earlier: Option<Printed>| {
             self.run(file, worker, |testbed| {
-                earlier.into_iter().for_each(|earlier| testbed.origins.compare_with(earlier));
+                if let Some(earlier) = earlier {
+                    testbed.origins.compare_with(earlier);
+                }
                 Ok((play(testbed)?, testbed.origins.unconfirmed()))
             })
         };
@@ -106,7 +113,10 @@ impl Hsms {
             return Ok(played);
         }
         for _ in 1..MAX_PLAYS {
-            let Some(earlier) = unconfirmed.filter(|_| !worker.cancellation.is_raised()) else { break };
+            let Some(earlier) = unconfirmed else { break };
+            if worker.cancellation.is_raised() {
+                break;
+            }
             // What is known without this play is safe, if less exact.
             let (Ok(again), _) = console::capture_reports(|| run(Some(earlier))) else { break };
             (played, unconfirmed) = again;
@@ -119,12 +129,13 @@ impl Hsms {
         &self,
         file: &TextFile,
         worker: &Worker,
-        work: impl FnOnce(&Testbed) -> Result<T, String>,
-    ) -> Result<T, String> {
+        work: impl FnOnce(&Testbed) -> Result<T, Finding>,
+    ) -> Result<T, Finding> {
         let directory = file.directory();
-        let overlay = || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(text);
+        let overlay =
+            || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(Finding::unusable);
         let work = |testbed| work(&self.prepared(testbed, file, worker));
-        let done = match &self.source {
+        match &self.source {
             Source::Configured(config) => {
                 let testbed = config.testbed();
                 let files = if testbed.supports_directives() { overlay() } else { Ok(Protection::default()) };
@@ -132,13 +143,14 @@ impl Hsms {
             }
             Source::Development(plan, setup) => overlay().and_then(|files| {
                 let plan = plan.clone().as_stated_in(&file.saved.text);
-                plan.nodes.ok_or(NO_CLUSTER)?;
-                let start =
-                    || Testbed::start_with(plan, setup.as_ref(), &Preparation::default()).map_err(text);
+                plan.nodes.ok_or(FindingKind::NoCluster)?;
+                let start = || {
+                    Testbed::start_with(plan, setup.as_ref(), &Preparation::default())
+                        .map_err(Finding::unusable)
+                };
                 files.also_reading_from(directory).apply(|| work(start()?))
             }),
-        };
-        done.map_err(|error| file.error(&error))
+        }
     }
 
     fn prepared(&self, mut testbed: Testbed, file: &TextFile, worker: &Worker) -> Testbed {

@@ -1,20 +1,23 @@
 //! The results of `check` as JUnit XML, which CI services display.
 
 use std::path::Path;
+use std::time::Duration;
 use std::{fs, io};
 
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
-use super::verdict::{Case, Verdict};
+use super::case::Case;
+use super::verdict::Verdict;
 
 const SUITE: &str = "transcripts";
 
 /// Writes the report, and creates its directory.
-pub(super) fn write(path: &Path, cases: &[Case]) -> Result<(), String> {
+pub(super) fn write(path: &Path, cases: &[Case], time: Duration) -> Result<(), files::ReadError> {
     let created = path.parent().map_or(Ok(()), fs::create_dir_all);
-    let written = created.and_then(|()| report(cases)).and_then(|xml| files::replace_report(path, &xml));
-    written.map_err(|error| files::unreadable(path)(error).to_string())
+    let written =
+        created.and_then(|()| report(cases, time)).and_then(|xml| files::replace_report(path, &xml));
+    written.map_err(files::unreadable(path))
 }
 
 /// Replaces the report of an earlier run, if there is one.
@@ -23,7 +26,7 @@ pub(super) fn supersede(path: &Path, cases: &[Case]) {
         ["/dev/stdout", "/dev/stderr"].iter().any(|it| files::is_same(&path.to_string_lossy(), it));
     if path.is_file() && !is_output {
         // The final report has the same error, and names it.
-        let _ = write(path, cases);
+        let _ = write(path, cases, Duration::ZERO);
     }
 }
 
@@ -32,20 +35,24 @@ fn problem(case: &Case) -> Option<&'static str> {
     match case.verdict {
         Verdict::Passed | Verdict::Updated => None,
         Verdict::Kept | Verdict::Differs => Some("failure"),
+        Verdict::Skipped => Some("skipped"),
         // Not `skipped`, which CI services show as green.
         Verdict::Invalid | Verdict::Interrupted | Verdict::NotRun => Some("error"),
     }
 }
 
-fn report(cases: &[Case]) -> io::Result<Vec<u8>> {
+fn report(cases: &[Case], time: Duration) -> io::Result<Vec<u8>> {
     let count = |kind| cases.iter().filter(|case| problem(case) == Some(kind)).count();
-    let counts = [cases.len(), count("failure"), count("error")].map(|count| count.to_string());
-    let counts = ["tests", "failures", "errors"].into_iter().zip(counts.iter().map(String::as_str));
+    let counts =
+        [cases.len(), count("failure"), count("error"), count("skipped")].map(|count| count.to_string());
+    let counts =
+        ["tests", "failures", "errors", "skipped"].into_iter().zip(counts.iter().map(String::as_str));
     let mut xml = Writer::new_with_indent(Vec::new(), ' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     xml.create_element("testsuite")
         .with_attribute(("name", SUITE))
         .with_attributes(counts)
+        .with_attribute(("time", seconds(time).as_str()))
         .write_inner_content(|xml| cases.iter().try_for_each(|it| case(xml, it)))?;
     Ok(xml.into_inner())
 }
@@ -53,7 +60,7 @@ fn report(cases: &[Case]) -> io::Result<Vec<u8>> {
 fn case(xml: &mut Writer<Vec<u8>>, case: &Case) -> io::Result<()> {
     let name = allowed(&case.name);
     let line = case.line().unwrap_or(1).to_string();
-    let time = format!("{:.3}", case.time.as_secs_f64());
+    let time = seconds(case.time);
     let element = xml.create_element("testcase").with_attributes([
         ("classname", SUITE),
         ("name", &name),
@@ -63,10 +70,14 @@ fn case(xml: &mut Writer<Vec<u8>>, case: &Case) -> io::Result<()> {
     ]);
     let Some(kind) = problem(case) else { return element.write_empty().map(drop) };
     let inner = |xml: &mut Writer<_>| {
-        let element = xml.create_element(kind).with_attribute(("message", allowed(case.message()).as_str()));
-        element.write_text_content(BytesText::new(&allowed(&case.report))).map(drop)
+        let element = xml.create_element(kind).with_attribute(("message", allowed(&case.message()).as_str()));
+        element.write_text_content(BytesText::new(&allowed(&case.report()))).map(drop)
     };
     element.write_inner_content(inner).map(drop)
+}
+
+fn seconds(time: Duration) -> String {
+    format!("{:.3}", time.as_secs_f64())
 }
 
 /// XML 1.0 cannot represent most control characters, not even escaped.

@@ -2,13 +2,16 @@
 
 mod arguments;
 mod batch;
+mod case;
 mod check;
 mod commands;
 mod config;
 mod dev;
 mod hsms;
 mod junit;
+mod left_out;
 mod record;
+mod search;
 mod sign;
 pub(super) mod startup_failure;
 mod stray;
@@ -63,7 +66,9 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     let console =
         console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref());
     let mut console = console.map_err(text)?;
-    arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
+    if let Some(mode) = arguments.terminal.terminal {
+        console.set_mode(mode);
+    }
     let files =
         ConfigFiles::load(&arguments.config, arguments.all_members.then(|| arguments.session.limits()))?;
     let testbed = match &files {

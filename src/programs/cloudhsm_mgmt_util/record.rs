@@ -8,12 +8,12 @@ use hsmd::faults::FaultSpec;
 
 use super::batch::{self, Ended, Worker};
 use super::hsms::{HsmArguments, Hsms};
-use super::text;
 use super::text_file::TextFile;
+use super::{case, text, verdict};
 use crate::console;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionOptions};
-use crate::transcript::{self, Kind, Playback, SavedText};
+use crate::transcript::{self, Finding, FindingKind, Kind, Playback, SavedText};
 
 /// Run a script of commands and print its session as a transcript, which check can replay
 ///
@@ -64,28 +64,38 @@ impl RecordArguments {
         let file = TextFile::read(if is_piped { Path::new("/dev/stdin") } else { &self.script })?;
         match file.saved.kind() {
             Kind::Script => {}
-            Kind::Transcript => return Err(file.error("a transcript already; `check --update` renews it")),
-            Kind::Other => return Err(file.error("not a script: its first line is no command")),
+            Kind::Transcript => return Err(Finding::from(FindingKind::Transcript).in_file(&file.name)),
+            Kind::Other => return Err(Finding::from(FindingKind::NoScript).in_file(&file.name)),
         }
-        reject_passwords(&self.hsms, &file)?;
+        reject_passwords(&self.hsms, &file)
+            .map_err(|errors| case::lines(&file.name, &errors).trim_end().to_owned())?;
         let hsms = self.hsms.load()?;
-        let mut recorded = Err("interrupted; no transcript was written".to_owned());
+        let name = file.name.clone();
+        let mut recorded = None;
         let keep = |_, ended| {
             if let Ended::Done(done) = ended {
-                recorded = done;
+                recorded = Some(done);
             }
         };
-        let signal =
-            batch::run(1, 1, move |_, worker| self.record(&hsms, &file, worker), keep).map_err(text)?;
-        signal.into_iter().for_each(console::exit_by_signal);
-        let (transcript, report, code) = recorded?;
-        super::print(&transcript);
-        report.lines().for_each(console::report);
-        Ok(code)
+        let signal = batch::run(1, 1, move |_, worker| self.record(&hsms, &file, worker), keep);
+        if let Some(signal) = signal.map_err(text)? {
+            console::exit_by_signal(signal);
+        }
+        let played = recorded
+            .ok_or("interrupted; no transcript was written")?
+            .map_err(|error| error.in_file(&name))?;
+        super::print(&SavedText::read(&played.text).text);
+        let failures =
+            played.failures.iter().map(|it| FindingKind::RecordedFailure(it.reason.clone()).at(it.number));
+        let findings: Vec<Finding> =
+            failures.chain(verdict::unplayed(&played)).chain(played.findings.clone()).collect();
+        for line in case::lines(&name, &findings).lines() {
+            console::report(line);
+        }
+        Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
     }
 
-    /// Returns the transcript, the report on its lines, and the exit code.
-    fn record(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<(String, String, u8), String> {
+    fn record(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, Finding> {
         let clone = self.clone.map(|nodes| format!("clone {nodes}"));
         let directives: Vec<String> =
             clone.into_iter().chain(self.faults.iter().map(ToString::to_string)).collect();
@@ -93,40 +103,43 @@ impl RecordArguments {
         let output = fs::canonicalize("/dev/stdout").ok().filter(|output| output.is_file());
         let destination = output.as_deref().and_then(Path::parent).unwrap_or(file.directory());
         let setup = self.hsms.setup.as_deref();
-        let played =
-            Recording { script: file, setup, directives: &directives, destination }.run(hsms, worker)?;
-        let report = file.describe_failures(played.failures.iter()) + &file.describe(&played.unplayed);
-        let code = if played.unplayed.is_empty() { 0 } else { code::FAILED };
-        Ok((SavedText::read(&played.text).text, report, code))
+        Recording { script: file, setup, directives: &directives, destination }.run(hsms, worker)
     }
 }
 
 /// Fails if the transcript would contain a password of a configured cluster, and warns for a development cluster.
-pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), String> {
+pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), Vec<Finding>> {
     let passwords = transcript::typed_passwords(&script.saved.text);
     if passwords.is_empty() {
         return Ok(());
     }
     let instead = if Tool::of(&script.saved.text) == Tool::Cli { "CLOUDHSM_PIN" } else { "-env NAME" };
     if hsms.is_configured() {
-        let reason = format!("the transcript would contain this password; use {instead}");
-        return Err(script.errors(&passwords, &reason));
+        return Err(passwords
+            .into_iter()
+            .map(|line| FindingKind::WouldRecordPassword(instead).at(line))
+            .collect());
     }
-    console::report(&script.error(&format!("the transcript contains its secrets; {instead} keeps them out")));
+    console::report(&format!(
+        "{}: the transcript contains its secrets; {instead} keeps them out",
+        script.name
+    ));
     Ok(())
 }
 
 impl Recording<'_> {
     /// Plays the script, and returns a transcript that states all that has shaped its output.
-    pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, String> {
-        let text = &self.script.saved.text;
+    pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, Finding> {
+        let script = &self.script.saved.text;
         let mut played = hsms.run_to_save(self.script, worker, |testbed| {
             for directive in self.directives {
-                testbed.run_directive(directive).map_err(|error| format!("{directive}: {error}"))?;
+                let failed =
+                    |error| FindingKind::Directive { directive: directive.clone(), reason: text(error) };
+                testbed.run_directive(directive).map_err(failed)?;
             }
-            transcript::record_script(text, testbed, SessionOptions::default())
+            transcript::record_sessions(script, testbed, SessionOptions::default())
         })?;
-        let mut cluster = hsms.directive(text);
+        let mut cluster = hsms.directive(script);
         played.restate(|line| match Directive::in_line(line) {
             // The options may have added a type.
             Some(Directive::Cluster(..)) => cluster.take().or_else(|| Some(line.to_owned())),
@@ -138,7 +151,10 @@ impl Recording<'_> {
         });
         let setup = self.setup.and_then(|path| self.name_setup(path));
         if self.setup.is_some() && setup.is_none() {
-            console::report(&self.script.error("the set-up is not a file, so `check` needs --setup, too"));
+            console::report(&format!(
+                "{}: the set-up is not a file, so `check` needs --setup, too",
+                self.script.name
+            ));
         }
         let head = [cluster, setup, hsms.arguments.directive()].into_iter().flatten();
         let head = head.chain(self.directives.iter().map(|directive| format!("#! {directive}")));

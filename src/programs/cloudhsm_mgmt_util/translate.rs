@@ -90,7 +90,9 @@ impl TranslateArguments {
 }
 
 fn report_line(scripts: &[TextFile], script: usize, number: usize, reason: &str) {
-    scripts.get(script).into_iter().for_each(|script| console::report(&script.errors(&[number], reason)));
+    if let Some(script) = scripts.get(script) {
+        console::report(&format!("{}:{number}: {reason}", script.name));
+    }
 }
 
 /// Returns the users by ID, except the IDs on which the responding HSMs disagree.

@@ -1,13 +1,11 @@
-//! The verdicts of `check`, their summary and their exit code.
+//! The verdict on a file, which follows from the findings alone.
 
-use std::path::Path;
-use std::time::Duration;
+use crate::transcript::{FailureKind, Finding, FindingKind, Playback, Severity};
 
-use crate::plural::counted;
-use crate::shell::code;
+/// The maximum number of unplayed lines that a report names. After the first, the others are usually its consequence.
+const MAX_UNPLAYED: usize = 10;
 
-/// The verdict on a file.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Passed,
     Updated,
@@ -18,88 +16,125 @@ pub(super) enum Verdict {
     Invalid,
     Interrupted,
     NotRun,
+    /// A Markdown file in a directory is no test.
+    Skipped,
 }
 
-/// One file's result.
-pub(super) struct Case {
-    pub(super) name: String,
-    pub(super) verdict: Verdict,
-    pub(super) time: Duration,
-    /// The reasons for a bad verdict. The first line is the most important one.
-    pub(super) report: String,
+/// What `check` does with a file that differs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    Check,
+    Update,
+    /// An update that also accepts commands which newly fail.
+    AcceptFailures,
 }
 
-/// Each verdict in the order of the summary, with its word.
-const WORDS: [(Verdict, &str); 7] = [
-    (Verdict::Passed, "passed"),
-    (Verdict::Updated, "updated"),
-    (Verdict::Kept, "not updated"),
-    (Verdict::Differs, "differs"),
-    (Verdict::Invalid, "invalid"),
-    (Verdict::Interrupted, "interrupted"),
-    (Verdict::NotRun, "not run"),
-];
-
-impl Case {
-    pub(super) fn new(path: &Path, verdict: Verdict) -> Self {
-        Self { name: path.display().to_string(), verdict, time: Duration::ZERO, report: String::new() }
-    }
-
-    pub(super) fn fail(&mut self, verdict: Verdict, report: &str) {
-        self.verdict = verdict;
-        report.clone_into(&mut self.report);
-    }
-
-    pub(super) fn is_success(&self) -> bool {
-        matches!(self.verdict, Verdict::Passed | Verdict::Updated)
-    }
-
-    /// Returns one line that says what is wrong.
-    pub(super) fn message(&self) -> &str {
-        self.report.lines().next().unwrap_or(self.word())
-    }
-
-    /// Returns the first line number that the report names, in the form `file:7:` or `file: line 7:`.
-    pub(super) fn line(&self) -> Option<usize> {
-        self.report.lines().find_map(|line| {
-            let place = line.strip_prefix(&self.name)?.strip_prefix(':')?;
-            place.strip_prefix(" line ").unwrap_or(place).split_once(':')?.0.parse().ok()
-        })
-    }
-
-    fn word(&self) -> &'static str {
-        WORDS.into_iter().find(|(verdict, _)| *verdict == self.verdict).map_or("", |(_, word)| word)
-    }
-}
-
-/// Names the files that have failed, above a last line such as `2 transcripts passed, 1 differs`. If no file could be
-/// played, the errors have said it all.
-pub(super) fn summary(cases: &[Case]) -> String {
-    if cases.iter().all(|case| case.verdict == Verdict::Invalid) {
-        return String::new();
-    }
-    let name = |case: &Case| {
-        let line = case.line().map(|line| format!(":{line}")).unwrap_or_default();
-        format!("{}: {}{line}\n", case.word(), case.name)
-    };
-    let failed = cases.iter().filter(|case| !case.is_success() && case.verdict != Verdict::NotRun);
-    let mut parts: Vec<String> = Vec::new();
-    for (verdict, word) in WORDS {
-        let count = cases.iter().filter(|case| case.verdict == verdict).count();
-        let word = if verdict == Verdict::Differs && count > 1 { "differ" } else { word };
-        match (count, parts.is_empty()) {
-            (0, _) => {}
-            (_, true) => parts.push(format!("{} {word}", counted(count, "transcript"))),
-            (_, false) => parts.push(format!("{count} {word}")),
+/// Returns all findings of a run.
+pub(super) fn findings(played: &Playback) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for failure in &played.failures {
+        match failure.kind {
+            FailureKind::Regression => {
+                findings.push(FindingKind::Failed(failure.reason.clone()).at(failure.number));
+            }
+            FailureKind::FirstRun => {
+                findings.push(FindingKind::RecordedFailure(failure.reason.clone()).at(failure.number));
+            }
+            FailureKind::Expected => {}
         }
     }
-    format!("{}{}\n", failed.map(name).collect::<String>(), parts.join(", "))
+    findings.extend(unplayed(played));
+    if let Some((number, command)) = played.first_difference() {
+        findings.push(FindingKind::Differs(command).at(number));
+    }
+    findings.extend(played.findings.iter().cloned());
+    if !played.has_run && played.unplayed.is_empty() {
+        findings.push(FindingKind::NoCommand.into());
+    }
+    findings
 }
 
-pub(super) fn exit_code(cases: &[Case]) -> u8 {
-    match cases.iter().all(Case::is_success) {
-        true => 0,
-        false if cases.iter().any(|case| case.verdict == Verdict::Invalid) => code::WRONG,
-        false => code::FAILED,
+/// Returns the first lines that had no effect, and the number of the others.
+pub(super) fn unplayed(played: &Playback) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = played.unplayed.iter().take(MAX_UNPLAYED).map(Finding::from).collect();
+    if played.unplayed.len() > MAX_UNPLAYED {
+        findings.push(FindingKind::MoreUnplayed(played.unplayed.len() - MAX_UNPLAYED).into());
+    }
+    findings
+}
+
+/// Returns the verdict, and the findings that are worth reporting with it, in the order of the file.
+pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Finding>) {
+    let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
+    let has_severity = |severity| has(&|kind| kind.severity() == severity);
+    let needs_consent = mode == Mode::Update
+        && has(&|kind| matches!(kind, FindingKind::Failed(_)))
+        && !has(&|kind| *kind == FindingKind::NoPlaceForFailure);
+    let verdict = if !has_severity(Severity::Failure) && !has_severity(Severity::Difference) {
+        Verdict::Passed
+    } else if mode == Mode::Check {
+        Verdict::Differs
+    } else if needs_consent || has_severity(Severity::Failure) || has_severity(Severity::Refusal) {
+        Verdict::Kept
+    } else {
+        Verdict::Updated
+    };
+    let has_failure = has(&|kind| matches!(kind, FindingKind::Failed(_) | FindingKind::RecordedFailure(_)));
+    findings.retain(|finding| match finding.kind.severity() {
+        Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning => true,
+        Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::Kept | Verdict::Updated),
+        Severity::Explanation => verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failure),
+    });
+    if needs_consent {
+        findings.push(FindingKind::NewlyFails.into());
+    }
+    findings.sort_by_key(|finding| finding.line.unwrap_or(usize::MAX));
+    (verdict, findings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{FindingKind, Mode, Verdict, judge};
+
+    #[test]
+    fn the_verdict_follows_from_the_findings() {
+        let differs = || FindingKind::Differs(String::new()).at(2);
+        let failed = || FindingKind::Failed(String::new()).at(2);
+        let hint = || FindingKind::NotActivated("").at(1);
+        for (findings, verdicts, reported) in [
+            (vec![], [Verdict::Passed; 3], [0; 3]),
+            (vec![hint(), FindingKind::UncomparedOutput.at(9)], [Verdict::Passed; 3], [1; 3]),
+            (vec![differs(), hint()], [Verdict::Differs, Verdict::Updated, Verdict::Updated], [2, 1, 1]),
+            (vec![differs(), failed()], [Verdict::Differs, Verdict::Kept, Verdict::Updated], [2, 3, 2]),
+            (
+                vec![differs(), FindingKind::WouldLose.at(5)],
+                [Verdict::Differs, Verdict::Kept, Verdict::Kept],
+                [1, 2, 2],
+            ),
+            (
+                vec![failed(), FindingKind::NoPlaceForFailure.at(2)],
+                [Verdict::Differs, Verdict::Kept, Verdict::Kept],
+                [1, 2, 2],
+            ),
+            (
+                vec![differs(), FindingKind::NowSucceeds.at(2)],
+                [Verdict::Differs, Verdict::Updated, Verdict::Updated],
+                [1, 2, 2],
+            ),
+            (vec![FindingKind::NoCommand.into()], [Verdict::Differs, Verdict::Kept, Verdict::Kept], [1; 3]),
+        ] {
+            let judged =
+                [Mode::Check, Mode::Update, Mode::AcceptFailures].map(|mode| judge(findings.clone(), mode));
+            assert_eq!(judged.clone().map(|(verdict, _)| verdict), verdicts, "{findings:?}");
+            assert_eq!(judged.map(|(_, findings)| findings.len()), reported, "{findings:?}");
+        }
+    }
+
+    #[test]
+    fn findings_are_in_the_order_of_the_file() {
+        let findings =
+            vec![FindingKind::NoCommand.into(), FindingKind::Stopped.at(34), FindingKind::Stopped.at(2)];
+        let lines: Vec<_> = judge(findings, Mode::Check).1.iter().map(|finding| finding.line).collect();
+        assert_eq!(lines, [Some(2), Some(34), None]);
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 /// Returns a printed line with the addresses of a shown one in place of its HSMs', or `None` if they do not correspond.
 /// An address that is not among `hsms`, such as one in a key's label, stays.
-pub(super) fn readdressed(printed: &str, shown: &str, hsms: &[String]) -> Option<String> {
+pub(in crate::transcript) fn readdressed(printed: &str, shown: &str, hsms: &[String]) -> Option<String> {
     let own = addresses(printed);
     let others = addresses(shown);
     if own.is_empty() || own.len() != others.len() {

@@ -1,10 +1,23 @@
-//! The code blocks and the hidden directives of a Markdown text.
+//! The structure of a Markdown text: its code blocks, its hidden directives, and the steps that stand outside both.
+//!
+//! CommonMark takes the indented body of a MkDocs note or tab for code or for a paragraph. Such a body, and any indented
+//! block that holds a fence, is parsed again without its indentation.
 
 use std::ops::Range;
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
 
+use super::directive::PageDirective;
+use super::stray::{self, Place};
 use crate::testbed::directive;
+use crate::transcript::finding::FindingKind;
+use crate::transcript::line::{LineKind, is_fence};
+
+/// How deep notes may be nested. The limit keeps parsing linear.
+const MAX_DEPTH: usize = 8;
+
+/// The indentation of a note's body, which is also the width of a tab.
+const INDENT: usize = 4;
 
 /// A fenced or indented block, also inside a list or a quotation.
 #[derive(Clone, Debug)]
@@ -16,87 +29,354 @@ pub struct CodeBlock {
     pub text: String,
     /// The index of the block's first line, which may be its fence.
     pub(super) start: usize,
-    /// For each line of the content, its index in the whole text and the length of its margin.
-    pub(super) lines: Vec<(usize, usize)>,
+    /// The lines of the content.
+    pub(super) lines: Vec<Span>,
+    /// Whether the block may hold prose: its fence is not closed, or it is the body of a note.
+    pub(super) is_doubtful: bool,
 }
 
-/// A part of a page that can have an effect.
+/// A line of the whole text, without its margin.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Span {
+    pub(super) index: usize,
+    /// The length of the margin, in bytes.
+    pub(super) margin: usize,
+}
+
+/// A part of a page that matters to `check`. Each has the index of its first line.
 pub(super) enum Element {
     Code(CodeBlock),
-    /// A line that begins with `#!` inside an HTML comment, and its index.
+    /// A line that begins with `#!` inside an HTML comment.
     Directive(usize, String),
+    /// An HTML comment that has `#! cluster` in any spelling.
+    ClusterComment(usize),
+    /// The steps of one paragraph or HTML block, each with its line's index.
+    Strays(usize, Vec<(usize, FindingKind)>),
+    /// A MkDocs note or tab, or an indented block that holds a fence.
+    Container(usize, Vec<Element>),
+}
+
+/// Some lines of the text, which are parsed as a document of their own.
+struct Region<'t> {
+    file: &'t [&'t str],
+    spans: Vec<Span>,
+    text: String,
+    /// The offset of each line in the text.
+    starts: Vec<usize>,
+}
+
+/// What CommonMark finds in a region. The ranges are of the region's lines.
+#[derive(Default)]
+struct Parsed {
+    blocks: Vec<(Range<usize>, CodeBlock)>,
+    html_blocks: Vec<Range<usize>>,
+    /// The offsets of the HTML comments.
+    comments: Vec<Range<usize>>,
+    elements: Vec<Element>,
 }
 
 /// Returns the code blocks of a text whose lines end in line feeds.
 #[must_use]
 pub fn code_blocks(text: &str) -> Vec<CodeBlock> {
-    let code = |element| if let Element::Code(block) = element { Some(block) } else { None };
-    elements(text).into_iter().filter_map(code).collect()
-}
-
-pub(super) fn elements(text: &str) -> Vec<Element> {
-    let source = Source { text, ends: text.match_indices('\n').map(|(at, _)| at).collect() };
-    let mut elements = Vec::new();
-    let mut open: Option<CodeBlock> = None;
-    for (event, range) in Parser::new(text).into_offset_iter() {
-        match (event, &mut open) {
-            (Event::Start(Tag::CodeBlock(kind)), _) => {
-                let info =
-                    if let CodeBlockKind::Fenced(info) = kind { Some(info.into_string()) } else { None };
-                let (start, _) = source.place(range.start);
-                open = Some(CodeBlock { info, text: String::new(), start, lines: Vec::new() });
-            }
-            (Event::Text(content), Some(block)) => {
-                block.text.push_str(&content);
-                // The blanks that remain of a tab in the margin have no place in the text.
-                block.lines.extend(source.lines(range).map(|(at, _)| source.place(at)));
-                block.lines.dedup_by_key(|(index, _)| *index);
-            }
-            (Event::End(TagEnd::CodeBlock), _) => elements.extend(open.take().map(Element::Code)),
-            (Event::Start(Tag::HtmlBlock) | Event::InlineHtml(_), _) => {
-                elements.extend(source.directives(range));
-            }
-            _ => {}
+    let mut blocks = Vec::new();
+    let mut rest = elements(&text.lines().collect::<Vec<_>>());
+    while let Some(element) = rest.pop() {
+        match element {
+            Element::Code(block) => blocks.push(block),
+            Element::Container(_, inner) => rest.extend(inner),
+            Element::Directive(..) | Element::ClusterComment(_) | Element::Strays(..) => {}
         }
     }
+    blocks.reverse();
+    blocks
+}
+
+/// Returns the elements of a page in their order.
+pub(super) fn elements(file: &[&str]) -> Vec<Element> {
+    let front_matter = front_matter(file);
+    let in_front_matter = file.iter().take(front_matter).enumerate();
+    let strays: Vec<_> =
+        in_front_matter.filter_map(|(at, line)| Some((at, stray::find(line, Place::Yaml)?))).collect();
+    let mut elements = Vec::from_iter((!strays.is_empty()).then_some(Element::Strays(0, strays)));
+    let spans = (front_matter..file.len()).map(|index| Span { index, margin: 0 });
+    elements.extend(Region::new(file, spans.collect()).elements(0));
     elements
 }
 
-struct Source<'t> {
-    text: &'t str,
-    /// The offset of each line feed.
-    ends: Vec<usize>,
+/// Returns the number of lines of YAML at the top. Two rules with text between them are not that.
+fn front_matter(file: &[&str]) -> usize {
+    let ["---", first, rest @ ..] = file else { return 0 };
+    let Some(length) = rest.iter().position(|line| matches!(line.trim_end(), "---" | "...")) else {
+        return 0;
+    };
+    let is_markdown = |line: &&str| is_fence(line) || line.contains("<!--");
+    if first.contains(':') && !rest.iter().take(length).any(is_markdown) { length + 3 } else { 0 }
 }
 
-impl Source<'_> {
-    /// Returns the index of an offset's line, and the offset within that line.
-    fn place(&self, offset: usize) -> (usize, usize) {
-        let index = self.ends.partition_point(|end| *end < offset);
-        let start = index.checked_sub(1).and_then(|above| self.ends.get(above)).map_or(0, |end| end + 1);
-        (index, offset - start)
+impl Element {
+    pub(super) fn start(&self) -> usize {
+        match self {
+            Self::Code(block) => block.start,
+            Self::Directive(start, _) | Self::ClusterComment(start) => *start,
+            Self::Strays(start, _) | Self::Container(start, _) => *start,
+        }
+    }
+}
+
+impl<'t> Region<'t> {
+    fn new(file: &'t [&'t str], spans: Vec<Span>) -> Self {
+        let mut text = String::new();
+        let mut starts = Vec::with_capacity(spans.len());
+        for span in &spans {
+            starts.push(text.len());
+            text.extend([
+                file.get(span.index).and_then(|line| line.get(span.margin..)).unwrap_or_default(),
+                "\n",
+            ]);
+        }
+        Self { file, spans, text, starts }
     }
 
-    /// Returns the lines of a range, each with its offset.
-    fn lines(&self, range: Range<usize>) -> impl Iterator<Item = (usize, &str)> {
+    fn elements(self, depth: usize) -> Vec<Element> {
+        let may_nest = depth < MAX_DEPTH;
+        let mut elements = Vec::new();
+        let mut outer = self.spans.clone();
+        let mut doubtful = Vec::new();
+        for (header, body) in if may_nest { self.notes() } else { Vec::new() } {
+            if self.is_indented_session(body.clone()) {
+                doubtful.push(body);
+                continue;
+            }
+            let spans = body.clone().filter_map(|at| self.dedented(at, width(self.line(header)) + INDENT));
+            let inner = Region::new(self.file, spans.collect()).elements(depth + 1);
+            elements.push(Element::Container(self.index(header), inner));
+            for span in outer.get_mut(body).unwrap_or_default() {
+                span.margin = self.file.get(span.index).map_or(0, |line| line.len());
+            }
+        }
+        let outer = Region::new(self.file, outer);
+        let mut parsed = outer.parse();
+        elements.extend(outer.strays(&parsed));
+        elements.append(&mut parsed.elements);
+        for (lines, mut block) in parsed.blocks {
+            if may_nest
+                && block.info.is_none()
+                && block.text.lines().filter(|line| is_fence(line)).count() > 1
+            {
+                elements.push(Element::Container(
+                    block.start,
+                    Region::new(self.file, block.lines).elements(depth + 1),
+                ));
+            } else {
+                block.is_doubtful =
+                    block.is_doubtful || doubtful.iter().any(|body| body.contains(&lines.start));
+                elements.push(Element::Code(block));
+            }
+        }
+        elements.sort_by_key(Element::start);
+        elements
+    }
+
+    /// Returns the line of each outermost note's or tab's header, with the lines of its body.
+    fn notes(&self) -> Vec<(usize, Range<usize>)> {
+        let headers: Vec<usize> = (0..self.spans.len()).filter(|at| is_header(self.line(*at))).collect();
+        if headers.is_empty() {
+            return Vec::new();
+        }
+        let parsed = self.parse();
+        let is_code = parsed.code_lines(self.spans.len());
+        let mut notes: Vec<(usize, Range<usize>)> = Vec::new();
+        for header in headers {
+            let is_nested = notes.last().is_some_and(|(_, body)| body.contains(&header));
+            let offset = self.starts.get(header).copied().unwrap_or_default();
+            let comment = parsed.comments.get(parsed.comments.partition_point(|it| it.end <= offset));
+            if is_nested
+                || is_code.get(header) == Some(&true)
+                || comment.is_some_and(|it| it.contains(&offset))
+            {
+                continue;
+            }
+            let indentation = width(self.line(header)) + INDENT;
+            let is_body =
+                |at: &usize| self.line(*at).trim().is_empty() || width(self.line(*at)) >= indentation;
+            let length = (header + 1..self.spans.len()).take_while(is_body).count();
+            notes.push((header, header + 1..header + 1 + length));
+        }
+        notes
+    }
+
+    /// Returns whether a note's body is a session without a fence. CommonMark shows that as code, so it runs.
+    fn is_indented_session(&self, body: Range<usize>) -> bool {
+        let mut lines = body.clone().map(|at| self.line(at).trim_start());
+        lines.next() == Some("")
+            && lines.find(|line| !line.is_empty()).is_some_and(|first| LineKind::of(first).is_step())
+            && !body.into_iter().any(|at| is_fence(self.line(at)))
+    }
+
+    fn parse(&self) -> Parsed {
+        let mut parsed = Parsed::default();
+        let mut open: Option<CodeBlock> = None;
+        for (event, range) in Parser::new(&self.text).into_offset_iter() {
+            let lines = self.line_of(range.start)..self.line_of(range.end.saturating_sub(1)) + 1;
+            match (event, &mut open) {
+                (Event::Start(Tag::CodeBlock(kind)), _) => {
+                    let info =
+                        if let CodeBlockKind::Fenced(info) = kind { Some(info.into_string()) } else { None };
+                    let start = self.index(lines.start);
+                    open = Some(CodeBlock {
+                        info,
+                        text: String::new(),
+                        start,
+                        lines: Vec::new(),
+                        is_doubtful: false,
+                    });
+                }
+                (Event::Text(content), Some(block)) => {
+                    block.text.push_str(&content);
+                    // The blanks that remain of a tab in the margin have no place in the text.
+                    for (offset, _) in self.pieces(range) {
+                        let span = self.span_at(offset);
+                        if block.lines.last().is_none_or(|last| last.index != span.index) {
+                            block.lines.push(span);
+                        }
+                    }
+                }
+                (Event::End(TagEnd::CodeBlock), Some(block)) => {
+                    let is_closed =
+                        block.lines.last().is_none_or(|last| last.index < self.index(lines.end - 1));
+                    block.is_doubtful = block.info.is_some() && !is_closed;
+                    parsed.blocks.extend(open.take().map(|block| (lines, block)));
+                }
+                (Event::Start(Tag::HtmlBlock), _) => {
+                    parsed.html_blocks.push(lines);
+                    self.read_comments(range, &mut parsed);
+                }
+                (Event::InlineHtml(_), _) => self.read_comments(range, &mut parsed),
+                _ => {}
+            }
+        }
+        parsed
+    }
+
+    fn read_comments(&self, html: Range<usize>, parsed: &mut Parsed) {
+        let mut offset = html.start;
+        while let Some(found) = self.text.get(offset..html.end).and_then(|rest| rest.find("<!--")) {
+            let start = offset + found + "<!--".len();
+            let length = self.text.get(start..html.end).and_then(|rest| rest.find("-->"));
+            offset = length.map_or(html.end, |length| start + length);
+            // A comment whose end was forgotten must not hide the steps below it.
+            if length.is_some() {
+                parsed.comments.push(start - "<!--".len()..offset + "-->".len());
+            }
+            for (at, line) in self.pieces(start..offset) {
+                let index = self.span_at(at).index;
+                if line
+                    .split("#!")
+                    .skip(1)
+                    .any(|rest| rest.trim_start().to_lowercase().starts_with("cluster"))
+                {
+                    parsed.elements.push(Element::ClusterComment(index));
+                }
+                let line = line.trim_start_matches([' ', '\t', '>']).trim_end();
+                if directive(line).is_some() || PageDirective::parse(line).is_some() {
+                    parsed.elements.push(Element::Directive(index, line.to_owned()));
+                }
+            }
+        }
+    }
+
+    /// Returns the steps outside code and comments, grouped by paragraph or HTML block.
+    fn strays(&self, parsed: &Parsed) -> Vec<Element> {
+        let mut visible = String::with_capacity(self.text.len());
+        let mut offset = 0;
+        for comment in &parsed.comments {
+            visible.push_str(self.text.get(offset..comment.start).unwrap_or_default());
+            visible.extend(self.text.get(comment.clone()).unwrap_or_default().matches('\n'));
+            offset = comment.end;
+        }
+        visible.push_str(self.text.get(offset..).unwrap_or_default());
+        let is_code = parsed.code_lines(self.spans.len());
+        let mut html_blocks = parsed.html_blocks.iter().peekable();
+        let mut groups: Vec<Vec<(usize, FindingKind)>> = vec![Vec::new()];
+        for ((at, line), is_code) in visible.split('\n').enumerate().zip(is_code) {
+            while html_blocks.next_if(|block| block.end <= at).is_some() {}
+            let is_html = html_blocks.peek().is_some_and(|block| block.contains(&at));
+            let Some(group) = groups.last_mut() else { break };
+            if !is_code {
+                group.extend(stray::in_prose(line).map(|error| (self.index(at), error)));
+            }
+            let is_blank = line.trim_matches([' ', '\t', '>']).is_empty();
+            let is_end =
+                is_code || line.contains("</pre>") || self.line(at).contains("#!") || is_blank && !is_html;
+            if is_end && !group.is_empty() {
+                groups.push(Vec::new());
+            }
+        }
+        groups.into_iter().filter_map(|group| Some(Element::Strays(group.first()?.0, group))).collect()
+    }
+
+    /// Returns a line without up to this many columns of its indentation.
+    fn dedented(&self, at: usize, columns: usize) -> Option<Span> {
+        let line = self.line(at);
+        let is_margin =
+            |end: &usize| line.get(..*end).is_some_and(|it| it.trim().is_empty() && width(it) <= columns);
+        let length = (1..=line.len()).take_while(is_margin).count();
+        self.spans.get(at).map(|span| Span { margin: span.margin + length, ..*span })
+    }
+
+    fn line(&self, at: usize) -> &str {
+        let line = self.spans.get(at).and_then(|span| self.file.get(span.index)?.get(span.margin..));
+        line.unwrap_or_default()
+    }
+
+    /// Returns the index in the whole text of one of the region's lines.
+    fn index(&self, at: usize) -> usize {
+        self.spans.get(at).map_or(0, |span| span.index)
+    }
+
+    fn line_of(&self, offset: usize) -> usize {
+        self.starts.partition_point(|start| *start <= offset).saturating_sub(1)
+    }
+
+    /// Returns the rest of a line from this offset on.
+    fn span_at(&self, offset: usize) -> Span {
+        let at = self.line_of(offset);
+        let margin = self
+            .spans
+            .get(at)
+            .zip(self.starts.get(at))
+            .map_or(0, |(span, start)| span.margin + offset - start);
+        Span { index: self.index(at), margin }
+    }
+
+    /// Returns the lines of a range of the text, each with its offset.
+    fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = (usize, &str)> {
         let lines = self.text.get(range.clone()).unwrap_or_default().split_inclusive('\n');
         lines.scan(range.start, |at, line| Some((std::mem::replace(at, *at + line.len()), line)))
     }
+}
 
-    fn directives(&self, html: Range<usize>) -> Vec<Element> {
-        let mut found = Vec::new();
-        let mut is_comment = false;
-        for (at, line) in self.lines(html) {
-            for (number, piece) in line.split("<!--").enumerate() {
-                is_comment |= number > 0;
-                let (inside, is_closed) =
-                    piece.split_once("-->").map_or((piece, false), |(it, _)| (it, true));
-                let inside = inside.trim_start_matches([' ', '\t', '>']).trim_end();
-                if is_comment && (directive(inside).is_some() || inside == "#!skip") {
-                    found.push(Element::Directive(self.place(at).0, inside.to_owned()));
-                }
-                is_comment &= !is_closed;
-            }
+impl Parsed {
+    /// Returns for each line whether it belongs to a code block.
+    fn code_lines(&self, count: usize) -> Vec<bool> {
+        let mut is_code = vec![false; count];
+        for (lines, _) in &self.blocks {
+            is_code.get_mut(lines.clone()).unwrap_or_default().fill(true);
         }
-        found
+        is_code
     }
+}
+
+/// Returns whether a line begins a note, such as `!!! warning` or `???+ tip`, or a tab, such as `=== "Linux"`.
+fn is_header(line: &str) -> bool {
+    let line = line.trim_start();
+    let title = |mark: &str| line.strip_prefix(mark).map(|rest| rest.trim_start_matches(['+', '!', ' ']));
+    title("!!!").or(title("???")).is_some_and(|title| title.starts_with(char::is_alphabetic))
+        || title("===").is_some_and(|title| title.starts_with('"'))
+}
+
+/// Returns the width of a line's indentation.
+fn width(line: &str) -> usize {
+    let indentation = line.chars().take_while(|it| matches!(it, ' ' | '\t'));
+    indentation.fold(0, |column, it| if it == '\t' { (column / INDENT + 1) * INDENT } else { column + 1 })
 }

@@ -1,186 +1,319 @@
-//! Abridges a command's output as the page does, so that it can be compared like a transcript's.
+//! Compares a command's output with the excerpt that a page shows of it.
 
-use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 
-use super::addresses::readdressed;
-use crate::transcript::compare::as_saved;
-use crate::transcript::journal::{Entry, Log};
-use crate::transcript::line::answer;
+use super::align::align;
+use super::variation::Variations;
+use crate::outcome::Unstable;
+use crate::transcript::banner::OBSOLETE_FLAG;
+use crate::transcript::compare::{Change, Comparison, new_text, unchanged};
+use crate::transcript::line::{is_ellipsis, is_open_confirmation};
 use crate::transcript::part::{Part, Strictness, expected_parts, printed_parts};
 use crate::transcript::pattern::Bindings;
-use crate::transcript::saved_outcome::shows_failure;
 
-/// How far from its own position a printed line looks for its shown form. The limit keeps the search linear.
-const NEARBY: usize = 25;
+/// The words by which the console reports that one server has done its part.
+const SUCCESS: &str = " success on server ";
+
+/// The lines that a page shows of some output.
+pub(in crate::transcript) struct Excerpt<'a> {
+    pub(in crate::transcript) expected: &'a str,
+    /// The names and addresses of the HSMs.
+    pub(in crate::transcript) hsms: &'a [String],
+    pub(in crate::transcript) omissions: Omissions,
+}
+
+/// What an excerpt may leave out, besides blank lines and the caution banner.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::transcript) enum Omissions {
+    /// Nothing, because the command has failed and the page has to show that.
+    None,
+    /// The lines for which an ellipsis stands.
+    Marked,
+    /// Those, and the beginning, as of a tool's banner.
+    Beginning,
+    /// Those, and all lines about the servers on which the command has succeeded.
+    SuccessLines,
+}
+
+/// A line of an excerpt that is compared.
+struct Shown<'a> {
+    part: &'a Part<'a>,
+    is_ellipsis: bool,
+    /// What an update does.
+    is_removed: bool,
+    added_below: Vec<usize>,
+    /// Whether it is unknown which printed line this one meant.
+    is_unmatched: bool,
+}
+
+/// The lines of an excerpt, and the printed ones.
+struct Alignment<'a> {
+    /// The first line is no line of the page. It stands for the beginning of the output.
+    shown: Vec<Shown<'a>>,
+    printed: Vec<&'a Part<'a>>,
+    variations: &'a Variations<'a>,
+    /// The indices from the first ellipsis to the last one. The lines between them have no fixed place.
+    floating: Range<usize>,
+}
 
 /// Returns the printed text as a page with this expectation should show it. The result is `expected` if they agree.
 #[must_use]
 pub fn as_shown(expected: &str, printed: &str) -> String {
-    as_saved(expected, &Abridger::default().abridged(expected, printed))
+    let excerpt = Excerpt { expected, hsms: &[], omissions: Omissions::Marked };
+    new_text(&excerpt.changes(printed, &[], &mut Comparison::new(expected, Strictness::AsSaved)).0)
 }
 
-/// Abridges all output of a run, except that of commands whose failure the page does not show. Returns the line numbers of
-/// those commands.
-pub(super) fn abridge(log: &mut Log, hsms: Vec<String>) -> HashSet<usize> {
-    let unexpected = unexpected_failures(log);
-    let mut abridger = Abridger { hsms, ..Abridger::default() };
-    for entry in &mut log.entries {
-        let Entry::Output { expected, printed, command, .. } = entry else { continue };
-        if command.is_some_and(|command| unexpected.contains(&command)) {
-            let parts = printed_parts(printed, Strictness::AsSaved);
-            *printed = abridger.rendered(&without_unshown_banner(parts, &[]), &shown_parts(expected));
-        } else if expected.trim().is_empty() && (command.is_some() || !log.checks_startup) {
-            printed.clear();
-        } else {
-            *printed = abridger.abridged(expected, printed);
-        }
-    }
-    unexpected.into_iter().filter_map(|index| Some(log.commands.get(index)?.number)).collect()
-}
-
-/// Returns the indices of the failed commands that the page presents as if they had succeeded.
-fn unexpected_failures(log: &Log) -> HashSet<usize> {
-    // For each command: whether a line or an answer shows a failure, and whether its last output is shown in full.
-    let mut evidence: HashMap<usize, (bool, bool)> = HashMap::new();
-    let mut current = None;
-    for entry in &log.entries {
-        match entry {
-            Entry::Output { expected, printed, command: Some(command), .. } => {
-                current = Some(*command);
-                let (is_named, is_whole) = evidence.entry(*command).or_default();
-                *is_named |= shows_failure(expected);
-                if !printed.trim().is_empty() {
-                    *is_whole = !expected.trim().is_empty() && !expected.lines().any(is_ellipsis);
-                }
-            }
-            Entry::Kept(line) if is_refusal(line) => {
-                current.into_iter().for_each(|command| evidence.entry(command).or_default().0 = true);
-            }
-            Entry::Output { .. } | Entry::Kept(_) => {}
-        }
-    }
-    let is_shown =
-        |index: &usize| evidence.get(index).is_some_and(|(is_named, is_whole)| *is_named || *is_whole);
-    let failed = log.commands.iter().enumerate().filter(|(_, command)| !command.result.outcome.is_success());
-    failed.map(|(index, _)| index).filter(|index| !is_shown(index)).collect()
-}
-
-/// Returns whether a line declines a confirmation, or gives up on a server.
-fn is_refusal(line: &str) -> bool {
-    answer(line).is_some_and(|(prompt, typed)| {
-        (prompt.ends_with("(y/n)?") || prompt.starts_with("Retry"))
-            && !typed.trim_start().starts_with(['y', 'Y', 'r', 'R'])
-    })
-}
-
-fn is_ellipsis(line: &str) -> bool {
-    matches!(line.trim(), "…" | "...")
-}
-
-/// Returns the lines of a page that are compared.
-fn shown_parts(expected: &str) -> Vec<Part<'_>> {
-    let mut parts = expected_parts(expected, Strictness::AsSaved);
-    parts.retain(|part| !part.is_optional() && !part.is_notice());
-    parts
-}
-
-fn without_unshown_banner<'t>(mut printed: Vec<Part<'t>>, shown: &[Part<'_>]) -> Vec<Part<'t>> {
-    let has_banner = shown.iter().any(Part::is_banner);
-    printed.retain(|part| has_banner || !part.is_banner());
-    printed
-}
-
-#[derive(Default)]
-struct Abridger {
-    /// The names and addresses of the HSMs.
-    hsms: Vec<String>,
-    /// The values of the page's names so far. They select the right one of similar lines.
-    bindings: Bindings,
-}
-
-impl Abridger {
-    /// Returns the printed lines that correspond to the shown ones, with the page's ellipses between them.
-    fn abridged(&mut self, expected: &str, printed: &str) -> String {
-        let shown = shown_parts(expected);
-        let mut printed = without_unshown_banner(printed_parts(printed, Strictness::AsSaved), &shown);
-        if !shown.iter().any(|part| is_ellipsis(part.text)) {
-            let text = self.rendered(&printed, &shown);
-            printed.retain(|part| !part.is_optional());
-            self.fit(&shown, &printed);
-            return text;
-        }
-        printed.retain(|part| !part.is_optional());
-        let mut rest = printed.as_slice();
-        let mut text = String::new();
-        for (number, piece) in shown.split_inclusive(|part| is_ellipsis(part.text)).enumerate() {
-            let ellipsis = piece.last().filter(|last| is_ellipsis(last.text));
-            let run = piece.get(..piece.len() - usize::from(ellipsis.is_some())).unwrap_or_default();
-            let last = rest.len().saturating_sub(run.len());
-            let starts = match (number, ellipsis) {
-                (0, _) => 0..=0,
-                (_, None) => last..=last,
-                (_, Some(_)) => 0..=last,
-            };
-            let from = |start: usize| rest.get(start..).unwrap_or_default();
-            let fitting = starts.clone().find(|start| self.fit(run, from(*start)));
-            // If no lines match, the most similar ones make the shortest diff.
-            let start = fitting.or_else(|| starts.rev().max_by_key(|start| similarity(run, from(*start))));
-            let from = from(start.unwrap_or_default());
-            let (taken, after) = from.split_at(run.len().min(from.len()));
-            text.extend([self.rendered(taken, run).as_str(), ellipsis.map_or("", |part| part.text)]);
-            rest = after;
-        }
-        text
-    }
-
-    /// Returns whether the printed lines begin with the shown ones, and binds their names if so.
-    fn fit(&mut self, shown: &[Part<'_>], printed: &[Part<'_>]) -> bool {
-        let hsms = &self.hsms;
-        let all_match = |bindings: &mut Bindings| {
-            let mut pairs = shown.iter().zip(printed);
-            pairs.all(|(shown, printed)| matching(shown, printed, hsms, bindings).is_some())
-        };
-        shown.len() <= printed.len() && self.bindings.attempt(all_match)
-    }
-
-    /// Returns the printed lines, each with the addresses of the shown line that it matches.
-    fn rendered(&self, printed: &[Part<'_>], shown: &[Part<'_>]) -> String {
-        let mut position = 0_usize;
-        let render = |part: &Part<'_>| {
-            let nearby = shown.iter().skip(position.saturating_sub(NEARBY)).take(2 * NEARBY);
-            let mut candidates = shown.get(position).into_iter().chain(nearby);
-            position += usize::from(!part.is_optional());
-            let found =
-                candidates.find_map(|shown| matching(shown, part, &self.hsms, &mut Bindings::default()));
-            found.unwrap_or_else(|| part.text.to_owned())
-        };
-        printed.iter().map(render).collect()
-    }
-}
-
-/// Returns the printed line, with the shown one's addresses if necessary, or `None` if the two differ in more.
-fn matching(
-    shown: &Part<'_>,
-    printed: &Part<'_>,
-    hsms: &[String],
-    bindings: &mut Bindings,
-) -> Option<String> {
-    if shown.matches(printed, bindings) {
-        return Some(printed.text.to_owned());
-    }
-    let line = readdressed(printed.text, shown.text, hsms)?;
-    let is_match = printed_parts(&line, Strictness::AsSaved).iter().all(|part| shown.matches(part, bindings));
-    is_match.then_some(line)
-}
-
-/// Counts the characters that corresponding lines share at their beginnings and ends.
-fn similarity(shown: &[Part<'_>], printed: &[Part<'_>]) -> usize {
-    let shared = |(shown, printed): (&Part<'_>, &Part<'_>)| {
-        let is_same = |(one, other): &(u8, u8)| one == other;
-        shown.key.bytes().zip(printed.key.bytes()).take_while(is_same).count()
-            + shown.key.bytes().rev().zip(printed.key.bytes().rev()).take_while(is_same).count()
+/// Returns whether a page shows as many lines of a banner as the tool has printed.
+pub(in crate::transcript) fn is_whole_banner(expected: &str, printed: &str) -> bool {
+    let count = |text: &str| {
+        text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with(OBSOLETE_FLAG)).count()
     };
-    shown.iter().zip(printed).map(shared).sum()
+    count(printed) > 0 && count(expected) >= count(printed) && !expected.lines().any(is_ellipsis)
+}
+
+impl Excerpt<'_> {
+    /// Returns what must change so that the excerpt is true, and the indices of the lines that cannot be corrected.
+    pub(in crate::transcript) fn changes(
+        &self,
+        printed: &str,
+        unstable: &[Unstable],
+        comparison: &mut Comparison,
+    ) -> (Vec<Change>, Vec<usize>) {
+        let expected = expected_parts(self.expected, Strictness::AsSaved);
+        let variations = Variations::new(self.hsms, self.expected, printed);
+        let start = Part { text: "", key: "".into() };
+        let fits = |printed: &str, comparison: &mut Comparison| {
+            let parts = printed_parts(printed, Strictness::AsSaved);
+            let mut alignment = self.alignment(&start, &expected, &parts, &variations);
+            comparison.matches(&expected, printed)
+                || alignment.fits(&mut comparison.bindings)
+                || self.omit_success_lines(&mut alignment) && alignment.fits(&mut comparison.bindings)
+        };
+        if fits(printed, comparison) {
+            return (unchanged(self.expected), Vec::new());
+        }
+        let printed = comparison.as_worded(self.expected, printed, unstable);
+        if fits(&printed, comparison) {
+            return (unchanged(self.expected), Vec::new());
+        }
+        let parts = printed_parts(&printed, Strictness::AsSaved);
+        let mut alignment = self.alignment(&start, &expected, &parts, &variations);
+        self.omit_success_lines(&mut alignment);
+        if !alignment.correct(&mut comparison.bindings) {
+            if alignment.floating.is_empty() {
+                return (comparison.align(&expected, &printed), Vec::new());
+            }
+            alignment.give_up();
+        }
+        alignment.into_changes(&expected, &parts, comparison)
+    }
+
+    fn alignment<'a>(
+        &self,
+        start: &'a Part<'a>,
+        expected: &'a [Part<'a>],
+        printed: &'a [Part<'a>],
+        variations: &'a Variations<'a>,
+    ) -> Alignment<'a> {
+        let line = |part, is_ellipsis| Shown {
+            part,
+            is_ellipsis,
+            is_removed: false,
+            added_below: Vec::new(),
+            is_unmatched: false,
+        };
+        let compared = expected.iter().filter(|part| is_compared(part));
+        // A tool that fails at startup, although the page shows no banner, has its whole banner added.
+        let has_open_start = self.omissions == Omissions::Beginning && compared.clone().next().is_some();
+        let mut shown = vec![line(start, has_open_start)];
+        shown.extend(
+            compared.map(|part| line(part, self.omissions != Omissions::None && is_ellipsis(part.text))),
+        );
+        let has_caution = expected.iter().any(Part::is_banner);
+        let printed = printed.iter().filter(|part| !part.is_optional() && (has_caution || !part.is_banner()));
+        let first = shown.iter().position(|line| line.is_ellipsis).unwrap_or_default();
+        let end = shown.iter().rposition(|line| line.is_ellipsis).map_or(0, |last| last + 1);
+        Alignment { shown, printed: printed.collect(), variations, floating: first..end }
+    }
+
+    /// Drops the printed success lines if the excerpt has nothing like them. Returns whether it has done so.
+    fn omit_success_lines(&self, alignment: &mut Alignment<'_>) -> bool {
+        let Alignment { shown, printed, variations, .. } = alignment;
+        let is_success = |part: &Part<'_>| part.key.contains(SUCCESS);
+        let is_shown = |part: &&Part<'_>| {
+            is_success(part)
+                && shown.iter().any(|it| is_success(it.part) || variations.is_near(it.part, part))
+        };
+        if self.omissions != Omissions::SuccessLines || printed.iter().any(is_shown) {
+            return false;
+        }
+        printed.retain(|part| !is_success(part));
+        true
+    }
+}
+
+fn is_compared(part: &Part<'_>) -> bool {
+    !part.is_optional() && !part.is_notice() && !is_open_confirmation(part.text)
+}
+
+impl Alignment<'_> {
+    /// Returns whether the excerpt is true, and binds its names if so. Each run of lines is taken at its first place.
+    fn fits(&self, bindings: &mut Bindings) -> bool {
+        let has_open_start = self.shown.first().is_some_and(|start| start.is_ellipsis);
+        let shown = self.shown.get(usize::from(!has_open_start)..).unwrap_or_default();
+        let runs: Vec<&[Shown<'_>]> = shown.split(|line| line.is_ellipsis).collect();
+        bindings.attempt(|bindings| {
+            let mut rest = self.printed.as_slice();
+            for (index, run) in runs.iter().enumerate() {
+                let Some(slack) = rest.len().checked_sub(run.len()) else { return false };
+                let first = if index + 1 == runs.len() { slack } else { 0 };
+                let last = if index == 0 { 0 } else { slack };
+                let begins_at = |start: &usize| {
+                    let mut pairs = run.iter().zip(rest.get(*start..).unwrap_or_default());
+                    bindings.attempt(|it| {
+                        pairs.all(|(shown, printed)| self.variations.fit(shown.part, printed, it).is_some())
+                    })
+                };
+                let Some(start) = (first..=last).find(begins_at) else { return false };
+                rest = rest.get(start + run.len()..).unwrap_or_default();
+            }
+            true
+        })
+    }
+
+    /// Decides which lines an update removes and adds. Returns `false` if there are too many to align.
+    fn correct(&mut self, bindings: &mut Bindings) -> bool {
+        let is_ellipsis: Vec<bool> = self.shown.iter().map(|line| line.is_ellipsis).collect();
+        let fit = |shown: usize, printed: usize, bindings: &mut Bindings| {
+            self.variations.fit(self.shown.get(shown)?.part, self.printed.get(printed)?, bindings)
+        };
+        let pairs = align(&is_ellipsis, self.printed.len(), |shown, printed| {
+            bindings.probe(|it| fit(shown, printed, it))
+        });
+        let Some(mut pairs) = pairs else { return false };
+        // Each pair was tried alone. Together, they may give two values to one name.
+        pairs.retain(|(shown, printed)| fit(*shown, *printed, bindings).is_some());
+        pairs.push((self.shown.len(), self.printed.len()));
+        let mut start = (0, 0);
+        for (shown, printed) in pairs {
+            self.correct_gap(start.0..shown, start.1..printed);
+            start = (shown + 1, printed + 1);
+        }
+        true
+    }
+
+    /// Corrects the lines between two pairs.
+    fn correct_gap(&mut self, shown: Range<usize>, mut printed: Range<usize>) {
+        let is_ellipsis = |at: &usize| self.shown.get(*at).is_some_and(|line| line.is_ellipsis);
+        let stale: Vec<usize> = shown.clone().filter(|at| *at > 0 && !is_ellipsis(at)).collect();
+        if !shown.clone().any(|at| is_ellipsis(&at)) {
+            for at in stale {
+                self.replace(at, None);
+            }
+            if let Some(above) = self.shown.get_mut(shown.end.saturating_sub(1)) {
+                above.added_below.extend(printed);
+            }
+            return;
+        }
+        // Lines above the first ellipsis and below the last one have fixed places.
+        let Range { start: first, end } = self.floating;
+        for at in stale.iter().copied().filter(|at| *at < first) {
+            self.replace(at, printed.next());
+        }
+        for at in stale.iter().copied().rev().filter(|at| *at >= end) {
+            self.replace(at, printed.next_back());
+        }
+        for at in stale.into_iter().filter(|at| (first..end).contains(at)) {
+            let successor = self.successor(at, printed.clone());
+            self.replace(at, successor);
+            match (successor, self.shown.get_mut(at)) {
+                (Some(successor), _) => printed.start = successor + 1,
+                (None, Some(line)) => line.is_unmatched = true,
+                (None, None) => {}
+            }
+        }
+    }
+
+    /// Returns the one line that differs from a shown line in a single word. Equal lines count as one.
+    fn successor(&self, shown: usize, printed: Range<usize>) -> Option<usize> {
+        let shown = self.shown.get(shown)?.part;
+        let lines = printed.filter_map(|at| Some((at, *self.printed.get(at)?)));
+        let mut near = lines.filter(|(_, printed)| self.variations.is_near(shown, printed));
+        let (at, first) = near.next()?;
+        near.all(|(_, other)| other.key == first.key).then_some(at)
+    }
+
+    fn replace(&mut self, shown: usize, printed: Option<usize>) {
+        if let Some(line) = self.shown.get_mut(shown) {
+            line.is_removed = true;
+            line.added_below.extend(printed);
+        }
+    }
+
+    /// Marks all lines as differing, and leaves their correction to the author.
+    fn give_up(&mut self) {
+        for line in self.shown.iter_mut().skip(1).filter(|line| !line.is_ellipsis) {
+            line.is_removed = true;
+            line.is_unmatched = true;
+        }
+    }
+
+    fn into_changes(
+        self,
+        expected: &[Part<'_>],
+        printed: &[Part<'_>],
+        comparison: &Comparison,
+    ) -> (Vec<Change>, Vec<usize>) {
+        let additions = |line: &Shown<'_>| {
+            let parts = line.added_below.iter().filter_map(|at| self.printed.get(*at));
+            with_blank_lines(parts.copied(), printed).into_iter().map(|part| comparison.addition(part))
+        };
+        let mut shown = self.shown.iter();
+        let mut changes: Vec<Change> = Vec::new();
+        // Lines at the beginning go right above the first shown line, if there is one.
+        let mut leading: Vec<Change> = shown.next().into_iter().flat_map(additions).collect();
+        if self.shown.len() == 1 {
+            changes.append(&mut leading);
+        }
+        let mut unmatched = Vec::new();
+        let mut index = 0;
+        for part in expected {
+            let line = if is_compared(part) { shown.next() } else { None };
+            if let Some(line) = line {
+                changes.append(&mut leading);
+                let text = part.text.to_owned();
+                changes.push(if line.is_removed { Change::Removed(text) } else { Change::Same(text) });
+                changes.extend(additions(line));
+                if line.is_unmatched {
+                    unmatched.push(index);
+                }
+            } else {
+                changes.push(Change::Same(part.text.to_owned()));
+            }
+            index += part.text.lines().count();
+        }
+        (changes, unmatched)
+    }
+}
+
+/// Returns some of the printed parts, in their order, with the blank lines between the first and the last.
+fn with_blank_lines<'a>(
+    parts: impl Iterator<Item = &'a Part<'a>>,
+    printed: &'a [Part<'a>],
+) -> Vec<&'a Part<'a>> {
+    let mut parts = parts.peekable();
+    let mut found = Vec::new();
+    for part in printed {
+        if parts.peek().is_none() {
+            break;
+        }
+        if parts.next_if(|next| std::ptr::eq(*next, part)).is_some()
+            || part.is_optional() && !found.is_empty()
+        {
+            found.push(part);
+        }
+    }
+    found
 }
 
 #[cfg(test)]
@@ -195,12 +328,28 @@ mod tests {
         }
         for (shown, updated) in [
             ("…\ncount: 3\n…\n", "…\ncount: 2\n…\n"),
-            ("three\n…\n", "one\n…\n"),
-            ("…\nthree\n", "…\nfour\n"),
-            ("…\nfour\n…\none\n…\n", "…\nfour\n…\n…\n"),
+            ("nil\n…\n", "one\n…\n"),
+            ("…\nfive\n", "…\nfour\n"),
             ("one\n", printed),
+            ("one\n\ncount: 3\nthree\n\n…\n", "one\n\ncount: 2\nthree\n\n…\n"),
         ] {
             assert_eq!(as_shown(shown, printed), updated);
         }
+        assert_ne!(as_shown("…\nfour\n…\none\n…\n", printed), "…\nfour\n…\none\n…\n");
+    }
+
+    #[test]
+    fn a_missing_row_is_taken_from_its_own_table() {
+        let printed = "on 0\nrow a 1\non 1\nrow a 1\nrow b 2\nend\n";
+        let shown = "on 0\n…\nrow b 2\n…\non 1\n…\nrow b 2\n…\n";
+        assert_eq!(as_shown(shown, printed), "on 0\n…\n…\non 1\n…\nrow b 2\n…\n");
+    }
+
+    /// Aligning each line with every other would take minutes.
+    #[test]
+    fn long_differences_are_compared_in_bounded_time() {
+        let lines = |name: &str| (0..5_000).map(|at| format!("{name} {at}\n")).collect::<String>();
+        assert_eq!(as_shown(&lines("a"), &lines("b")), lines("b"));
+        assert_eq!(as_shown(&format!("…\n{}…\n", lines("a")), &lines("b")), "…\n…\n");
     }
 }

@@ -5,57 +5,22 @@ use std::fs;
 use proptest::collection::vec;
 use proptest::sample::select;
 use proptest::test_runner::Config;
-use tempfile::TempDir;
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Exited, console, run, utf8};
+use testutils::process::{console, run, utf8};
 
+use super::page::{HEAD, Page};
 use super::{Kept, check};
-
-const HEAD: &str = "# Runbook\n\n<!--\n#! cluster 2\n#! setup createUser CU alice crypto123\n-->\n\n";
-
-/// A file named `page.md`.
-struct Page(TempDir);
-
-impl Page {
-    fn new(content: impl AsRef<[u8]>) -> Self {
-        let page = Self(tempfile::tempdir().unwrap());
-        fs::write(page.0.path().join("page.md"), content).unwrap();
-        page
-    }
-
-    /// Returns a page with [`HEAD`] and one fenced block for each session.
-    fn of(blocks: &[&str]) -> Self {
-        Self::new(
-            blocks
-                .iter()
-                .fold(HEAD.to_owned(), |page, block| format!("{page}```\n{block}\n```\n\nNext:\n\n")),
-        )
-    }
-
-    fn check(&self, options: &[&str]) -> Exited {
-        run(console(&["check", "page.md"]).args(options).current_dir(self.0.path()), "")
-    }
-
-    fn read(&self) -> Vec<u8> {
-        fs::read(self.0.path().join("page.md")).unwrap()
-    }
-
-    fn text(&self) -> String {
-        String::from_utf8(self.read()).unwrap()
-    }
-}
 
 #[test]
 fn the_ceremony_passes_and_needs_both_officers() {
     let values = [
         "--var=first password=officer1pw",
-        "--var=second-password=officer2pw",
-        "--var=USER_PASSWORD=crypto123",
+        "--var=second-password=another2pw",
+        "--var=USER_PASSWORD=crypto999",
     ];
     let text = fs::read_to_string("examples/quorum/ceremony.md").unwrap();
-    assert!(
-        Page::new(&text).check(&values).with_code(0).stdout.contains("ran 14 commands; left out line 5 (sh)")
-    );
+    let account = Page::new(&text).check(&values).with_code(0).stdout;
+    assert!(account.contains("ran 14 commands; left out 1 block without a prompt\n"), "{account}");
     for (step, changed, code, reason) in [
         ("aws-cloudhsm> approveToken second.txt", "", 1, "createUser failed"),
         // Without a quorum there is no token to sign.
@@ -129,7 +94,13 @@ fn a_command_must_succeed_unless_its_failure_is_shown() {
         ("aws-cloudhsm>createUser CU bob crypto456", 0),
         ("aws-cloudhsm>createUser CU bob crypto456\nDo you want to continue(y/n)?", 0),
         ("aws-cloudhsm>createUser CU bob crypto456\nDo you want to continue(y/n)? n", 0),
-        ("aws-cloudhsm>createUser CU bob crypto456\nCreating User bob(CU) on 2 nodes", 1),
+        ("aws-cloudhsm>createUser CU bob crypto456\nCreating User bob(CU) on 2 nodes", 0),
+        (
+            "aws-cloudhsm>createUser CU bob crypto456\nCreating User bob(CU) on 2 nodes\ncreateUser success on server 0(a)",
+            1,
+        ),
+        ("aws-cloudhsm>createUser CU alice crypto456\nCreating User alice(CU) on 2 nodes", 1),
+        ("aws-cloudhsm>createUser CU alice crypto456\n[caution]\nDo you want to continue(y/n)?", 1),
         ("aws-cloudhsm > createUser CU bob crypto456\nCreating User bob(CU) on 2 nodes\n…", 0),
         ("aws-cloudhsm>createUser CU alice crypto456", 1),
         ("aws-cloudhsm>createUser CU alice crypto456\nCreating User alice(CU) on 2 nodes\n…", 1),
@@ -205,8 +176,10 @@ fn blocks_that_do_not_run_are_named_and_a_readme_is_no_test() {
     let blocks =
         "```sh\ncloudhsm_mgmt_util --dev\n```\n\n<!-- #! skip -->\n```\naws-cloudhsm>nonsense\n```\n";
     let page = Page::new(format!("{HEAD}{blocks}"));
-    let ended = page.check(&["--update"]).with_code(1);
-    assert!(ended.stdout.starts_with("page.md: ran 0 commands; left out line 8 (sh), line 13 (skipped)\n"));
+    let ended = page.check(&["--update", "--verbose"]).with_code(1);
+    let account = "page.md: ran 0 commands; left out 1 block without a prompt, 1 skipped part\n\
+        page.md:8: left out: a block without a prompt (sh)\npage.md:13: left out: skipped\n";
+    assert!(ended.stdout.starts_with(account), "{}", ended.stdout);
     assert!(ended.stderr.contains("it runs no command") && page.text() == format!("{HEAD}{blocks}"));
     let page = Page::of(&["aws-cloudhsm>listUsers"]);
     fs::write(page.0.path().join("README.md"), "```\naws-cloudhsm>nonsense\n```\n").unwrap();

@@ -96,10 +96,10 @@ fn assert_same((name, login, _, last): Tool, steps: &[&str], options: &[&str]) -
             recorded.stdout
         );
     }
-    if recorded.code == Some(0) {
-        let transcript = Kept::new(&recorded.stdout);
-        check(&[transcript.path()]).with_code(0);
-    }
+    // `--on-error stop` may leave lines unplayed. What has run is a transcript all the same.
+    let is_stopped = options.contains(&"--on-error") && recorded.stderr.contains("not played");
+    assert_eq!(recorded.code, Some(i32::from(is_stopped)), "{}", recorded.stderr);
+    check(&[Kept::new(&recorded.stdout).path()]).with_code(0);
     recorded.stdout
 }
 

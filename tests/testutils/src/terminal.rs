@@ -189,6 +189,13 @@ impl Session {
         self.emulate().screen().contents()
     }
 
+    /// Returns what a person gets who selects the whole session, also the rows that have scrolled away.
+    pub fn selection(&self) -> String {
+        let mut emulator = vt100::Parser::new(ROWS.saturating_mul(ROWS), COLUMNS, 0);
+        emulator.process(&self.output.lock().unwrap());
+        emulator.screen().contents()
+    }
+
     fn row(&self) -> String {
         self.row_and_state().0
     }

@@ -1,0 +1,249 @@
+//! What `check` has to say about a file. The messages, the summary and the JUnit report all render these values.
+
+use std::fmt::Display;
+
+use files::AccessError;
+
+use super::failure::{UnplayedLine, UnplayedReason};
+use crate::plural::counted;
+
+/// One fact about a file. No finding contains a password.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Finding {
+    /// The line, counted from 1. `None` for the whole file.
+    pub(crate) line: Option<usize>,
+    pub(crate) kind: FindingKind,
+}
+
+/// What a finding means for the verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Severity {
+    /// The file is invalid, or could not be played to its end.
+    Error,
+    /// The file fails, and is not updated.
+    Failure,
+    /// The file fails, but an update can accept the new output.
+    Difference,
+    /// The file is not updated. Without `--update`, this is not reported.
+    Refusal,
+    /// An update may hide a regression. Without `--update`, the diff shows it.
+    Caveat,
+    /// The likely cause, if the file fails.
+    Explanation,
+    Warning,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum FindingKind {
+    /// The file cannot be read or written, or its cluster does not start.
+    #[error("{0}")]
+    Unusable(String),
+    #[error("{directive}: {reason}")]
+    Directive { directive: String, reason: String },
+    #[error("a script without prompts; `check --update` makes a transcript of it, `record` prints one")]
+    Script,
+    #[error("a transcript already; `check --update` renews it")]
+    Transcript,
+    #[error("not a script: its first line is no command")]
+    NoScript,
+    #[error("no cluster: --dev N, --config CONFIG or a line `#! cluster N` is required")]
+    NoCluster,
+    #[error("no *.transcript file in this directory, and no page with `#! cluster`")]
+    NoTestInDirectory,
+    #[error("neither a session with its prompts nor a script of commands")]
+    NoSession,
+    #[error("this password is masked; write it out, or use -env NAME in its place")]
+    MaskedInTranscript,
+    #[error("this password is masked; write a placeholder such as <password>")]
+    MaskedInPage,
+    #[error("the transcript would contain this password; use {0}")]
+    WouldRecordPassword(&'static str),
+    #[error("each directive needs a line of its own")]
+    Crowded,
+    #[error(
+        "this step is outside a code block, and would not run; put it in a fenced block with a blank line above, {SKIP}"
+    )]
+    OutsideCode,
+    #[error("other text stands before the prompt, so this step would not run; remove that text, {SKIP}")]
+    BehindText,
+    #[error("no tool has the prompt `{written}`, so this step would not run; write `{meant}`, {SKIP}")]
+    MisspeltPrompt { written: String, meant: String },
+    #[error("`#! {0}` needs a code block below it")]
+    NoBlock(&'static str),
+    #[error("`#! output` continues a block that runs, and there is none above it")]
+    NothingToContinue,
+    #[error("this line needs a shell, and `check` runs none; write the plain command, or skip the block")]
+    NeedsShell,
+    #[error("a login by a single command would not last; remove `cloudhsm-cli` before `login`")]
+    OneShotLogin,
+    #[error("not a directive; the form is: #! var NAME=VALUE")]
+    MalformedVariable,
+    #[error("<{name}> has no value; pass --var '{name}=VALUE', or set {variable}; {}", for_tests(.name))]
+    NoValue { name: String, variable: String },
+    #[error("the value of <{0}> contains a line break")]
+    LineBreak(String),
+    #[error("{NO_PASSWORD}")]
+    NoPassword,
+    #[error(
+        "{0} needs a test cluster, so nothing was run; leave out --config, or run the check under `hsmd exec`"
+    )]
+    NeedsTestCluster(&'static str),
+
+    #[error("{reason}: {line}")]
+    Unplayed { reason: UnplayedReason, line: String },
+    #[error("{} not played", counted(*.0, "more line"))]
+    MoreUnplayed(usize),
+    #[error("the prompt here is {prompt}; {remedy}")]
+    OtherPrompt { prompt: String, remedy: String },
+    #[error("it runs no command")]
+    NoCommand,
+    #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]
+    Stopped,
+    #[error("not run, because {0} has stopped the check; --on-error continue goes on")]
+    AfterStop(String),
+    /// A command has failed for this reason.
+    #[error("{0}")]
+    Failed(String),
+    /// The output of this command differs.
+    #[error("differs: {0}")]
+    Differs(String),
+
+    #[error("not updated, as a command newly fails; --accept-failures accepts that")]
+    NewlyFails,
+    #[error("not updated, as the page has no place for this failure; a command below `#! run` must succeed")]
+    NoPlaceForFailure,
+    #[error("not updated, as prose could be lost; put the session into code blocks")]
+    NoBlocks,
+    #[error("not updated, as no single line of the output resembles this one; correct or remove it")]
+    Unmatched,
+    #[error(
+        "not updated, as this line is no output, and would be lost or misread; check the fences around it"
+    )]
+    WouldLose,
+    #[error("not updated, as the file has changed since it was read")]
+    ChangedOnDisk,
+
+    /// A command has failed for this reason, in a file that had no output yet.
+    #[error("{0}")]
+    RecordedFailure(String),
+    #[error("warning: the file showed a failure here, and the command now succeeds")]
+    NowSucceeds,
+    #[error("warning: the values named [={0}] were equal, and now differ")]
+    NameDiffers(String),
+    #[error("hint: the cluster is not activated, so only PRECO can log in; this directive activates it: {0}")]
+    NotActivated(&'static str),
+    #[error("warning: this block looks like output, but is not compared; write <!-- #! output --> above it")]
+    UncomparedOutput,
+    #[error("skipped, as it states no cluster; <!-- #! cluster N --> makes it a test")]
+    NoTest,
+    #[error("skipped, as it cannot be read: {0}")]
+    Unreadable(String),
+}
+
+const SKIP: &str = "or write <!-- #! skip --> above it";
+
+/// The message for a password prompt that nothing answers.
+pub(super) const NO_PASSWORD: &str = "nothing answers the password prompt; write a placeholder after `Enter password:`, \
+    or set CLOUDHSM_PIN=NAME:PASSWORD for a login; on a test cluster, <!-- #! var password=VALUE --> answers it";
+
+fn for_tests(name: &str) -> String {
+    format!("on a test cluster, <!-- #! var {name}=VALUE --> above this line gives it one")
+}
+
+impl FindingKind {
+    /// Returns the finding about the line with this number.
+    pub(crate) fn at(self, line: usize) -> Finding {
+        Finding { line: Some(line), kind: self }
+    }
+
+    pub(crate) fn severity(&self) -> Severity {
+        match self {
+            Self::Unusable(_)
+            | Self::Directive { .. }
+            | Self::Script
+            | Self::Transcript
+            | Self::NoScript
+            | Self::NoCluster
+            | Self::NoTestInDirectory
+            | Self::NoSession
+            | Self::MaskedInTranscript
+            | Self::MaskedInPage
+            | Self::WouldRecordPassword(_)
+            | Self::Crowded
+            | Self::OutsideCode
+            | Self::BehindText
+            | Self::MisspeltPrompt { .. }
+            | Self::NoBlock(_)
+            | Self::NothingToContinue
+            | Self::NeedsShell
+            | Self::OneShotLogin
+            | Self::MalformedVariable
+            | Self::NoValue { .. }
+            | Self::LineBreak(_)
+            | Self::NoPassword
+            | Self::NeedsTestCluster(_) => Severity::Error,
+            Self::Unplayed { .. }
+            | Self::MoreUnplayed(_)
+            | Self::OtherPrompt { .. }
+            | Self::NoCommand
+            | Self::Stopped
+            | Self::AfterStop(_) => Severity::Failure,
+            Self::Failed(_) | Self::Differs(_) => Severity::Difference,
+            Self::NewlyFails
+            | Self::NoPlaceForFailure
+            | Self::NoBlocks
+            | Self::Unmatched
+            | Self::WouldLose
+            | Self::ChangedOnDisk => Severity::Refusal,
+            Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
+            Self::NotActivated(_) => Severity::Explanation,
+            Self::UncomparedOutput | Self::NoTest | Self::Unreadable(_) => Severity::Warning,
+        }
+    }
+}
+
+impl Finding {
+    pub(crate) fn unusable(reason: impl Display) -> Self {
+        FindingKind::Unusable(reason.to_string()).into()
+    }
+
+    /// Returns the message with its line, as the library's functions report it.
+    pub(super) fn message(self) -> String {
+        match self.line {
+            Some(line) => format!("line {line}: {}", self.kind),
+            None => self.kind.to_string(),
+        }
+    }
+
+    /// Returns the message after the file's name and the line.
+    pub(crate) fn in_file(&self, name: &str) -> String {
+        match (self.line, &self.kind) {
+            (Some(line), FindingKind::Directive { .. } | FindingKind::Unusable(_)) => {
+                format!("{name}: line {line}: {}", self.kind)
+            }
+            (Some(line), kind) => format!("{name}:{line}: {kind}"),
+            (None, kind) => format!("{name}: {kind}"),
+        }
+    }
+}
+
+impl From<FindingKind> for Finding {
+    fn from(kind: FindingKind) -> Self {
+        Self { line: None, kind }
+    }
+}
+
+impl From<AccessError> for Finding {
+    fn from(error: AccessError) -> Self {
+        match error {
+            AccessError::Line(line, reason) => FindingKind::Unusable(reason.to_string()).at(line),
+            other => Self::unusable(other),
+        }
+    }
+}
+
+impl From<&UnplayedLine> for Finding {
+    fn from(unplayed: &UnplayedLine) -> Self {
+        FindingKind::Unplayed { reason: unplayed.reason, line: unplayed.line.clone() }.at(unplayed.number)
+    }
+}

@@ -1,0 +1,39 @@
+//! The directives that only a page has. They tell how to read it, and never reach the testbed.
+
+/// The keyword and its arguments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::transcript) enum PageDirective<'a> {
+    /// `skip`: what follows does not run.
+    Skip,
+    /// `run loginHSM CU ann crypto123`: a hidden line.
+    Run(&'a str),
+    /// `run`: the next block has commands without prompts.
+    RunBlock,
+    /// `output`: the next block continues the last one that ran.
+    Output,
+    /// `var new password=password2`: a name and its value, or `None` if they are malformed.
+    Variable(Option<(&'a str, &'a str)>),
+}
+
+impl<'a> PageDirective<'a> {
+    /// Parses a line that begins with `#!`.
+    pub(in crate::transcript) fn parse(line: &'a str) -> Option<Self> {
+        let text = line.trim().strip_prefix("#!")?;
+        if text.trim_start() == "skip" {
+            return Some(Self::Skip);
+        }
+        // Without the blank, these words begin an ordinary comment.
+        let text = text.strip_prefix(char::is_whitespace)?.trim_start();
+        let (keyword, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+        match (keyword, rest.trim_start()) {
+            ("run", "") => Some(Self::RunBlock),
+            ("run", line) => Some(Self::Run(line)),
+            ("output", "") => Some(Self::Output),
+            ("var", assignment) => {
+                let parts = assignment.split_once('=').map(|(name, value)| (name.trim(), value.trim()));
+                Some(Self::Variable(parts.filter(|(name, value)| !name.is_empty() && !value.is_empty())))
+            }
+            _ => None,
+        }
+    }
+}

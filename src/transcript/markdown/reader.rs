@@ -1,0 +1,301 @@
+//! Reads the elements of a page in order, and decides what runs. `session` reads the lines of a block that does.
+
+use super::blocks::{CodeBlock, Element, elements};
+use super::directive::PageDirective;
+use super::stray::{self, Place};
+use super::turns::Turns;
+use super::values::{Variable, has_placeholder};
+use super::{LeftOut, Page};
+use crate::shell::Tool;
+use crate::testbed::{Directive, directive};
+use crate::transcript::banner;
+use crate::transcript::finding::FindingKind;
+use crate::transcript::layout::{Layout, Role};
+use crate::transcript::line::{LineKind, answer, command, is_password_prompt, redacted, tool_of};
+use crate::transcript::step::{Source, Step, Turn};
+
+/// Phrases that are typical of the tools' output, and rare elsewhere.
+const OUTPUT_PHRASES: [&str; 11] = [
+    "*CAUTION*",
+    " on server ",
+    " nodes\n",
+    " success\n",
+    "Number of users found",
+    "Number of keys found",
+    "Server is in '",
+    "Cfm3",
+    "Node id ",
+    "Total number of keys",
+    "\"error_code\"",
+];
+
+/// The state while a page is read.
+pub(super) struct Reader {
+    pub(super) layout: Layout,
+    pub(super) page: Page,
+    pub(super) turns: Turns,
+    /// The directive that applies to the next block, with its line's index.
+    pending: Option<(usize, Mode)>,
+    /// The index of the last line that has had a directive.
+    last_directive: Option<usize>,
+    /// Whether a block with a prompt, or a hidden line, is anywhere in the page.
+    has_commands: bool,
+    /// Whether a line without a prompt is output.
+    pub(super) is_inside: bool,
+    /// Whether the last line that was played is input, so that no output of its command is shown.
+    pub(super) lacks_output: bool,
+    /// The kind of the line that a backslash continues.
+    pub(super) continued: Option<Continued>,
+    /// The number of a script's next lines that may be a password.
+    pub(super) passwords_due: usize,
+}
+
+/// How to read a block.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    Skip,
+    Script,
+    Output,
+    /// By its prompts, as without a directive.
+    Session,
+}
+
+/// Whom a continued command was written for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Continued {
+    Prompt,
+    Shell,
+}
+
+/// Returns the lines and the turns of a page, and what else it has.
+pub(in crate::transcript) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
+    let layout = Layout::of_prose(text);
+    let elements = elements(&layout.lines.iter().map(|line| line.saved.as_str()).collect::<Vec<_>>());
+    let mut reader = Reader {
+        layout,
+        page: Page::default(),
+        turns: Turns::default(),
+        pending: None,
+        last_directive: None,
+        has_commands: elements.iter().any(has_command),
+        is_inside: false,
+        lacks_output: false,
+        continued: None,
+        passwords_due: 0,
+    };
+    for element in elements {
+        reader.read(element);
+    }
+    reader.drop_pending();
+    reader.mark_open_password_prompts();
+    let Reader { layout, mut page, turns, .. } = reader;
+    page.has_session = !turns.is_empty();
+    let turns = turns.finish(layout.lines.len());
+    (layout, turns, page)
+}
+
+impl Reader {
+    fn read(&mut self, element: Element) {
+        if has_command(&element) {
+            self.page.has_prompt = true;
+        }
+        let is_skipped = self.pending.is_some_and(|(_, mode)| mode == Mode::Skip) && is_skippable(&element);
+        match element {
+            _ if is_skipped => {
+                self.pending = None;
+                self.lacks_output = false;
+                self.page.left_out.push((element.start() + 1, LeftOut::Skipped));
+            }
+            Element::Container(_, elements) => {
+                for element in elements {
+                    self.read(element);
+                }
+            }
+            Element::Code(block) => self.read_block(&block),
+            Element::ClusterComment(_) => self.page.has_cluster_comment = true,
+            Element::Directive(index, line) => {
+                self.page.has_hidden_directive = true;
+                if self.last_directive.replace(index) == Some(index) {
+                    self.fail(index, FindingKind::Crowded);
+                }
+                self.read_directive(index, &line, Role::Hidden);
+            }
+            Element::Strays(_, strays) => {
+                for (index, error) in strays {
+                    if self.layout.lines.get(index).is_some_and(|line| command(&line.saved).is_some()) {
+                        self.page.has_bare_step = true;
+                    }
+                    self.fail(index, error);
+                }
+            }
+        }
+    }
+
+    /// Reads a directive in a comment or in a block.
+    pub(super) fn read_directive(&mut self, index: usize, line: &str, role: Role) {
+        match PageDirective::parse(line) {
+            Some(PageDirective::Skip) => self.announce(index, Mode::Skip),
+            Some(PageDirective::RunBlock) => self.announce(index, Mode::Script),
+            Some(PageDirective::Output) => self.announce(index, Mode::Output),
+            Some(PageDirective::Run(typed)) => self.read_script_line(index, typed, Source::Hidden),
+            Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::MalformedVariable),
+            Some(PageDirective::Variable(Some((name, value)))) => {
+                self.page.variables.push(Variable { index, name: name.to_owned(), value: value.to_owned() });
+            }
+            None => {
+                self.note_directive(index, line);
+                if role != Role::Hidden && matches!(Directive::in_line(line), Some(Directive::Cluster(..))) {
+                    self.page.has_cluster_in_block = true;
+                }
+                self.set(index, line.to_owned(), Step::new(LineKind::Directive), role);
+            }
+        }
+    }
+
+    /// Notes what a directive for the testbed means for the lines below it.
+    fn note_directive(&mut self, index: usize, line: &str) {
+        let is_hidden = self.last_directive == Some(index);
+        match directive(line).map(Directive::parse) {
+            Some(Ok(directive)) => {
+                self.turns.directive(&directive);
+                if directive.begins_session() {
+                    self.is_inside = false;
+                } else if matches!(directive, Directive::File(_)) {
+                    self.is_inside = true;
+                }
+            }
+            // In a block, the line may yet turn out to be a key's label.
+            Some(Err(error)) if is_hidden && !has_placeholder(line) => {
+                self.fail(
+                    index,
+                    FindingKind::Directive { directive: redacted(line), reason: error.to_string() },
+                );
+            }
+            Some(Err(_)) | None => {}
+        }
+    }
+
+    fn announce(&mut self, index: usize, mode: Mode) {
+        // A block that is skipped needs no other mode.
+        if self.pending.is_some_and(|(_, pending)| pending == Mode::Skip) {
+            return;
+        }
+        if mode != Mode::Skip {
+            self.drop_pending();
+        }
+        self.pending = Some((index, mode));
+    }
+
+    /// Reports a directive that has found no block.
+    fn drop_pending(&mut self) {
+        match self.pending.take() {
+            Some((index, Mode::Script)) => self.fail(index, FindingKind::NoBlock("run")),
+            Some((index, Mode::Output)) => self.fail(index, FindingKind::NoBlock("output")),
+            Some((_, Mode::Skip | Mode::Session)) | None => {}
+        }
+    }
+
+    fn read_block(&mut self, block: &CodeBlock) {
+        let (index, mode) = self.pending.take().unwrap_or((block.start, Mode::Session));
+        if let Some(error) = block.info.as_deref().and_then(|info| stray::find(info, Place::Prose)) {
+            self.fail(block.start, error);
+        }
+        if mode == Mode::Session && !self.is_session(block) {
+            return self.leave_out(block);
+        }
+        let has_start = block.text.lines().any(|line| banner::tool(line).is_some()) || shows_command(block);
+        if mode == Mode::Output && self.turns.is_empty() && !self.is_inside && !has_start {
+            self.fail(index, FindingKind::NothingToContinue);
+        }
+        self.page.has_fenced_session = self.page.has_fenced_session || block.info.is_some();
+        self.read_lines(block, mode);
+    }
+
+    /// Returns whether a block runs without a directive: it shows input, consists of directives, or shows a tool that
+    /// fails at startup. Among other sessions, such a failure is taken for an illustration, unless the block stages it.
+    fn is_session(&self, block: &CodeBlock) -> bool {
+        let lines = || block.text.lines().map(str::trim).filter(|line| !line.is_empty());
+        let is_directive = |line: &str| LineKind::of(line) == LineKind::Directive;
+        // Other programs prompt for passwords, too.
+        let is_answer = |line: &str| answer(line).is_some_and(|(prompt, _)| !is_password_prompt(prompt));
+        shows_command(block)
+            || lines().any(is_answer)
+            || lines().next().is_some() && lines().all(is_directive)
+            || lines().any(banner::is_failed_start) && (!self.has_commands || lines().any(is_directive))
+    }
+
+    fn leave_out(&mut self, block: &CodeBlock) {
+        let language = block.language().map(str::to_owned);
+        self.page.left_out.push((block.start + 1, LeftOut::Block(language)));
+        for (span, line) in block.lines.iter().zip(block.text.lines()) {
+            if let Some(error) = stray::find(line, block.place()) {
+                self.fail(span.index, error);
+            }
+        }
+        if std::mem::take(&mut self.lacks_output) && OUTPUT_PHRASES.iter().any(|it| block.text.contains(it)) {
+            self.page.warnings.push(FindingKind::UncomparedOutput.at(block.start + 1));
+        }
+    }
+
+    pub(super) fn set(&mut self, index: usize, played: String, step: Step, role: Role) {
+        if let Some(line) = self.layout.lines.get_mut(index) {
+            line.played = played;
+            line.step = step;
+            line.role = role;
+        }
+    }
+
+    pub(super) fn fail(&mut self, index: usize, error: FindingKind) {
+        if matches!(
+            error,
+            FindingKind::OutsideCode | FindingKind::BehindText | FindingKind::MisspeltPrompt { .. }
+        ) {
+            self.page.has_prompt = true;
+        }
+        self.page.errors.push(error.at(index + 1));
+    }
+}
+
+impl CodeBlock {
+    fn language(&self) -> Option<&str> {
+        self.info.as_deref()?.split_whitespace().next()
+    }
+
+    pub(super) fn place(&self) -> Place {
+        let is_yaml = |language: &str| ["yaml", "yml"].iter().any(|it| language.eq_ignore_ascii_case(it));
+        if self.language().is_some_and(is_yaml) { Place::Yaml } else { Place::Code }
+    }
+}
+
+/// Returns whether an element has a command, whether that runs or not.
+fn has_command(element: &Element) -> bool {
+    match element {
+        Element::Code(block) => shows_command(block),
+        Element::Directive(_, line) => {
+            matches!(PageDirective::parse(line), Some(PageDirective::Run(_) | PageDirective::RunBlock))
+        }
+        Element::ClusterComment(_) => false,
+        Element::Strays(..) => true,
+        Element::Container(_, elements) => elements.iter().any(has_command),
+    }
+}
+
+fn shows_command(block: &CodeBlock) -> bool {
+    block.text.lines().any(|line| match command(line.trim_start()) {
+        // Configuration files have a key `Command:`, too, but rarely with a plain word after it.
+        Some((prompt, typed)) if tool_of(prompt) == Tool::Keys => {
+            block.place() != Place::Yaml
+                && typed.trim_start().starts_with(|first: char| first.is_ascii_alphabetic())
+        }
+        Some(_) => true,
+        None => false,
+    })
+}
+
+/// Returns whether `#! skip` above an element applies to it. It passes over text that has neither code nor a step.
+fn is_skippable(element: &Element) -> bool {
+    match element {
+        Element::Code(_) | Element::Strays(..) | Element::Container(..) => true,
+        Element::Directive(..) | Element::ClusterComment(_) => false,
+    }
+}

@@ -1,0 +1,171 @@
+//! Finds the steps that a reader would see, but that would not run: outside code, or after a misspelt prompt.
+//!
+//! This is guesswork, so it only ever leads to an error.
+
+use crate::sanitize::is_unsafe;
+use crate::shell::Tool;
+use crate::transcript::finding::FindingKind;
+use crate::transcript::line::{command, named_tool, prompt_of, tool_of};
+
+/// The number of edits within which a word is taken for a prompt.
+const MAX_EDITS: usize = 2;
+
+/// The tags after which a browser begins a new line.
+const LINE_TAGS: [&str; 9] = ["br", "pre", "p", "li", "div", "dd", "summary", "details", "blockquote"];
+
+/// Where a line stands.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    Prose,
+    Code,
+    /// Front matter or a `yaml` block, where `Command:` is a key.
+    Yaml,
+    /// Among a command's output, where a key's label may look like anything.
+    Output,
+}
+
+/// Returns the error for a line of Markdown or HTML that shows a step.
+pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
+    rendered(line).lines().find_map(|line| {
+        let line = without_markers(line);
+        // Code at the beginning of a sentence is only mentioned.
+        let is_span = |text: &str| !text.contains('`');
+        let span =
+            line.trim_end_matches([' ', '.', ',', ';', ':']).strip_suffix('`').map(|it| it.trim_matches('`'));
+        find(span.filter(|it| line.starts_with('`') && is_span(it)).unwrap_or(line), Place::Prose)
+    })
+}
+
+/// Returns the error for a line that shows a step, and is not played.
+pub(super) fn find(line: &str, place: Place) -> Option<FindingKind> {
+    let line = without_markers(line);
+    // Indentation can turn HTML into code.
+    if place != Place::Output && line.starts_with('<') {
+        return rendered(line).lines().find_map(|line| at_start(without_markers(line), place));
+    }
+    at_start(line, place)
+}
+
+fn at_start(line: &str, place: Place) -> Option<FindingKind> {
+    let Some((prompt, typed)) = command(line) else { return misspelt(line, place) };
+    let is_step = match (tool_of(prompt), place) {
+        (Tool::Keys, Place::Yaml) => false,
+        (Tool::Keys, _) | (_, Place::Output) => named_tool(typed).is_some(),
+        (_, Place::Prose | Place::Code | Place::Yaml) => !typed.trim().is_empty(),
+    };
+    is_step.then_some(if place == Place::Prose { FindingKind::OutsideCode } else { FindingKind::BehindText })
+}
+
+fn misspelt(line: &str, place: Place) -> Option<FindingKind> {
+    if !line.starts_with(char::is_alphabetic) {
+        return None;
+    }
+    let has_word = |typed: &str| match place {
+        Place::Output => named_tool(typed).is_some(),
+        Place::Prose | Place::Code | Place::Yaml => typed.trim_start().starts_with(char::is_alphabetic),
+    };
+    if let Some((written, typed)) = line.find('>').map(|end| line.split_at(end + 1))
+        && let Some(meant) = nearest_prompt(written)
+    {
+        return has_word(typed.trim_start_matches('>'))
+            .then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant });
+    }
+    // Without its `>`, a prompt is too like an ordinary word, unless a valid command follows.
+    let (written, typed) = line.split_once(char::is_whitespace)?;
+    let meant = nearest_prompt(written)?;
+    let is_command =
+        written.len() > "server".len() && named_tool(typed).is_some_and(|tool| tool.accepts(typed));
+    is_command.then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant })
+}
+
+fn nearest_prompt(written: &str) -> Option<String> {
+    if written.len() > 2 * prompt_of(Tool::Console).len() {
+        return None;
+    }
+    let number: String = written.chars().filter(char::is_ascii_digit).collect();
+    let server = format!("server{}>", if number.is_empty() { "0" } else { &number });
+    let is_near = |prompt: &String| strsim::damerau_levenshtein(&written.to_lowercase(), prompt) <= MAX_EDITS;
+    [prompt_of(Tool::Console).to_owned(), server].into_iter().find(is_near)
+}
+
+/// Removes the indentation, and the marks of quotations, lists, tasks, definitions, footnotes and a shell's prompt.
+fn without_markers(mut line: &str) -> &str {
+    loop {
+        line = line.trim_start_matches(|it: char| it.is_whitespace() || it == '>' || is_unsafe(it));
+        let line_after_box = line.strip_prefix("[ ]");
+        let (word, rest) = line.split_once(char::is_whitespace).unwrap_or_default();
+        let is_number = word.strip_suffix(['.', ')']).is_some_and(|number| number.parse::<u32>().is_ok());
+        let is_marker = is_number
+            || matches!(word, "-" | "*" | "+" | ":" | "$" | "[x]" | "[X]")
+            || word.starts_with("[^") && word.ends_with("]:");
+        match line_after_box {
+            Some(rest) => line = rest,
+            None if is_marker => line = rest,
+            None => return line,
+        }
+    }
+}
+
+/// Returns roughly what a browser shows of a line: no tags, entities, escapes or emphasis.
+fn rendered(line: &str) -> String {
+    let mut text = String::with_capacity(line.len());
+    let mut pieces = line.split('<');
+    text.extend(pieces.next());
+    for piece in pieces {
+        let tag = piece
+            .split_once('>')
+            .filter(|(tag, _)| tag.starts_with(|it: char| it.is_ascii_alphabetic() || it == '/'));
+        let Some((tag, rest)) = tag else {
+            text.extend(["<", piece]);
+            continue;
+        };
+        let name = tag.split([' ', '/']).next().unwrap_or_default();
+        if LINE_TAGS.iter().any(|known| name.eq_ignore_ascii_case(known)) {
+            text.push('\n');
+        }
+        text.push_str(rest);
+    }
+    if text.contains('&') {
+        for (entity, character) in
+            [("&gt;", ">"), ("&#62;", ">"), ("&#x3e;", ">"), ("&#x3E;", ">"), ("&nbsp;", " ")]
+        {
+            text = text.replace(entity, character);
+        }
+    }
+    text.replace(['\\', '*'], "").lines().map(|line| format!("{}\n", line.trim_matches('_'))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Place, find, in_prose};
+
+    #[test]
+    fn steps_are_told_from_mentions() {
+        for line in [
+            "<pre><code>aws-cloudhsm&gt; <b>listUsers</b>",
+            "Then:<br>server0>exit",
+            "> 1. **aws\\-cloudhsm>** listUsers",
+            "- [ ] `aws-cloudhsm > key list`.",
+            "Command: findKey",
+            "server 0> listUsers",
+            "AWS_CloudHSM> listUsers",
+            "aws-cloudhsm: listUsers",
+        ] {
+            assert!(in_prose(line).is_some(), "{line}");
+        }
+        for line in [
+            "`aws-cloudhsm>quit` ends it, and so does `^D`",
+            "The prompt is aws-cloudhsm> here.",
+            "aws-cloudhsm>",
+            "Command: whatever you like",
+            "aws cloudhsm list-hsms",
+            "server 0",
+            "servers quit at night",
+            "| aws-cloudhsm> listUsers |",
+        ] {
+            assert_eq!(in_prose(line), None, "{line}");
+        }
+        assert_eq!(find("<server>name</server>", Place::Code), None);
+        assert_eq!(find("  - Command: listUsers", Place::Yaml), None);
+    }
+}
