@@ -154,3 +154,11 @@ fn modes(path: &Path, name: &str) -> Vec<String> {
     }
     found
 }
+
+#[test]
+fn the_next_steps_quote_a_directory_for_the_shell() {
+    let home = tempfile::tempdir().unwrap();
+    let mut init = hsmd(&["cluster", "init", "--nodes", "1", "--dir", "my hsms"]);
+    let steps = run(init.current_dir(home.path()), "").with_code(0).stdout;
+    assert!(steps.contains("Next: hsmd run 'my hsms'\nand:  cloudhsm_mgmt_util 'my hsms/"), "{steps}");
+}

@@ -9,6 +9,7 @@ use protocol::device::Member;
 
 use super::print;
 use crate::console;
+use crate::sanitize::shell_argument;
 
 /// The users that new HSMs start with.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,10 +36,9 @@ impl Users {
 pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), String> {
     let config = dir.join(CONFIG);
     let applications = dir.join(PKCS11_CONFIG);
-    let dir = dir.display();
-    let mut steps = format!("{action} {dir}\nNext: hsmd run {dir}\n");
+    let mut steps = format!("{action} {}\nNext: hsmd run {}\n", dir.display(), shell_argument(dir));
     if config.exists() {
-        steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", config.display()));
+        steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", shell_argument(config)));
     }
     steps.push_str(match users {
         Users::New => {
@@ -49,7 +49,7 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
         Users::OfCluster => "Users, passwords and keys are those of the cluster.\n",
     });
     if applications.exists() {
-        let applications = applications.display();
+        let applications = shell_argument(applications);
         steps
             .push_str(&format!("Applications need:        export CLOUDHSM_CONFIG_FILENAME={applications}\n"));
     }
@@ -62,9 +62,10 @@ pub(super) fn print_member_steps(
 ) -> Result<(), String> {
     let directory = directory.clone().unwrap_or_default();
     print(&format!(
-        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd run {directory}\n",
+        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd run {}\n",
         member.hostname,
         member.port,
+        shell_argument(&directory),
         directory = directory.display()
     ))
 }
@@ -96,7 +97,8 @@ pub(super) fn print_removal_steps(
 pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), String> {
     print(&format!(
         "Created {dir}\nSign {csr} with the owner's CA, then run\n\
-         hsmd cluster initialize --dir {dir} --signed-cert <signed certificate> --trust-anchor customerCA.crt\n",
+         hsmd cluster initialize --dir {} --signed-cert <signed certificate> --trust-anchor customerCA.crt\n",
+        shell_argument(dir),
         dir = dir.display(),
         csr = csr.display()
     ))
