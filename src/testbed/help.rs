@@ -26,7 +26,7 @@ For one request, followed by `after COUNT`, the number of requests that are serv
 const COLUMNS: usize = 80;
 
 /// Returns the output of `#! help`.
-pub(super) fn page() -> String {
+pub(crate) fn page() -> String {
     let forms: String = FORMS.iter().map(|(_, form)| format!("  #! {}\n", syntax(form))).collect();
     fold(&format!("The directives of a test cluster:\n{forms}{FAULTS}"), COLUMNS, 6)
 }

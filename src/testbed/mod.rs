@@ -37,7 +37,7 @@ pub(crate) use faults::Unused;
 pub(crate) use file::{ShownFile, is_encoded};
 #[cfg(feature = "service")]
 pub(crate) use help::FAULTS;
-pub(crate) use help::summary as directive_summary;
+pub(crate) use help::{page as directive_help, summary as directive_summary};
 pub(crate) use options::SessionArguments;
 pub use options::SessionOptions;
 pub(crate) use origins::{Origins, Printed};

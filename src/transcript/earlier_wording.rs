@@ -40,6 +40,10 @@ pub(super) fn with_earlier_wording(expected: &str, printed: &str) -> String {
     if is_earlier_search(expected) && printed.trim_end().ends_with(END_OF_SEARCH) {
         return expected.to_owned();
     }
+    // The help of `cloudhsm-cli` is wrapped to the width of the terminal, if there is one.
+    if printed.contains("\nUsage: ") && words(expected) == words(printed) {
+        return expected.to_owned();
+    }
     let expected = words(expected);
     let saved = REWORDINGS.iter().filter(|rewording| expected.contains(&rewording.earlier_words));
     saved.fold(printed.to_owned(), |text, rewording| text.replace(&rewording.current, rewording.earlier))

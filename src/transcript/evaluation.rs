@@ -137,11 +137,10 @@ impl Evaluation {
             Some(command) if is_hidden_failure(command, outputs) => Omissions::None,
             Some(_) => Omissions::Marked,
         };
-        let advice = command.map(|it| it.hints.as_slice()).unwrap_or_default();
         let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
         let has_place = command.is_none_or(|it| it.source == Source::Prompted);
         let mut compared = Vec::new();
-        for Output { expected, number, printed, .. } in outputs {
+        for Output { expected, number, printed, hints: advice, .. } in outputs {
             if self.strictness() == Strictness::Exact {
                 compared.push(self.comparison.changes(expected, printed, unstable));
                 continue;
@@ -185,7 +184,11 @@ impl Evaluation {
             return;
         }
         let kind = if self.form == Form::Page && is_hidden_failure(command, outputs) {
-            if command.source == Source::Hidden || !differs {
+            if command.source == Source::Hidden
+                || command.unanswered.is_some()
+                || !differs
+                || printed.trim().is_empty()
+            {
                 self.findings.push(FindingKind::NoPlaceForFailure.at(command.number));
             }
             FailureKind::Regression
@@ -230,7 +233,10 @@ fn reason(command: &Command, printed: &str) -> String {
     if let Some((tool, line)) = &command.typed
         && error.kind == ErrorKind::UnknownCommand
         && let Some(word) = line.expose().split_whitespace().next()
-        && (word.starts_with(['/', '~']) || word.starts_with("./") || program_named(word).is_some())
+        && (word.starts_with(['/', '~'])
+            || word.starts_with("./")
+            || word.contains(":\\")
+            || program_named(word).is_some())
     {
         return format!(
             "this is a shell command, which {} does not run; write `$ ` in place of the prompt",

@@ -5,7 +5,9 @@ use std::fmt::Display;
 use files::AccessError;
 
 use super::failure::{UnplayedLine, UnplayedReason};
+use super::line::tool_of;
 use crate::plural::counted;
+use crate::shell::{Tool, way_to_prompt};
 
 /// One fact about a file. No finding contains a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,6 +78,10 @@ pub(crate) enum FindingKind {
     NeedsShell,
     #[error("a login by a single command would not last; remove `cloudhsm-cli` before `login`")]
     OneShotLogin,
+    #[error(
+        "`cloudhsm-cli interactive` takes no options here; <!-- #! tool cloudhsm-cli on clone --> chooses a cluster"
+    )]
+    InteractiveOptions,
     #[error("not a directive; the form is: #! var NAME=VALUE")]
     MalformedVariable,
     #[error("<{name}> has no value; pass --var '{name}=VALUE', or set {variable}; {}", for_tests(.name))]
@@ -84,9 +90,7 @@ pub(crate) enum FindingKind {
     LineBreak(String),
     #[error("{NO_PASSWORD}")]
     NoPassword,
-    #[error(
-        "{0} needs a test cluster, so nothing was run; leave out --config, or run the check under `hsmd exec`"
-    )]
+    #[error("{0} needs a test cluster, so nothing was run; leave out --config to get one")]
     NeedsTestCluster(&'static str),
 
     #[error("{reason}: {line}")]
@@ -95,8 +99,12 @@ pub(crate) enum FindingKind {
     MoreUnplayed(usize),
     #[error("the prompt here is {prompt}; {remedy}")]
     OtherPrompt { prompt: String, remedy: String },
+    #[error("this is the prompt of {0}, whose session needs a line `#! tool {0}` above")]
+    OtherTool(&'static str),
     #[error("it runs no command")]
     NoCommand,
+    #[error("it runs no command but quit")]
+    OnlyQuit,
     #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]
     Stopped,
     #[error("not run, because {0} has stopped the check; --on-error continue goes on")]
@@ -110,14 +118,14 @@ pub(crate) enum FindingKind {
 
     #[error("not updated, as a command newly fails; --accept-failures accepts that")]
     NewlyFails,
-    #[error("not updated, as the page has no place for this failure; a command below `#! run` must succeed")]
+    #[error("not updated, as the page cannot show this failure; the command must succeed")]
     NoPlaceForFailure,
     #[error("not updated, as prose could be lost; put the session into code blocks")]
     NoBlocks,
     #[error("not updated, as no single line of the output resembles this one; correct or remove it")]
     Unmatched,
     #[error(
-        "not updated, as this line is no output, and would be lost or misread; check the fences around it"
+        "not updated, as this line may be no output, and would be lost; correct it by hand, or check the fences"
     )]
     WouldLose,
     #[error("not updated, as the file has changed since it was read")]
@@ -134,6 +142,8 @@ pub(crate) enum FindingKind {
     NotActivated(&'static str),
     #[error("warning: this block looks like output, but is not compared; write <!-- #! output --> above it")]
     UncomparedOutput,
+    #[error("warning: this shell command does not run, and the lines below it are not compared")]
+    ShellCommand,
     #[error("skipped, as it states no cluster; <!-- #! cluster N --> makes it a test")]
     NoTest,
     #[error("skipped, as it cannot be read: {0}")]
@@ -141,6 +151,9 @@ pub(crate) enum FindingKind {
 }
 
 const SKIP: &str = "or write <!-- #! skip --> above it";
+
+/// Stands for a line of a page's script that had no effect. The line itself may be a password.
+pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, below <!-- #! output -->";
 
 /// The message for a password prompt that nothing answers.
 pub(super) const NO_PASSWORD: &str = "nothing answers the password prompt; write a placeholder after `Enter password:`, \
@@ -177,6 +190,7 @@ impl FindingKind {
             | Self::NothingToContinue
             | Self::NeedsShell
             | Self::OneShotLogin
+            | Self::InteractiveOptions
             | Self::MalformedVariable
             | Self::NoValue { .. }
             | Self::LineBreak(_)
@@ -185,7 +199,9 @@ impl FindingKind {
             Self::Unplayed { .. }
             | Self::MoreUnplayed(_)
             | Self::OtherPrompt { .. }
+            | Self::OtherTool(_)
             | Self::NoCommand
+            | Self::OnlyQuit
             | Self::Stopped
             | Self::AfterStop(_) => Severity::Failure,
             Self::Failed(_) | Self::Differs(_) => Severity::Difference,
@@ -197,7 +213,9 @@ impl FindingKind {
             | Self::ChangedOnDisk => Severity::Refusal,
             Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
             Self::NotActivated(_) => Severity::Explanation,
-            Self::UncomparedOutput | Self::NoTest | Self::Unreadable(_) => Severity::Warning,
+            Self::UncomparedOutput | Self::ShellCommand | Self::NoTest | Self::Unreadable(_) => {
+                Severity::Warning
+            }
         }
     }
 }
@@ -246,4 +264,20 @@ impl From<&UnplayedLine> for Finding {
     fn from(unplayed: &UnplayedLine) -> Self {
         FindingKind::Unplayed { reason: unplayed.reason, line: unplayed.line.clone() }.at(unplayed.number)
     }
+}
+
+/// Explains why a command was not typed after the `written` prompt, if the session shows another one.
+pub(super) fn prompt_mismatch(prompt: String, written: &str, typed: &str) -> Option<FindingKind> {
+    let tool = tool_of(written);
+    if tool != tool_of(prompt.trim_end()) {
+        return Some(FindingKind::OtherTool(tool.name()));
+    }
+    if tool != Tool::Console || prompt == written {
+        return None;
+    }
+    let remedy = match way_to_prompt(written, typed) {
+        Some(step) => format!("write that, or add the command `{step}` above"),
+        None => "write that, as the command works only in server mode".to_owned(),
+    };
+    Some(FindingKind::OtherPrompt { prompt, remedy })
 }

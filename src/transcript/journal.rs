@@ -15,7 +15,7 @@ use super::stage::Stage;
 use super::step::Source;
 use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::shell::{self, OnError, Shell, Tool, masked};
-use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused};
+use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused, directive_help};
 
 /// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
 #[derive(Clone, Default)]
@@ -27,6 +27,8 @@ pub(super) struct Log {
     pub(super) commands: Vec<Command>,
     /// The output since the last entry.
     pub(super) printed: String,
+    /// The advice since the last entry, which only a person would have seen.
+    pub(super) hints: Vec<String>,
     pub(super) unplayed: Vec<UnplayedLine>,
     pub(super) findings: Vec<Finding>,
     /// Each injected fault and chosen number, with its line number.
@@ -69,6 +71,8 @@ pub(super) struct Output {
     /// The number of the first expected line.
     pub(super) number: usize,
     pub(super) printed: String,
+    /// The advice that a person would have seen, and that a copied session therefore may have.
+    pub(super) hints: Vec<String>,
     /// The index of the command that printed it. `None` for a banner.
     pub(super) command: Option<usize>,
 }
@@ -80,8 +84,6 @@ pub(super) struct Command {
     pub(super) typed: Option<(Tool, Secret)>,
     pub(super) source: Source,
     pub(super) result: CommandResult,
-    /// The advice that a person would have seen, and that a copied session therefore may have.
-    pub(super) hints: Vec<String>,
     /// Whether the file declines a confirmation or gives up on a server, and so shows that the command fails.
     pub(super) is_declined: bool,
     /// The message about a prompt that was cancelled because nothing answered it.
@@ -153,6 +155,7 @@ impl Journal {
         match Directive::parse(text) {
             Ok(Directive::File(path)) => return self.log().show_file(number, &stage.typed(path)),
             Ok(Directive::Setup(_) | Directive::SetupFile(_)) => self.log().has_set_up = true,
+            Ok(Directive::Help) => self.log().hints.push(directive_help()),
             Ok(other) => self.log().faults.extend(other.into_unused().into_iter().map(|it| (number, it))),
             Err(_) => {}
         }
@@ -177,7 +180,6 @@ impl Command {
             typed: None,
             source: Source::Prompted,
             result: CommandResult::default(),
-            hints: Vec::new(),
             is_declined: false,
             unanswered: None,
         }
@@ -202,6 +204,11 @@ impl Log {
         self.current = Some(self.commands.len());
         self.running = self.current;
         self.commands.push(command);
+    }
+
+    /// Returns the command to which the pending output belongs.
+    pub(super) fn current(&self) -> Option<&Command> {
+        self.commands.get(self.current?)
     }
 
     /// Returns the command that is running.
@@ -253,8 +260,15 @@ impl Log {
         if !printed.is_empty() && !printed.ends_with('\n') {
             printed.push('\n');
         }
+        let hints = mem::take(&mut self.hints);
         if !(expected.is_empty() && printed.is_empty()) {
-            self.entries.push(Entry::Output(Output { expected, number, printed, command: self.current }));
+            self.entries.push(Entry::Output(Output {
+                expected,
+                number,
+                printed,
+                hints,
+                command: self.current,
+            }));
         }
     }
 

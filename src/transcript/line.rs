@@ -1,6 +1,6 @@
 //! The kinds of lines in a transcript.
 
-use crate::cmu::{Caution, OnRefusal};
+use crate::cmu::{self, Caution, OnRefusal};
 use crate::console::entered;
 use crate::shell::Tool;
 pub(super) use crate::testbed::directive;
@@ -109,18 +109,30 @@ pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     (is_console || is_cli).then(|| line.split_at(end.saturating_add(1)))
 }
 
-/// Returns the command after a shell's prompt: `$ `, or one that names a user and a host, as `[ops@host ~]$ ` does.
+/// Returns the command after a shell's prompt: `$ `, `bash-5.2$ `, or one that names a user and a host, such as
+/// `[ops@host ~]$ ` and `(venv) root@host:/# `.
 pub(super) fn shell_command(line: &str) -> Option<&str> {
     if let Some(command) = line.strip_prefix("$ ") {
         return Some(command);
     }
-    let (user, _) = line.split_once('@')?;
-    let user = user.strip_prefix('[').unwrap_or(user);
-    if user.is_empty() || !user.chars().all(|it| it.is_alphanumeric() || "-_.".contains(it)) {
-        return None;
-    }
-    let (_, command) = line.split_once(if user == "root" { "# " } else { "$ " }).or(line.split_once("$ "))?;
-    Some(command)
+    let is_mark = |(at, mark): &(usize, &str)| {
+        line.get(at + mark.len()..).is_some_and(|it| it.is_empty() || it.starts_with(' '))
+    };
+    let (end, mark) = line.match_indices(['$', '#']).find(is_mark)?;
+    let (prompt, command) = line.split_at(end);
+    let prompt = prompt.strip_prefix('(').and_then(|it| it.split_once(") ")).map_or(prompt, |(_, it)| it);
+    let is_prompt = match prompt.trim_start_matches('[').split_once('@') {
+        Some((user, place)) => {
+            let is_name =
+                !user.is_empty() && user.chars().all(|it| it.is_alphanumeric() || "-_.".contains(it));
+            // The place is a host, perhaps with a directory. Only root has `#`, and never after a blank.
+            is_name
+                && place.split_whitespace().count() <= 2
+                && (mark == "$" || user == "root" && !place.ends_with(' '))
+        }
+        None => (prompt.starts_with("sh-") || prompt.starts_with("bash-")) && !prompt.contains(' '),
+    };
+    is_prompt.then(|| command.get(mark.len()..).unwrap_or_default().trim_start())
 }
 
 /// Returns the prompt of a tool outside server mode.
@@ -187,7 +199,7 @@ pub(super) fn option_answer(prompt: &str, options: SessionOptions) -> Option<&'s
 
 /// Returns whether a line is a command of `cloudhsm-cli`, or a part of one, that goes on in the next line.
 pub(super) fn is_continued(kind: LineKind, line: &str) -> bool {
-    matches!(kind, LineKind::Command(Tool::Cli) | LineKind::Continuation) && line.ends_with('\\')
+    matches!(kind, LineKind::Command(Tool::Cli) | LineKind::Continuation) && line.trim_end().ends_with('\\')
 }
 
 /// Returns whether a line of a page stands for omitted output.
@@ -210,6 +222,15 @@ pub(super) fn lacks_prompt(line: &str) -> bool {
     let is_prompt = |(before, _): &(&str, &str)| !before.trim().contains(char::is_whitespace);
     let typed = line.split_once(['>', ':', '$']).filter(is_prompt).map_or(line, |(_, typed)| typed).trim();
     named_tool(typed).is_some_and(|tool| tool.accepts(typed))
+}
+
+/// Returns whether a line that is read as output may be an operator's input all the same, in a form that no tool shows.
+pub(super) fn resembles_input(line: &str) -> bool {
+    let line = line.trim();
+    let is_short = |prompt: &str| prompt.split_whitespace().count() <= 2;
+    let has_command =
+        line.split_once('>').is_some_and(|(prompt, typed)| is_short(prompt) && named_tool(typed).is_some());
+    has_command || line.starts_with("Do you want to") || line.starts_with("Retry/") || cmu::is_answer(line)
 }
 
 /// Returns the tool whose command the text begins with. Abbreviations would turn too many ordinary words into commands.
@@ -258,6 +279,20 @@ mod tests {
         assert_eq!(answer("Enter password: "), Some(("Enter password:", " ")));
         for output in ["", "server>", "serverX>", "cloudhsm>quit", "Retry/Ignore", "  aws-cloudhsm>quit"] {
             assert_eq!((command(output), answer(output)), (None, None), "{output}");
+        }
+    }
+
+    #[test]
+    fn the_prompts_of_shells_are_distinguished_from_output() {
+        for prompt in
+            ["$", "[ops@host ~]$", "ops@host:~/keys$", "(venv) ops@host ~ $", "root@host:/#", "sh-4.2$"]
+        {
+            assert_eq!(super::shell_command(&format!("{prompt} ls")), Some("ls"), "{prompt}");
+        }
+        for output in
+            ["$5", "ops@corp pays 5$ fee", "root@example.com # on call", "ops@host:~# ls", "price: 5$ each"]
+        {
+            assert_eq!(super::shell_command(output), None, "{output}");
         }
     }
 

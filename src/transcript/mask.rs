@@ -1,9 +1,12 @@
 //! Password masking for reports, which may quote any line of a file, including one that cannot be parsed.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
-use super::line::{answer, command, directive, is_password_prompt, redacted, tool_of, without_margin};
+use super::line::{
+    LineKind, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
+};
 use super::markdown::PageDirective;
+use super::password::may_prompt;
 use crate::cmu;
 use crate::console::entered;
 use crate::shell::{Tool, masked};
@@ -15,14 +18,19 @@ const STARS: &str = "********";
 /// The minimum length of a password that an HSM accepts.
 const SHORTEST: usize = 7;
 
+/// The number of marks on each side of a word, as in `**`, that are looked past.
+const MAX_PUNCTUATION: usize = 4;
+
 /// The passwords of one file.
 #[derive(Clone, Default)]
 pub(super) struct Mask {
     passwords: HashSet<String>,
     /// The words that a valid command shows, such as the names of users.
     public: HashSet<String>,
-    /// The placeholders of a page. Each counts as one word, so that its line is valid.
-    pub(super) placeholders: Vec<String>,
+    /// The answers to password prompts that stand on lines of their own.
+    answers: HashSet<String>,
+    /// The placeholders of a page, each with a word that stands for it, so that its line is valid.
+    words: HashMap<String, String>,
 }
 
 impl Mask {
@@ -35,7 +43,21 @@ impl Mask {
         let mut mask = self.clone();
         let text = self.with_words(text);
         let mut suspects = Vec::new();
+        let mut answers_due = 0;
+        // A password may follow its flag in the next line.
+        let text = text.replace("\r\n", "\n").replace("\\\n>", " ").replace("\\\n", " ");
         for line in text.lines() {
+            if answers_due > 0
+                && line.split_whitespace().count() == 1
+                && LineKind::of(line.trim()) == LineKind::Output
+            {
+                suspects.push(line.trim());
+            }
+            answers_due = match command_in(line) {
+                Some((tool, typed)) if may_prompt(tool, typed) => 2,
+                Some(_) => 0,
+                None => 0.max(answers_due - 1),
+            };
             let words = differing(line, &hidden(line));
             if let Some((prompt, typed)) = answer(line)
                 && is_password_prompt(prompt)
@@ -60,7 +82,21 @@ impl Mask {
         mask
     }
 
-    pub(super) fn add(&mut self, password: &str) {
+    pub(super) fn treat_as_words(&mut self, placeholders: &HashSet<String>) {
+        let word =
+            |(index, placeholder): (usize, &String)| (placeholder.clone(), format!("placeholder{index}_"));
+        self.words = placeholders.iter().enumerate().map(word).collect();
+    }
+
+    /// Adds a line that may answer a password prompt.
+    pub(super) fn add_answer(&mut self, answer: &str) {
+        if !cmu::is_answer(answer) {
+            self.answers.insert(answer.to_owned());
+            self.add(answer);
+        }
+    }
+
+    fn add(&mut self, password: &str) {
         // The factory default is public, and also an ordinary word.
         let words = password.split(is_separator).filter(|word| word.len() >= SHORTEST && *word != "password");
         self.passwords.extend(words.map(str::to_owned));
@@ -68,10 +104,13 @@ impl Mask {
 
     /// Returns a line without the file's passwords, and without whatever stands where a command has one.
     pub(super) fn line(&self, line: &str) -> String {
-        let line = self.with_words(line);
-        let mut masked = self.without_passwords(&hidden(&line), &line);
-        for (index, placeholder) in self.placeholders.iter().enumerate() {
-            masked = masked.replace(&word_for(index), placeholder);
+        if self.answers.contains(without_margin(line).trim_end()) {
+            return line.replacen(without_margin(line).trim_end(), STARS, 1);
+        }
+        let with_words = self.with_words(line);
+        let mut masked = self.without_passwords(&hidden(&with_words), &with_words);
+        for (placeholder, word) in self.placeholders_in(line) {
+            masked = masked.replace(word, placeholder);
         }
         masked
     }
@@ -87,8 +126,7 @@ impl Mask {
             // Stars that the line already had, such as a banner's frame, keep their length.
             let stars =
                 if original.contains(word) { None } else { word.find('*').and_then(|at| word.get(at..)) };
-            let bare = word.trim_matches(|it: char| "`,.;:()".contains(it));
-            match self.passwords.get(word).or(self.passwords.get(bare)).map(String::as_str).or(stars) {
+            match self.password_in(word).or(stars) {
                 Some(secret) => piece.replacen(secret, STARS, 1),
                 None => piece.to_owned(),
             }
@@ -96,16 +134,28 @@ impl Mask {
         text.split_inclusive(is_separator).map(mask).collect()
     }
 
-    fn with_words(&self, text: &str) -> String {
-        let replace = |text: String, (index, placeholder): (usize, &String)| {
-            text.replace(placeholder, &word_for(index))
-        };
-        self.placeholders.iter().enumerate().fold(text.to_owned(), replace)
+    /// Returns the password that a word is, perhaps with the punctuation of prose around it.
+    fn password_in<'w>(&self, word: &'w str) -> Option<&'w str> {
+        let before = word.bytes().take(MAX_PUNCTUATION).take_while(u8::is_ascii_punctuation).count();
+        let after = word.bytes().rev().take(MAX_PUNCTUATION).take_while(u8::is_ascii_punctuation).count();
+        let mut parts = (0..=before)
+            .flat_map(|start| (0..=after).filter_map(move |cut| word.get(start..word.len() - cut)));
+        parts.find(|part| self.passwords.contains(*part))
     }
-}
 
-fn word_for(placeholder: usize) -> String {
-    format!("placeholder{placeholder}_")
+    fn with_words(&self, text: &str) -> String {
+        let with_words = |line: &str| {
+            self.placeholders_in(line)
+                .fold(line.to_owned(), |line, (placeholder, word)| line.replace(placeholder, word))
+        };
+        text.split_inclusive('\n').map(with_words).collect()
+    }
+
+    /// Returns each placeholder of a line, with its word.
+    fn placeholders_in<'m>(&'m self, line: &'m str) -> impl Iterator<Item = (&'m String, &'m String)> {
+        let names = line.split('<').skip(1).filter_map(|piece| piece.split_once('>'));
+        names.filter_map(|(name, _)| self.words.get_key_value(&format!("<{name}>")))
+    }
 }
 
 /// Returns the command of a line, which has it after a prompt, `#! setup` or `#! run`.
@@ -171,7 +221,9 @@ fn hidden_directive(remark: &str) -> String {
         Some(PageDirective::Run(typed)) => match Tool::intended(typed) {
             Some(tool) => format!("#! run {}", masked(&entered(tool.redact(), typed))),
             None if cmu::is_answer(typed) => remark.to_owned(),
-            None if typed.contains(char::is_whitespace) => format!("#! run {}", hidden(typed)),
+            None if typed.contains("cloudhsm") || typed.starts_with(['$', '-']) => {
+                format!("#! run {}", hidden(typed))
+            }
             None => format!("#! run {STARS}"),
         },
         // No report shows a value.

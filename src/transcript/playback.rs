@@ -128,7 +128,7 @@ impl Playback {
         if !self.differs() {
             return String::new();
         }
-        let mask = self.mask.with_file(&self.text);
+        let mask = self.file_mask();
         unified(&self.changes, name, |line| mask.line(line))
     }
 
@@ -136,7 +136,18 @@ impl Playback {
     /// output is above all commands, returns its own line.
     pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
         let (number, line) = first_difference(&self.changes)?;
-        Some((number, self.mask.with_file(&self.text).line(line).trim().to_owned()))
+        Some((number, self.file_mask().line(line).trim().to_owned()))
+    }
+
+    /// Returns a mask that also knows the lines which were not played: the file's prose, and its stale output.
+    fn file_mask(&self) -> Mask {
+        let mut saved = String::new();
+        for change in &self.changes {
+            if let Change::Same(text) | Change::Removed(text) = change {
+                saved.push_str(text);
+            }
+        }
+        self.mask.with_file(&saved)
     }
 
     /// Counts the file's lines that the run has not borne out.

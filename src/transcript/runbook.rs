@@ -58,9 +58,6 @@ impl Runbook {
         cluster: ClusterKind,
     ) -> Result<Prepared<'_>, Vec<Finding>> {
         let mut errors = Vec::new();
-        if cluster == ClusterKind::Other {
-            errors.extend(self.first_test_step());
-        }
         let mut filled = self.layout.clone();
         let mut values = Values::default();
         if let Some(page) = &self.page {
@@ -77,23 +74,11 @@ impl Runbook {
             let masked = masked_passwords(&self.sessions());
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
+        if cluster == ClusterKind::Other {
+            errors.extend(first_test_step(&filled));
+        }
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
-    }
-
-    /// Reports the first line that only a test cluster runs.
-    fn first_test_step(&self) -> Option<Finding> {
-        (1..).zip(&self.layout.lines).find_map(|(number, line)| {
-            let what = match Directive::in_line(&line.played) {
-                _ if line.step.source == Source::Hidden => "a hidden line",
-                Some(Directive::Setup(_)) => "`#! setup`",
-                Some(Directive::Next(_)) => "`#! next`",
-                Some(Directive::Clone(_)) => "`#! clone`",
-                Some(Directive::Fault(_)) => "a fault",
-                Some(_) | None => return None,
-            };
-            Some(FindingKind::NeedsTestCluster(what).at(number))
-        })
     }
 
     /// Reads the updated text, and reports the first line that it has lost or would read in another way.
@@ -102,6 +87,24 @@ impl Runbook {
             if self.page.is_some() { markdown::read(updated).0 } else { Layout::of_transcript(updated) };
         Some(FindingKind::WouldLose.at(self.layout.first_loss(&updated)?))
     }
+}
+
+/// Reports the first line that only a test cluster runs.
+fn first_test_step(layout: &Layout) -> Option<Finding> {
+    (1..).zip(&layout.lines).find_map(|(number, line)| {
+        // A directive may also be typed at a prompt.
+        let text = markdown::split_prompt(&line.played).map_or(line.played.as_str(), |(_, typed)| typed);
+        let what = match Directive::in_line(text) {
+            _ if line.step.source == Source::Hidden => "a hidden line",
+            Some(Directive::Setup(_)) => "`#! setup`",
+            Some(Directive::Next(_)) => "`#! next`",
+            Some(Directive::Clone(_)) => "`#! clone`",
+            Some(Directive::Sign(_)) => "`#! sign`",
+            Some(Directive::Fault(_)) => "a fault",
+            Some(_) | None => return None,
+        };
+        Some(FindingKind::NeedsTestCluster(what).at(number))
+    })
 }
 
 impl Prepared<'_> {
@@ -136,9 +139,9 @@ impl Prepared<'_> {
 
     /// Removes the values of a page from all that a report shows of a run.
     fn conceal(&self, played: &mut Playback) {
-        played.mask.placeholders.clone_from(&self.values.placeholders);
+        played.mask.treat_as_words(&self.values.placeholders);
         for password in &self.values.passwords {
-            played.mask.add(password.expose());
+            played.mask.add_answer(password.expose());
         }
         for unplayed in &mut played.unplayed {
             unplayed.line = played.mask.message(&self.values.hide(&unplayed.line));

@@ -32,5 +32,8 @@ pub(super) fn shows_failure(text: &str) -> bool {
 /// Counts the lines with one of these markers. The caution banner contains `failed`, and is skipped.
 fn count(text: &str, markers: &[&str]) -> usize {
     let parts = expected_parts(text, Strictness::AsSaved);
-    parts.iter().filter(|part| markers.iter().any(|sign| part.key.contains(sign))).count()
+    parts
+        .iter()
+        .filter(|part| !part.is_notice() && markers.iter().any(|sign| part.key.contains(sign)))
+        .count()
 }

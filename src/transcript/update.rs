@@ -4,7 +4,7 @@ use std::mem;
 
 use super::compare::Change;
 use super::layout::{Layout, Line, Role};
-use super::line::{LineKind, is_fence};
+use super::line::{LineKind, is_fence, resembles_input};
 use super::part::SHORTHAND;
 use super::playback::Playback;
 
@@ -63,7 +63,11 @@ impl Line {
     fn is_authored(&self) -> bool {
         let text = self.saved.trim();
         let is_markup = is_fence(&self.played) || self.played.trim_start().starts_with("<!--");
-        !text.is_empty() && (self.step.kind != LineKind::Output || self.is_doubtful || is_markup)
+        !text.is_empty()
+            && (self.step.kind != LineKind::Output
+                || self.is_doubtful
+                || is_markup
+                || resembles_input(&self.played))
     }
 
     fn may_be_new(&self) -> bool {

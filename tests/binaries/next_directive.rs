@@ -274,7 +274,7 @@ fn other_clusters_take_no_chosen_number() {
     let transcript = cluster.path("a.transcript");
     fs::write(&transcript, "#! next user 9\naws-cloudhsm>listUsers\n").unwrap();
     let checked = run(&mut console(&["check", "--config", utf8(&cluster.config()), utf8(&transcript)]), "");
-    assert!(checked.with_code(2).stderr.contains("this directive needs a test cluster"));
+    assert!(checked.with_code(2).stderr.contains("`#! next` needs a test cluster"));
 }
 
 /// Pipes commands of alice into `key_mgmt_util`, on a new cluster of two HSMs.

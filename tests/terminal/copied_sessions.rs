@@ -11,11 +11,19 @@ use testutils::terminal::Session;
 const SETUP: &str =
     "createUser CU alice crypto123\nloginHSM CU alice crypto123\ngenSymKey -t 31 -s 32 -l payments\n";
 
-const PROMPTS: [&str; 7] =
-    ["aws-cloudhsm>", "server0>", "server1>", "(y/n)?", "(R/I/A):", "(R/B/I):", "Enter password:"];
+const PROMPTS: [&str; 8] = [
+    "aws-cloudhsm>",
+    "server0>",
+    "server1>",
+    "(y/n)?",
+    "(R/I/A):",
+    "(R/B/I):",
+    "Enter password:",
+    "Enter new password:",
+];
 
 /// Steps that begin and end as the CO, with all servers up. `PROMPT|LINE` is typed only at that prompt.
-const STEPS: [&str; 11] = [
+const STEPS: [&str; 15] = [
     "createUser CU bob password1\n(y/n)?|y\n(R/I/A):|A",
     "createUser CU no-name password1",
     "deleteUser CU alice\n(R/B/I):|B",
@@ -27,6 +35,10 @@ const STEPS: [&str; 11] = [
     "genSymKey",
     "loginHSM admin password1",
     "server 0\nsyncKey 99 1\nexit",
+    "help",
+    "#! help",
+    "deleteUser CU alice\x1b[D\x03",
+    "changePswd CU alice -hpswd\nEnter new password:|\x04",
 ];
 
 /// Types the steps with line editing, and returns the screen with its passwords.
@@ -39,8 +51,9 @@ fn copied(steps: &[&str], setup: &str) -> String {
         let (wanted, typed) = line.split_once('|').unwrap_or((prompt, line));
         if wanted == prompt {
             session.skip();
-            session.send(&format!("{typed}\r"));
-            session.wait_for("\n");
+            let is_key = typed.ends_with(['\x03', '\x04']);
+            session.send(&format!("{typed}{}", if is_key { "" } else { "\r" }));
+            session.wait_for(if is_key { "^" } else { "\n" });
             (_, prompt) = session.wait_for_any(&PROMPTS);
         }
     }

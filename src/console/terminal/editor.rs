@@ -132,10 +132,12 @@ impl LineEditor {
         // Stop the pump last, so that it returns every key typed up to now.
         let (interrupted, unread) = pump.stop();
         let input = to_input(line, interrupted, tty);
-        // The editor has removed the hint from a line that it returns.
-        let hint = self.hint_column().filter(|_| matches!(input, Input::Interrupted));
-        if let Some(column) = hint.or(label.take_column()) {
-            // The line is now in the row above.
+        // The line is now in the row above. The editor has removed the hint only from a line that it returns, and it has
+        // not marked one that was abandoned, which a copy of the session must show.
+        let label_column = label.take_column();
+        if let (Input::Interrupted, Some(column)) = (&input, self.end_column()) {
+            tty.write(&format!("\x1b[A\x1b[{column}C\x1b[J^C\n"));
+        } else if let Some(column) = label_column {
             tty.write(&format!("\x1b[A\x1b[{column}C\x1b[J\n"));
         }
         self.secrets = self.reset_after_secrets();
@@ -146,8 +148,8 @@ impl LineEditor {
         self.rustyline.helper_mut().map_or(Ok(()), change)
     }
 
-    fn hint_column(&self) -> Option<usize> {
-        self.rustyline.helper().and_then(EditorHelper::hint_column)
+    fn end_column(&self) -> Option<usize> {
+        self.rustyline.helper().and_then(EditorHelper::end_column)
     }
 
     /// Takes the secrets of the last line. If there were any, the editor is replaced, because Ctrl-Y must not paste

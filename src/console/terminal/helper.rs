@@ -34,8 +34,8 @@ pub(super) struct EditorHelper {
     /// The descriptor that is about to replace the terminal as descriptor 0.
     redirect: RefCell<Option<OwnedFd>>,
     position: Option<LinePosition>,
-    /// The column of the hint on the screen, if there is one.
-    hint_column: Cell<Option<usize>>,
+    /// The column after the line, where its hint begins.
+    end_column: Cell<Option<usize>>,
     /// Set while a search has replaced the prompt.
     is_searching: Cell<bool>,
 }
@@ -57,7 +57,7 @@ impl EditorHelper {
             has_seen_secret: Arc::default(),
             redirect,
             position: None,
-            hint_column: Cell::default(),
+            end_column: Cell::default(),
             is_searching: Cell::default(),
         }
     }
@@ -73,7 +73,7 @@ impl EditorHelper {
         self.redirect = RefCell::new(Some(input.try_clone_to_owned()?));
         self.position =
             Some(LinePosition { tty: Arc::clone(tty), prompt: prompt.to_owned(), label: label.clone() });
-        self.hint_column.take();
+        self.end_column.take();
         Ok(())
     }
 
@@ -88,9 +88,9 @@ impl EditorHelper {
         self.secrets.take()
     }
 
-    /// Returns the column of the hint on the screen, if there is one.
-    pub(super) fn hint_column(&self) -> Option<usize> {
-        self.hint_column.get()
+    /// Returns the column after the line, in its last row.
+    pub(super) fn end_column(&self) -> Option<usize> {
+        self.end_column.get()
     }
 
     /// Returns the redacted line, which is as wide as the original.
@@ -170,7 +170,7 @@ impl Hinter for EditorHelper {
             let _ = dup2_stdin(input);
         }
         let hint = self.fitted_hint(line).filter(|_| pos == line.len());
-        self.hint_column.set(hint.as_ref().and(self.end_of(line)));
+        self.end_column.set(self.layout(line).and_then(|(_, end, columns)| end.checked_rem(columns)));
         hint.map(ArgumentHint)
     }
 }

@@ -92,6 +92,8 @@ impl Terminal {
         let (line_end, end) = match key {
             Keystroke::Enter => ("\n", TypingEnd::Enter),
             Keystroke::Control(CTRL_C) => ("^C\n", TypingEnd::Interrupt),
+            // Otherwise a copy of the session could not tell it from Enter.
+            Keystroke::Control(CTRL_D) if line.is_empty() && self.has_screen() => ("^D\n", TypingEnd::CtrlD),
             Keystroke::Control(CTRL_D) if line.is_empty() => ("\n", TypingEnd::CtrlD),
             Keystroke::Control(other) => ("", TypingEnd::Control(other)),
             Keystroke::Text(_) | Keystroke::HangUp => ("\n", TypingEnd::HangUp),

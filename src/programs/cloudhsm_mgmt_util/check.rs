@@ -19,8 +19,9 @@ use super::verdict::{self, Mode, Verdict};
 use super::{junit, left_out, text};
 use crate::console;
 use crate::sanitize::printed;
+use crate::shell::OnError;
 use crate::testbed::Testbed;
-use crate::transcript::{Finding, FindingKind, Kind, Operator, Playback, Prepared, StopRule};
+use crate::transcript::{ClusterKind, Finding, FindingKind, Kind, Operator, Playback, Prepared, StopRule};
 
 /// Replay transcripts and show the lines that differ
 ///
@@ -223,7 +224,15 @@ impl CheckArguments {
             (None, Kind::Script) => Err(FindingKind::Script.into()),
             (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
         };
-        played.map_err(|error| vec![error])
+        played.map_err(|error| {
+            // The commands above the directive have run, and later files may rely on those below it.
+            let stops = matches!(error.kind, FindingKind::Directive { .. })
+                && hsms.kind() == ClusterKind::Other
+                && hsms.arguments.on_error != Some(OnError::Continue)
+                && !self.accept_failures;
+            let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
+            [error].into_iter().chain(stop).collect()
+        })
     }
 
     /// Plays a file as a program's session. If it shows lines that a program does not get, it may be a person's, and is

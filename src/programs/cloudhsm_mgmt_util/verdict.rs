@@ -49,7 +49,8 @@ pub(super) fn findings(played: &Playback) -> Vec<Finding> {
     }
     findings.extend(played.findings.iter().cloned());
     if !played.has_run && played.unplayed.is_empty() {
-        findings.push(FindingKind::NoCommand.into());
+        let kind = if played.commands == 0 { FindingKind::NoCommand } else { FindingKind::OnlyQuit };
+        findings.push(kind.into());
     }
     findings
 }

@@ -8,7 +8,18 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A shown line without a partner costs more than a printed one, so that a tie keeps what the author has chosen to show.
 const UNPAIRED_SHOWN: u64 = 3 << 20;
+const UNPAIRED_HEADING: u64 = 1 << 40;
 const UNPAIRED_PRINTED: u64 = 2 << 20;
+
+/// What a shown line is to the alignment.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Weight {
+    /// The line stands for any number of printed ones.
+    Ellipsis,
+    Ordinary,
+    /// The line names the server whose rows follow. Without it, they could be taken for another server's.
+    Heading,
+}
 
 /// How well a shown line fits a printed one.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,29 +36,31 @@ enum Move {
     SkipPrinted,
 }
 
-/// Returns the indices of the paired lines in ascending order, or `None` if there are too many lines. `is_ellipsis` tells
-/// for each shown line whether it stands for any number of printed ones.
+/// Returns the indices of the paired lines in ascending order, or `None` if there are too many lines.
 pub(super) fn align(
-    is_ellipsis: &[bool],
+    weights: &[Weight],
     printed: usize,
     mut fit: impl FnMut(usize, usize) -> Option<Fit>,
 ) -> Option<Vec<(usize, usize)>> {
-    if is_ellipsis.len().saturating_mul(printed + 1) > MAX_CELLS {
+    if weights.len().saturating_mul(printed + 1) > MAX_CELLS {
         return None;
     }
     let start = Instant::now();
     // Each row has, for each printed line, the lowest cost of aligning all lines from there on.
     let mut below: Vec<u64> = (0..=printed).rev().map(|rest| rest as u64 * UNPAIRED_PRINTED).collect();
     let mut moves = Vec::new();
-    for (shown, is_ellipsis) in is_ellipsis.iter().enumerate().rev() {
+    for (shown, weight) in weights.iter().enumerate().rev() {
         if start.elapsed() > TIMEOUT {
             return None;
         }
-        let (unpaired_shown, unpaired_printed) =
-            if *is_ellipsis { (0, 0) } else { (UNPAIRED_SHOWN, UNPAIRED_PRINTED) };
+        let (unpaired_shown, unpaired_printed) = match weight {
+            Weight::Ellipsis => (0, 0),
+            Weight::Ordinary => (UNPAIRED_SHOWN, UNPAIRED_PRINTED),
+            Weight::Heading => (UNPAIRED_HEADING, UNPAIRED_PRINTED),
+        };
         let mut row: Vec<(u64, Move)> = Vec::with_capacity(below.len());
         for (at, cost) in below.iter().enumerate().rev() {
-            let fit = if *is_ellipsis || at == printed { None } else { fit(shown, at) };
+            let fit = if *weight == Weight::Ellipsis || at == printed { None } else { fit(shown, at) };
             // The first of equal choices wins, which pairs each line as early as possible.
             let choices = [
                 fit.zip(below.get(at + 1))

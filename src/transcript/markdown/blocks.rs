@@ -8,8 +8,10 @@ use std::ops::Range;
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
 
 use super::directive::PageDirective;
+use super::element::{CodeBlock, Element, Span};
 use super::stray::{self, Place};
 use crate::testbed::directive;
+use crate::transcript::banner;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{LineKind, is_fence};
 
@@ -18,43 +20,6 @@ const MAX_DEPTH: usize = 8;
 
 /// The indentation of a note's body, which is also the width of a tab.
 const INDENT: usize = 4;
-
-/// A fenced or indented block, also inside a list or a quotation.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct CodeBlock {
-    /// The text after the opening fence, such as `sh`. `None` for an indented block.
-    pub info: Option<String>,
-    /// The content, without the margins of the block and its containers.
-    pub text: String,
-    /// The index of the block's first line, which may be its fence.
-    pub(super) start: usize,
-    /// The lines of the content.
-    pub(super) lines: Vec<Span>,
-    /// Whether the block may hold prose: its fence is not closed, or it is the body of a note.
-    pub(super) is_doubtful: bool,
-}
-
-/// A line of the whole text, without its margin.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Span {
-    pub(super) index: usize,
-    /// The length of the margin, in bytes.
-    pub(super) margin: usize,
-}
-
-/// A part of a page that matters to `check`. Each has the index of its first line.
-pub(super) enum Element {
-    Code(CodeBlock),
-    /// A line that begins with `#!` inside an HTML comment.
-    Directive(usize, String),
-    /// An HTML comment that has `#! cluster` in any spelling.
-    ClusterComment(usize),
-    /// The steps of one paragraph or HTML block, each with its line's index.
-    Strays(usize, Vec<(usize, FindingKind)>),
-    /// A MkDocs note or tab, or an indented block that holds a fence.
-    Container(usize, Vec<Element>),
-}
 
 /// Some lines of the text, which are parsed as a document of their own.
 struct Region<'t> {
@@ -84,7 +49,10 @@ pub fn code_blocks(text: &str) -> Vec<CodeBlock> {
         match element {
             Element::Code(block) => blocks.push(block),
             Element::Container(_, inner) => rest.extend(inner),
-            Element::Directive(..) | Element::ClusterComment(_) | Element::Strays(..) => {}
+            Element::Directive(..)
+            | Element::ClusterComment(_)
+            | Element::Strays(..)
+            | Element::Preformatted(_) => {}
         }
     }
     blocks.reverse();
@@ -113,16 +81,6 @@ fn front_matter(file: &[&str]) -> usize {
     if first.contains(':') && !rest.iter().take(length).any(is_markdown) { length + 3 } else { 0 }
 }
 
-impl Element {
-    pub(super) fn start(&self) -> usize {
-        match self {
-            Self::Code(block) => block.start,
-            Self::Directive(start, _) | Self::ClusterComment(start) => *start,
-            Self::Strays(start, _) | Self::Container(start, _) => *start,
-        }
-    }
-}
-
 impl<'t> Region<'t> {
     fn new(file: &'t [&'t str], spans: Vec<Span>) -> Self {
         let mut text = String::new();
@@ -141,10 +99,8 @@ impl<'t> Region<'t> {
         let may_nest = depth < MAX_DEPTH;
         let mut elements = Vec::new();
         let mut outer = self.spans.clone();
-        let mut doubtful = Vec::new();
         for (header, body) in if may_nest { self.notes() } else { Vec::new() } {
             if self.is_indented_session(body.clone()) {
-                doubtful.push(body);
                 continue;
             }
             let spans = body.clone().filter_map(|at| self.dedented(at, width(self.line(header)) + INDENT));
@@ -168,8 +124,11 @@ impl<'t> Region<'t> {
                     Region::new(self.file, block.lines).elements(depth + 1),
                 ));
             } else {
-                block.is_doubtful =
-                    block.is_doubtful || doubtful.iter().any(|body| body.contains(&lines.start));
+                let above = (0..lines.start)
+                    .rev()
+                    .map(|at| stray::without_markers(outer.line(at)))
+                    .find(|it| !it.is_empty());
+                block.is_doubtful = block.is_doubtful || block.info.is_none() && above.is_some_and(is_header);
                 elements.push(Element::Code(block));
             }
         }
@@ -209,7 +168,10 @@ impl<'t> Region<'t> {
     fn is_indented_session(&self, body: Range<usize>) -> bool {
         let mut lines = body.clone().map(|at| self.line(at).trim_start());
         lines.next() == Some("")
-            && lines.find(|line| !line.is_empty()).is_some_and(|first| LineKind::of(first).is_step())
+            && lines
+                .find(|line| !line.is_empty())
+                .is_some_and(|first| LineKind::of(first) != LineKind::Output || banner::tool(first).is_some())
+            && body.clone().any(|at| LineKind::of(self.line(at).trim_start()).is_step())
             && !body.into_iter().any(|at| is_fence(self.line(at)))
     }
 
@@ -312,7 +274,10 @@ impl<'t> Region<'t> {
                 groups.push(Vec::new());
             }
         }
-        groups.into_iter().filter_map(|group| Some(Element::Strays(group.first()?.0, group))).collect()
+        let elements = groups.into_iter().filter_map(|group| Some(Element::Strays(group.first()?.0, group)));
+        let is_preformatted = |lines: &&Range<usize>| self.line(lines.start).trim_start().starts_with("<pre");
+        let preformatted = parsed.html_blocks.iter().filter(is_preformatted);
+        elements.chain(preformatted.map(|lines| Element::Preformatted(self.index(lines.end - 1)))).collect()
     }
 
     /// Returns a line without up to this many columns of its indentation.
@@ -372,7 +337,7 @@ fn is_header(line: &str) -> bool {
     let line = line.trim_start();
     let title = |mark: &str| line.strip_prefix(mark).map(|rest| rest.trim_start_matches(['+', '!', ' ']));
     title("!!!").or(title("???")).is_some_and(|title| title.starts_with(char::is_alphabetic))
-        || title("===").is_some_and(|title| title.starts_with('"'))
+        || title("===").is_some_and(|title| title.starts_with(['"', '\'']))
 }
 
 /// Returns the width of a line's indentation.

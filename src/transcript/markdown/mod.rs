@@ -8,6 +8,7 @@ mod addresses;
 mod align;
 mod blocks;
 mod directive;
+mod element;
 mod reader;
 mod script;
 mod session;
@@ -24,8 +25,9 @@ use stray::Place;
 use values::Variable;
 
 pub(super) use addresses::readdressed;
-pub use blocks::{CodeBlock, code_blocks};
+pub use blocks::code_blocks;
 pub(super) use directive::PageDirective;
+pub use element::CodeBlock;
 pub(super) use reader::read;
 pub use shown::as_shown;
 pub(super) use shown::{Excerpt, Omissions, is_whole_banner};

@@ -1,21 +1,23 @@
 //! Reads the elements of a page in order, and decides what runs. `session` reads the lines of a block that does.
 
-use super::blocks::{CodeBlock, Element, elements};
+use super::blocks::elements;
 use super::directive::PageDirective;
+use super::element::{CodeBlock, Element};
 use super::stray::{self, Place};
 use super::turns::Turns;
 use super::values::{Variable, has_placeholder};
 use super::{LeftOut, Page};
-use crate::shell::Tool;
+use crate::shell::{Tool, program_named};
 use crate::testbed::{Directive, directive};
 use crate::transcript::banner;
-use crate::transcript::finding::FindingKind;
+use crate::transcript::failure::UnplayedReason;
+use crate::transcript::finding::{FindingKind, UNUSED_INPUT};
 use crate::transcript::layout::{Layout, Role};
 use crate::transcript::line::{LineKind, answer, command, is_password_prompt, redacted, tool_of};
 use crate::transcript::step::{Source, Step, Turn};
 
 /// Phrases that are typical of the tools' output, and rare elsewhere.
-const OUTPUT_PHRASES: [&str; 11] = [
+const OUTPUT_PHRASES: [&str; 15] = [
     "*CAUTION*",
     " on server ",
     " nodes\n",
@@ -23,6 +25,10 @@ const OUTPUT_PHRASES: [&str; 11] = [
     "Number of users found",
     "Number of keys found",
     "Server is in '",
+    "LoginState",
+    "OBJ_ATTR_",
+    "Owned by user",
+    "Firmware Major",
     "Cfm3",
     "Node id ",
     "Total number of keys",
@@ -48,6 +54,10 @@ pub(super) struct Reader {
     pub(super) continued: Option<Continued>,
     /// The number of a script's next lines that may be a password.
     pub(super) passwords_due: usize,
+    /// The arguments of `cloudhsm-cli` so far, while a line for a shell is continued.
+    pub(super) arguments: String,
+    /// Whether the output that goes on is a file's, in which only `$ ` begins a shell command.
+    pub(super) is_in_file: bool,
 }
 
 /// How to read a block.
@@ -82,6 +92,8 @@ pub(in crate::transcript) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         lacks_output: false,
         continued: None,
         passwords_due: 0,
+        arguments: String::new(),
+        is_in_file: false,
     };
     for element in elements {
         reader.read(element);
@@ -90,6 +102,14 @@ pub(in crate::transcript) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     reader.mark_open_password_prompts();
     let Reader { layout, mut page, turns, .. } = reader;
     page.has_session = !turns.is_empty();
+    // Without a session, no player would report these.
+    if let Some(index) =
+        layout.lines.iter().position(|line| !page.has_session && line.step.kind == LineKind::Input)
+    {
+        let unused =
+            FindingKind::Unplayed { reason: UnplayedReason::NotPlayed, line: UNUSED_INPUT.to_owned() };
+        page.errors.push(unused.at(index + 1));
+    }
     let turns = turns.finish(layout.lines.len());
     (layout, turns, page)
 }
@@ -110,8 +130,11 @@ impl Reader {
                 for element in elements {
                     self.read(element);
                 }
+                // A `#! skip` at the end of a note has nothing to cover.
+                self.pending.take_if(|(_, mode)| *mode == Mode::Skip);
             }
             Element::Code(block) => self.read_block(&block),
+            Element::Preformatted(_) => {}
             Element::ClusterComment(_) => self.page.has_cluster_comment = true,
             Element::Directive(index, line) => {
                 self.page.has_hidden_directive = true;
@@ -162,6 +185,7 @@ impl Reader {
                     self.is_inside = false;
                 } else if matches!(directive, Directive::File(_)) {
                     self.is_inside = true;
+                    self.is_in_file = true;
                 }
             }
             // In a block, the line may yet turn out to be a key's label.
@@ -274,7 +298,7 @@ fn has_command(element: &Element) -> bool {
         Element::Directive(_, line) => {
             matches!(PageDirective::parse(line), Some(PageDirective::Run(_) | PageDirective::RunBlock))
         }
-        Element::ClusterComment(_) => false,
+        Element::ClusterComment(_) | Element::Preformatted(_) => false,
         Element::Strays(..) => true,
         Element::Container(_, elements) => elements.iter().any(has_command),
     }
@@ -285,7 +309,10 @@ fn shows_command(block: &CodeBlock) -> bool {
         // Configuration files have a key `Command:`, too, but rarely with a plain word after it.
         Some((prompt, typed)) if tool_of(prompt) == Tool::Keys => {
             block.place() != Place::Yaml
-                && typed.trim_start().starts_with(|first: char| first.is_ascii_alphabetic())
+                && typed.split_whitespace().next().is_some_and(|word| {
+                    word.starts_with(|first: char| first.is_ascii_alphabetic())
+                        || program_named(word).is_some()
+                })
         }
         Some(_) => true,
         None => false,
@@ -295,7 +322,7 @@ fn shows_command(block: &CodeBlock) -> bool {
 /// Returns whether `#! skip` above an element applies to it. It passes over text that has neither code nor a step.
 fn is_skippable(element: &Element) -> bool {
     match element {
-        Element::Code(_) | Element::Strays(..) | Element::Container(..) => true,
+        Element::Code(_) | Element::Strays(..) | Element::Preformatted(_) | Element::Container(..) => true,
         Element::Directive(..) | Element::ClusterComment(_) => false,
     }
 }

@@ -1,6 +1,7 @@
 //! The lines of `#! run`, which have no prompts.
 
 use super::values::with_sample_values;
+use crate::cli;
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, shell_command, tool_of};
@@ -35,11 +36,18 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
         return Err(FindingKind::NeedsShell);
     }
     if is_program {
-        return match arguments.trim_start() {
-            "interactive" => Ok(ScriptLine::Interactive),
-            typed if typed.split_whitespace().next() == Some("login") => Err(FindingKind::OneShotLogin),
-            typed => Ok(ScriptLine::Command { tool: Tool::Cli, typed, is_for_shell }),
+        let typed = arguments.trim_start();
+        let words = shlex::split(typed).unwrap_or_default();
+        return match subcommand(&words) {
+            Some("interactive") if words.len() == 1 => Ok(ScriptLine::Interactive),
+            Some("interactive") => Err(FindingKind::InteractiveOptions),
+            _ if is_login(typed) => Err(FindingKind::OneShotLogin),
+            _ => Ok(ScriptLine::Command { tool: Tool::Cli, typed, is_for_shell }),
         };
+    }
+    // The program may follow `sudo` or a variable.
+    if text.split_whitespace().any(|word| Tool::named(word).is_some()) && Tool::intended(text).is_none() {
+        return Err(FindingKind::NeedsShell);
     }
     let sample = with_sample_values(text);
     // `$ find .` is not short for `findAllKeys`.
@@ -48,6 +56,20 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
     }
     let tool = current.filter(|tool| tool.accepts(&sample)).or_else(|| Tool::intended(&sample));
     Ok(tool.map_or(ScriptLine::Input, |tool| ScriptLine::Command { tool, typed: text, is_for_shell }))
+}
+
+/// Returns whether these arguments of `cloudhsm-cli` are a whole `login`.
+pub(super) fn is_login(arguments: &str) -> bool {
+    let words = shlex::split(arguments).unwrap_or_default();
+    subcommand(&words) == Some("login") && !words.iter().any(|word| word == "--help" || word == "-h")
+}
+
+/// Returns the first word that names a command. Options may stand before it.
+fn subcommand(words: &[String]) -> Option<&str> {
+    words
+        .iter()
+        .map(String::as_str)
+        .find(|word| *word == "interactive" || *word == "help" || cli::is_command(word))
 }
 
 /// Returns whether a command line has a pipe, a redirection, a list or an expansion.
@@ -103,6 +125,12 @@ mod tests {
         ] {
             assert_eq!(read(line, None), Err(FindingKind::NeedsShell), "{line}");
         }
-        assert_eq!(read("cloudhsm-cli login --username a", None), Err(FindingKind::OneShotLogin));
+        assert_eq!(read("sudo cloudhsm-cli key list", None), Err(FindingKind::NeedsShell));
+        assert_eq!(
+            read("cloudhsm-cli --cluster-id a login --username a", None),
+            Err(FindingKind::OneShotLogin)
+        );
+        assert_eq!(read("cloudhsm-cli interactive # Start it.", None), Ok(ScriptLine::Interactive));
+        assert!(read("cloudhsm-cli login --help", None).is_ok());
     }
 }

@@ -1,7 +1,7 @@
 //! Reads the lines of a block that runs.
 
 use super::LeftOut;
-use super::blocks::CodeBlock;
+use super::element::CodeBlock;
 use super::reader::{Continued, Mode, Reader};
 use super::script::{self, ScriptLine};
 use super::stray::{self, Place};
@@ -32,7 +32,7 @@ impl Reader {
         let mut lines = Vec::new();
         for span in &code.lines {
             let Some(line) = self.layout.lines.get_mut(span.index) else { continue };
-            line.is_doubtful = code.is_doubtful;
+            line.is_doubtful = code.is_doubtful || code.place() == Place::Yaml;
             if let Some((margin, text)) = line.saved.split_at_checked(span.margin) {
                 lines.push((span.index, margin.to_owned(), text.to_owned()));
             }
@@ -43,12 +43,23 @@ impl Reader {
         let inner = if mode == Mode::Output && first_input.is_none() { "" } else { indentation(first) };
         // The first line of a list item has its bullet in the margin.
         let margin = outer.replace(|character| !matches!(character, '>' | '\t'), " ") + inner;
+        let is_command = |text: &str| matches!(LineKind::of(text.trim_start()), LineKind::Command(_));
+        let first_command = first_input.filter(|(.., text)| is_command(text)).map(|(index, ..)| *index);
         let mut block = Block { code, mode, margin, is_at_start: true };
         for (index, _, text) in &lines {
             if mode == Mode::Script {
                 self.read_script_line(*index, text, Source::Script);
             } else {
                 self.read_line(*index, dedented(text, inner), &mut block);
+            }
+            // Text above a block's first prompt is compared as the output of the block above, but may be a caption.
+            if mode == Mode::Session
+                && first_command.is_some_and(|first| *index < first)
+                && !self.turns.is_in_banner
+                && !self.is_in_file
+                && let Some(line) = self.layout.lines.get_mut(*index)
+            {
+                line.is_doubtful = true;
             }
         }
         self.continued = None;
@@ -108,7 +119,10 @@ impl Reader {
                 }
                 Some(_) | None => (without_blanks_after_backslash(text).to_owned(), kind),
             },
-            LineKind::Command(_) | LineKind::Answer => (text.to_owned(), kind),
+            LineKind::Shell if self.is_in_file && !line.starts_with("$ ") => {
+                (line.to_owned(), LineKind::Output)
+            }
+            LineKind::Command(_) | LineKind::Answer | LineKind::Shell => (text.to_owned(), kind),
             _ => (line.to_owned(), LineKind::of(line)),
         }
     }
@@ -136,6 +150,7 @@ impl Reader {
 
     fn begin_command(&mut self, tool: Tool, typed: &str) {
         self.turns.command(tool);
+        self.is_in_file = false;
         self.is_inside = !is_quit(tool, typed) && typed.trim() != "^D";
         if !self.is_inside {
             self.turns.quit();
@@ -182,8 +197,8 @@ impl Reader {
             (LineKind::Directive, _) => return self.read_directive(index, line.trim(), Role::Hidden),
             (_, Some(continued)) => {
                 let played = continuation(line);
-                if continued == Continued::Shell && script::needs_shell(played.trim_start_matches('>')) {
-                    self.fail(index, FindingKind::NeedsShell);
+                if continued == Continued::Shell {
+                    self.continue_for_shell(index, played.trim_start_matches('>'));
                 }
                 (played, LineKind::Continuation)
             }
@@ -192,6 +207,7 @@ impl Reader {
             (_, None) => match script::read(line, self.turns.current) {
                 Ok(ScriptLine::Command { tool, typed, is_for_shell }) => {
                     self.begin_command(tool, typed);
+                    typed.clone_into(&mut self.arguments);
                     self.continued = Some(if is_for_shell { Continued::Shell } else { Continued::Prompt });
                     // A new password is typed twice.
                     self.passwords_due = if may_prompt(tool, typed) { 2 } else { 0 };
@@ -216,6 +232,15 @@ impl Reader {
         self.lacks_output = source == Source::Script;
         self.turns.include(index);
         self.set(index, played, Step { source, ..Step::new(kind) }, Role::Hidden);
+    }
+
+    fn continue_for_shell(&mut self, index: usize, line: &str) {
+        self.arguments = format!("{} {line}", self.arguments.trim_end_matches('\\'));
+        if script::needs_shell(line) {
+            self.fail(index, FindingKind::NeedsShell);
+        } else if !line.ends_with('\\') && script::is_login(&self.arguments) {
+            self.fail(index, FindingKind::OneShotLogin);
+        }
     }
 
     /// Marks the password prompts that have no answer. One that is shown again right below was answered with Enter.

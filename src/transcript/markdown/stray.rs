@@ -4,6 +4,7 @@
 
 use crate::sanitize::is_unsafe;
 use crate::shell::Tool;
+use crate::testbed::Directive;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, prompt_of, tool_of};
 
@@ -11,7 +12,7 @@ use crate::transcript::line::{command, named_tool, prompt_of, tool_of};
 const MAX_EDITS: usize = 2;
 
 /// The tags after which a browser begins a new line.
-const LINE_TAGS: [&str; 9] = ["br", "pre", "p", "li", "div", "dd", "summary", "details", "blockquote"];
+const LINE_TAGS: &str = "blockquote br dd details div dt h1 h2 h3 h4 h5 h6 li p pre summary";
 
 /// Where a line stands.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,24 +27,47 @@ pub(super) enum Place {
 
 /// Returns the error for a line of Markdown or HTML that shows a step.
 pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
+    // A table describes commands.
+    if without_markers(line).starts_with('|') {
+        return None;
+    }
     rendered(line).lines().find_map(|line| {
         let line = without_markers(line);
-        // Code at the beginning of a sentence is only mentioned.
-        let is_span = |text: &str| !text.contains('`');
-        let span =
-            line.trim_end_matches([' ', '.', ',', ';', ':']).strip_suffix('`').map(|it| it.trim_matches('`'));
-        find(span.filter(|it| line.starts_with('`') && is_span(it)).unwrap_or(line), Place::Prose)
+        if Directive::in_line(line).is_some() {
+            return Some(FindingKind::OutsideCode);
+        }
+        if let Some(title) = line.strip_prefix('#') {
+            return at_start(title.trim_start_matches(['#', ' ']), Place::Output)
+                .and(Some(FindingKind::OutsideCode));
+        }
+        let Some((span, rest)) =
+            line.strip_prefix('`').and_then(|it| it.trim_start_matches('`').split_once('`'))
+        else {
+            return at_start(line, Place::Prose);
+        };
+        // Code at the beginning of a sentence is only mentioned, unless it is a prompt, and a command follows.
+        let rest = rest.trim_start_matches(['`', ' ', '.', ',', ';', ':']);
+        if rest.is_empty() || rest.starts_with('(') {
+            return at_start(span, Place::Prose);
+        }
+        let is_prompt = command(span).is_some_and(|(_, typed)| typed.trim().is_empty());
+        (is_prompt && is_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
     })
 }
 
 /// Returns the error for a line that shows a step, and is not played.
 pub(super) fn find(line: &str, place: Place) -> Option<FindingKind> {
-    let line = without_markers(line);
-    // Indentation can turn HTML into code.
-    if place != Place::Output && line.starts_with('<') {
-        return rendered(line).lines().find_map(|line| at_start(without_markers(line), place));
+    if place == Place::Output {
+        return at_start(without_markers(line), place);
     }
-    at_start(line, place)
+    // Indentation can turn HTML into code, and an export leaves markup in code.
+    rendered(line).lines().find_map(|line| at_start(without_markers(line), place))
+}
+
+/// Returns whether a text is a valid command, or begins with a name that is no ordinary word, such as `deleteUser`.
+fn is_command(text: &str) -> bool {
+    let is_unusual = |name: &str| name.contains(char::is_uppercase);
+    named_tool(text).is_some_and(|tool| tool.accepts(text) || tool.command(text).is_some_and(is_unusual))
 }
 
 fn at_start(line: &str, place: Place) -> Option<FindingKind> {
@@ -60,22 +84,28 @@ fn misspelt(line: &str, place: Place) -> Option<FindingKind> {
     if !line.starts_with(char::is_alphabetic) {
         return None;
     }
-    let has_word = |typed: &str| match place {
-        Place::Output => named_tool(typed).is_some(),
-        Place::Prose | Place::Code | Place::Yaml => typed.trim_start().starts_with(char::is_alphabetic),
-    };
     if let Some((written, typed)) = line.find('>').map(|end| line.split_at(end + 1))
         && let Some(meant) = nearest_prompt(written)
     {
-        return has_word(typed.trim_start_matches('>'))
-            .then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant });
+        // Diagrams and menus have arrows after the word `server`, and a key's label may be anything.
+        let is_unmistakable =
+            place != Place::Output && (written.starts_with(['a', 'A']) || is_numbered(written));
+        let typed = typed.trim_start_matches(['>', ' ']);
+        let is_step =
+            named_tool(typed).is_some() || is_unmistakable && typed.starts_with(char::is_alphabetic);
+        return is_step.then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant });
     }
-    // Without its `>`, a prompt is too like an ordinary word, unless a valid command follows.
+    // Without its `>`, a prompt is too like an ordinary word, unless a command follows.
     let (written, typed) = line.split_once(char::is_whitespace)?;
     let meant = nearest_prompt(written)?;
-    let is_command =
-        written.len() > "server".len() && named_tool(typed).is_some_and(|tool| tool.accepts(typed));
-    is_command.then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant })
+    let is_step =
+        (written.starts_with(['a', 'A']) || written.contains(char::is_numeric)) && is_command(typed);
+    is_step.then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant })
+}
+
+/// Returns whether a prompt ends with a number, as that of server mode does.
+fn is_numbered(prompt: &str) -> bool {
+    prompt.trim_end_matches(['>', ' ']).ends_with(char::is_numeric)
 }
 
 fn nearest_prompt(written: &str) -> Option<String> {
@@ -89,12 +119,14 @@ fn nearest_prompt(written: &str) -> Option<String> {
 }
 
 /// Removes the indentation, and the marks of quotations, lists, tasks, definitions, footnotes and a shell's prompt.
-fn without_markers(mut line: &str) -> &str {
+pub(super) fn without_markers(mut line: &str) -> &str {
     loop {
         line = line.trim_start_matches(|it: char| it.is_whitespace() || it == '>' || is_unsafe(it));
         let line_after_box = line.strip_prefix("[ ]");
         let (word, rest) = line.split_once(char::is_whitespace).unwrap_or_default();
-        let is_number = word.strip_suffix(['.', ')']).is_some_and(|number| number.parse::<u32>().is_ok());
+        let is_number = word
+            .strip_suffix(['.', ')'])
+            .is_some_and(|number| number.parse::<u32>().is_ok() || number.len() == 1);
         let is_marker = is_number
             || matches!(word, "-" | "*" | "+" | ":" | "$" | "[x]" | "[X]")
             || word.starts_with("[^") && word.ends_with("]:");
@@ -119,8 +151,8 @@ fn rendered(line: &str) -> String {
             text.extend(["<", piece]);
             continue;
         };
-        let name = tag.split([' ', '/']).next().unwrap_or_default();
-        if LINE_TAGS.iter().any(|known| name.eq_ignore_ascii_case(known)) {
+        let name = tag.trim_start_matches('/').split([' ', '/']).next().unwrap_or_default();
+        if LINE_TAGS.split(' ').any(|known| name.eq_ignore_ascii_case(known)) {
             text.push('\n');
         }
         text.push_str(rest);
@@ -150,6 +182,12 @@ mod tests {
             "server 0> listUsers",
             "AWS_CloudHSM> listUsers",
             "aws-cloudhsm: listUsers",
+            "a. aws-cloudhsm deleteUser CU <user name>",
+            "<summary>Remove</summary><code>aws-cloudhsm> deleteUser CU bob</code>",
+            "`aws-cloudhsm>` deleteUser CU bob",
+            "`aws-cloudhsm> listUsers` (as anyone)",
+            "#! server 1 is down",
+            "## aws-cloudhsm> listUsers",
         ] {
             assert!(in_prose(line).is_some(), "{line}");
         }
@@ -161,7 +199,12 @@ mod tests {
             "aws cloudhsm list-hsms",
             "server 0",
             "servers quit at night",
-            "| aws-cloudhsm> listUsers |",
+            "| Type:<br>aws-cloudhsm> listUsers |",
+            "`aws-cloudhsm>` is the prompt",
+            "Server->>HSM: login",
+            "Server > Settings > Users",
+            "server0 -> server1",
+            "servers: help",
         ] {
             assert_eq!(in_prose(line), None, "{line}");
         }

@@ -40,7 +40,7 @@ pub(in crate::transcript) struct Variable {
 #[derive(Default)]
 pub(in crate::transcript) struct Values {
     /// Each spelling of each placeholder.
-    pub(in crate::transcript) placeholders: Vec<String>,
+    pub(in crate::transcript) placeholders: HashSet<String>,
     /// The variable of each placeholder in the input.
     variables: HashSet<String>,
     /// What no report may show. The longest comes first.
@@ -50,7 +50,6 @@ pub(in crate::transcript) struct Values {
 }
 
 /// A value, or one of its longer words.
-#[derive(PartialEq, Eq)]
 struct Hidden {
     text: String,
     placeholder: String,
@@ -123,6 +122,8 @@ impl Values {
             });
         }
         values.choose_passwords(layout, &sources, errors);
+        let mut known = HashSet::new();
+        values.hidden.retain(|hidden| known.insert((hidden.text.clone(), hidden.lines.clone())));
         values.hidden.sort_by_key(|hidden| Reverse(hidden.text.len()));
         values
     }
@@ -143,16 +144,16 @@ impl Values {
             }
             _ => false,
         };
-        let filled = replaced(&line.played, |placeholder, before| {
+        // No text has a NUL, so one can keep the escape's place until the values, which may contain anything, are in.
+        let escaped = line.played.replace(&format!("<{ESCAPE}"), "<\0");
+        let filled = replaced(&escaped, |placeholder, before| {
             let name = placeholder.trim_matches(['<', '>']).to_owned();
             let found = sources.value(placeholder, index);
             // Without a value, a path in angle brackets is typed as it is.
             if found.is_none() && is_path(placeholder) {
                 return None;
             }
-            if !self.placeholders.iter().any(|known| known == placeholder) {
-                self.placeholders.push(placeholder.to_owned());
-            }
+            self.placeholders.insert(placeholder.to_owned());
             let is_new = self.variables.insert(variable(placeholder));
             let Some((value, lines)) = found else {
                 if is_new {
@@ -169,7 +170,7 @@ impl Values {
             self.hide_value(&value, placeholder, lines);
             Some(text)
         });
-        line.played = filled.replace(&format!("<{ESCAPE}"), "<");
+        line.played = filled.replace('\0', "");
         typed.push_str(line.played.trim_start_matches('>').trim_end_matches('\\'));
         if line.step.kind == LineKind::Input {
             self.passwords.push(Secret::new(line.played.clone()));
@@ -192,18 +193,19 @@ impl Values {
                 let parts =
                     [typed].into_iter().chain(continued.map(|(_, it)| it.played.trim_start_matches('>')));
                 let typed: String = parts.map(|part| part.trim_end_matches('\\')).collect();
+                let shown = own().find(|(_, it)| is_open_password_prompt(it)).map(|(at, _)| at);
                 let password = match (pin.expose().split_once(':'), login_name(tool, &typed)) {
                     (Some((user, password)), Some(name)) if user.eq_ignore_ascii_case(name) => {
                         Some(password.to_owned())
                     }
                     _ if sources.cluster == ClusterKind::Test => {
-                        sources.value(PASSWORD, index).map(|(value, _)| value)
+                        sources.value(PASSWORD, shown.unwrap_or(index)).map(|(value, _)| value)
                     }
                     _ => None,
                 };
                 if password.is_none()
                     && !own().any(|(_, it)| it.step.kind == LineKind::Input)
-                    && let Some((at, _)) = own().find(|(_, it)| is_open_password_prompt(it))
+                    && let Some(at) = shown
                 {
                     errors.push(FindingKind::NoPassword.at(at + 1));
                 }
@@ -222,7 +224,7 @@ impl Values {
         for text in value.split_whitespace().filter(|word| word.len() > 3).chain([value]) {
             let hidden =
                 Hidden { text: text.to_owned(), placeholder: placeholder.to_owned(), lines: lines.clone() };
-            if !is_number(text) && !self.hidden.iter().any(|it| it.text == text && it.lines == lines) {
+            if !is_number(text) {
                 self.hidden.push(hidden);
             }
         }

@@ -7,6 +7,9 @@ use crate::transcript::pattern::Bindings;
 
 const NODE: &str = "Node id ";
 
+/// How lists and `info` name user 1, today and on early HSMs.
+const FIRST_OFFICER: [(&str, &str); 2] = [(" 1 CO ", " 1 PCO "), ("'admin(CO)'", "'admin(PCO)'")];
+
 /// The variations that apply to one piece of output.
 pub(super) struct Variations<'a> {
     /// The names and addresses of the HSMs, for which any others may stand.
@@ -46,11 +49,11 @@ impl<'a> Variations<'a> {
 
     /// Returns the words of a printed line with the details of the shown one, or `None` if it has no such details.
     fn varied(&self, printed: &str, shown: &str) -> Option<String> {
-        // Early HSMs listed their first CO as PCO.
-        if let Some(rest) = printed.strip_prefix("1 CO ")
-            && shown.starts_with("1 PCO ")
-        {
-            return Some(format!("1 PCO {rest}"));
+        let mut line = format!(" {printed}");
+        for (current, early) in FIRST_OFFICER {
+            if line.contains(current) && format!(" {shown}").contains(early) {
+                line = line.replacen(current, early, 1);
+            }
         }
         if self.ignores_node_numbers
             && let Some((_, rest)) = printed.strip_prefix(NODE).and_then(|it| it.split_once(' '))
@@ -59,9 +62,9 @@ impl<'a> Variations<'a> {
         {
             return Some(format!("{NODE}{number} {rest}"));
         }
-        if !self.hsms.iter().any(|hsm| printed.contains(hsm.as_str())) {
-            return None;
+        if self.hsms.iter().any(|hsm| printed.contains(hsm.as_str())) {
+            line = readdressed(&line, shown, self.hsms).unwrap_or(line);
         }
-        readdressed(printed, shown, self.hsms).map(|line| words(&line))
+        (line.trim_start() != printed).then(|| words(&line))
     }
 }

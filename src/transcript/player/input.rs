@@ -46,6 +46,9 @@ impl<S: Stage> Player<S> {
                 _ => strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end())),
             };
             if let Some(typed) = typed {
+                // A terminal may leave blanks after the backslash, where it has erased the state.
+                let typed =
+                    if self.kind(at + 1) == LineKind::Continuation { typed.trim_end() } else { typed };
                 return Some((at, typed.strip_prefix(' ').unwrap_or(typed).to_owned()));
             }
         }
@@ -116,7 +119,7 @@ impl<S: Stage> Player<S> {
     fn respond_in_page(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
         let scripted = self.take_scripted(is_answer);
         let is_contradicted = |(_, shown): (usize, String)| {
-            scripted.as_ref().is_some_and(|it| declines(prompt, it) != declines(prompt, &shown))
+            scripted.as_ref().is_some_and(|(it, _)| declines(prompt, it) != declines(prompt, &shown))
         };
         if !self.find(prompt, LineKind::Answer).is_some_and(is_contradicted)
             && let Some(input) = self.read_input(prompt, LineKind::Answer)
@@ -134,7 +137,9 @@ impl<S: Stage> Player<S> {
         }
         match scripted {
             _ if self.journal.log().has_failed_directive() => Input::Ended,
-            Some(line) => self.noting_refusal(prompt, self.input(&line)),
+            // An answer that readers do not see shows them no failure.
+            Some((line, Source::Hidden)) => self.input(&line),
+            Some((line, Source::Script | Source::Prompted)) => self.noting_refusal(prompt, self.input(&line)),
             None => self.default_answer(prompt),
         }
     }
@@ -149,7 +154,7 @@ impl<S: Stage> Player<S> {
     }
 
     /// Takes the next line of a script, if that is an answer. The directives above it run first.
-    fn take_scripted(&mut self, is_answer: &dyn Fn(&str) -> bool) -> Option<String> {
+    fn take_scripted(&mut self, is_answer: &dyn Fn(&str) -> bool) -> Option<(String, Source)> {
         let at = self.before_next_command().find(|at| self.kind(*at) == LineKind::Input)?;
         let line = self.line_at(at).to_owned();
         if !is_answer(&line) {
@@ -161,7 +166,7 @@ impl<S: Stage> Player<S> {
         if let Some(directive) = directive {
             self.consume(directive + 1, Timing::InSession);
         }
-        Some(line)
+        Some((line, self.steps.get(at)?.source))
     }
 
     /// Returns the answer that a page leaves to its reader, or cancels the prompt.
@@ -229,6 +234,8 @@ impl<S: Stage> Console for Player<S> {
         match self.answer(prompt) {
             Input::Given(line) => Input::Given(Secret::new(line)),
             Input::Interrupted => Input::Interrupted,
+            // With line editing, Ctrl-D at a password prompt only cancels the command.
+            Input::Ended if self.operator == Operator::Person => Input::Interrupted,
             Input::Ended => Input::Ended,
         }
     }
@@ -245,15 +252,11 @@ impl<S: Stage> Console for Player<S> {
         if self.stage.has_person() {
             return self.print(&format!("{message}\n"));
         }
-        if let Some(command) = self.journal.log().running() {
-            command.hints.push(message.to_owned());
-        }
+        self.journal.log().hints.push(message.to_owned());
     }
 
     fn mention_directives(&mut self) {
-        if self.operator == Operator::Person {
-            self.hint(&directive_summary());
-        }
+        self.journal.log().hints.push(directive_summary());
     }
 
     fn has_diagnostics(&self) -> bool {

@@ -12,14 +12,13 @@ use std::rc::Rc;
 use super::banner::is_goodbye;
 use super::evaluation::{Evaluation, StopRule};
 use super::failure::{UnplayedLine, UnplayedReason};
-use super::finding::FindingKind;
+use super::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
 use super::journal::Journal;
-use super::line::{LineKind, command, lacks_prompt, redacted};
+use super::line::{LineKind, command, lacks_prompt, redacted, shell_command};
 use super::part::Strictness;
 use super::stage::Stage;
 use super::step::{Form, Step};
 use crate::cmu::{self, Caution, OnRefusal};
-use crate::shell::{Tool, way_to_prompt};
 use crate::testbed::{Directive, SessionOptions};
 use lookalikes::Lookalikes;
 
@@ -193,7 +192,9 @@ impl<S: Stage> Player<S> {
         if self.evaluation.stopped_at.is_some() {
             return self.abandon_turn();
         }
-        self.consume(goodbye.map_or(self.end, |at| self.next + at + 1), Timing::TooLate);
+        // A page has no prose among its played lines.
+        let last = if self.form == Form::Page { None } else { goodbye };
+        self.consume(last.map_or(self.end, |at| self.next + at + 1), Timing::TooLate);
         let next_step = (self.next..self.end).find(|at| self.kind(*at).is_step());
         self.keep(self.next..next_step.unwrap_or(self.end));
         self.consume(self.end, Timing::TooLate);
@@ -221,6 +222,13 @@ impl<S: Stage> Player<S> {
         }
         while self.next < end {
             let (output_end, step) = self.measure_output(end);
+            if self.stands_above_output(step, end) {
+                let printed = self.journal.take_printed();
+                self.keep(self.next..step);
+                self.consume_step(timing);
+                self.journal.log().printed.insert_str(0, &printed);
+                continue;
+            }
             self.close_output(output_end);
             self.keep(output_end..step);
             if step < end {
@@ -230,20 +238,34 @@ impl<S: Stage> Player<S> {
         self.close_output(self.next);
     }
 
+    /// Returns whether this is a page's directive between a command and the block with its output.
+    fn stands_above_output(&self, step: usize, end: usize) -> bool {
+        let is_between = |at: &usize| self.kind(*at).is_lead() && !Directive::is_file(self.line_at(*at));
+        self.form == Form::Page
+            && (self.next..end)
+                .find(|at| !is_between(at))
+                .is_some_and(|at| at > step && self.kind(at) == LineKind::Output)
+    }
+
     /// Returns the index below the expected output, and that of the next step or else `end`.
     ///
     /// Comments belong to what follows them, unless that is more output. A shell command ends a command's output, and the
     /// text below it is the shell's.
     fn measure_output(&self, end: usize) -> (usize, usize) {
         let mut lookalikes = self.lookalikes();
-        let has_command = self.journal.log().current.is_some();
+        // A banner may follow a shell command, and a file may contain one.
+        let has_command = self.journal.log().current().is_some_and(|command| command.typed.is_some());
         let mut output_end = self.next;
         let mut is_after_comment = false;
         let mut is_after_shell = false;
         for at in self.next..end {
             match lookalikes.kind(self.line_at(at), self.kind(at)) {
                 kind if kind.is_step() => return (output_end, at),
-                LineKind::Shell if has_command => is_after_shell = true,
+                LineKind::Shell if has_command => {
+                    is_after_shell = true;
+                    self.journal.log().findings.push(FindingKind::ShellCommand.at(at + 1));
+                    self.report_if_command(at);
+                }
                 LineKind::Comment => is_after_comment = true,
                 LineKind::Blank if is_after_comment => {}
                 LineKind::Output if is_after_shell => self.report_if_command(at),
@@ -259,7 +281,7 @@ impl<S: Stage> Player<S> {
 
     fn report_if_command(&self, at: usize) {
         let line = self.line_at(at);
-        if lacks_prompt(line) {
+        if shell_command(line).map_or_else(|| lacks_prompt(line), |typed| command(typed).is_some()) {
             let line = line.trim().to_owned();
             self.journal.log().unplayed.push(UnplayedLine {
                 number: at + 1,
@@ -294,20 +316,14 @@ impl<S: Stage> Player<S> {
         }
         let mut log = self.journal.log();
         log.keep(line);
-        if kind == LineKind::Input {
-            // The line may be a password.
-            return log.not_played(self.next, "it is no command, and no prompt has asked for it".to_owned());
-        }
-        log.not_played(self.next, redacted(line));
-        if let (LineKind::Command(Tool::Console), Some((written, typed))) = (kind, command(line))
-            && let Some(prompt) = self.prompt.take_if(|prompt| prompt != written)
-            && LineKind::of(&prompt) == kind
+        log.not_played(
+            self.next,
+            if kind == LineKind::Input { UNUSED_INPUT.to_owned() } else { redacted(line) },
+        );
+        if let Some((written, typed)) = command(line)
+            && let Some(prompt) = self.prompt.take()
         {
-            let remedy = match way_to_prompt(written, typed) {
-                Some(step) => format!("write that, or add the command `{step}` above"),
-                None => "write that, as the command works only in server mode".to_owned(),
-            };
-            log.findings.push(FindingKind::OtherPrompt { prompt, remedy }.at(self.next));
+            log.findings.extend(prompt_mismatch(prompt, written, typed).map(|finding| finding.at(self.next)));
         }
     }
 
@@ -325,7 +341,8 @@ impl<S: Stage> Player<S> {
     }
 
     fn lookalikes(&self) -> Lookalikes {
-        Lookalikes::of(&self.stage.printed(&self.journal.log().printed))
+        let log = self.journal.log();
+        Lookalikes::of(&(self.stage.printed(&log.printed) + &log.hints.join("\n")))
     }
 
     fn line_at(&self, at: usize) -> &str {

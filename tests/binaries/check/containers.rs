@@ -108,7 +108,12 @@ fn the_blocks_of_notes_and_tabs_run() {
         assert_has(&page.report(&[], 0), "ran 2 commands; left out nothing");
     }
     // CommonMark shows this body as code.
-    assert_has(&Page::with("!!! note\n\n    aws-cloudhsm> listUsers").report(&[], 0), "ran 1 command;");
+    for above in ["", "$ cloudhsm_mgmt_util my.cfg\n    ", "# As anyone:\n    "] {
+        assert_has(
+            &Page::with(&format!("!!! note\n\n    {above}aws-cloudhsm> listUsers")).report(&[], 0),
+            "ran 1 command;",
+        );
+    }
 }
 
 #[test]
@@ -145,6 +150,9 @@ fn a_step_may_be_skipped_commented_out_or_mentioned() {
     ] {
         let page = Page::new(format!("---\nCommand: findKey\n---\n{HEAD}{text}\n\n{GOOD}"));
         assert_has(&page.report(&[], 0), &format!("ran 1 command; left out {left_out}\n"));
+    }
+    for skipped in ["<!-- #! skip -->\n<pre>$ ls</pre>", "!!! note\n    <!-- #! skip -->\n    Text."] {
+        Page::with(&format!("{skipped}\n\n{}", fenced(FAILING))).report(&[], 1);
     }
     // One `skip` covers one thing.
     Page::with(&format!("<!-- #! skip -->\n<pre>{FAILING}</pre>\n\n{}", fenced(FAILING))).report(&[], 1);

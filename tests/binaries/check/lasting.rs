@@ -63,6 +63,11 @@ fn what_only_a_test_cluster_may_do_is_refused_before_the_first_command() {
         let page = Page::new(format!("{create}<!-- #! {directive} -->\n{create}"));
         assert_has(&page.report(&options, 2), "needs a test cluster, so nothing was run");
     }
+    for text in ["<!-- #! next user <id> -->".to_owned(), fenced("aws-cloudhsm>#! setup listUsers")] {
+        let report = Page::new(format!("{create}{text}\n{create}"))
+            .report(&[&options[..], &["--var", "id=9"]].concat(), 2);
+        assert_has(&report, "needs a test cluster, so nothing was run");
+    }
     let values = format!("<!-- #! var password={CO_PASSWORD} -->\n");
     for login in ["<password>", "-hpswd\nEnter password:"] {
         Page::new(values.clone() + &fenced(&format!("aws-cloudhsm>loginHSM CO admin {login}")))

@@ -32,6 +32,8 @@ fn a_hidden_line_is_typed_into_the_session_and_must_succeed() {
         assert_has(&report, "page.md:8: loginHSM failed");
         assert!(!report.contains("secret123") && page.text() == before, "{report}");
     }
+    Page::with(&format!("{ADMIN}{}<!-- #! run B -->", fenced("aws-cloudhsm>deleteUser CU nobody")))
+        .report(&[], 1);
     // Without the blank, it is a comment.
     Page::with(&format!("<!-- #!run nonsense -->\n{}", users(3))).report(&[], 0);
 }
@@ -58,6 +60,12 @@ fn a_block_without_prompts_runs_as_a_script() {
         ("deleteUser CU alice", 1, "page.md:10: deleteUser failed"),
         ("listUsers\nlistUsrs now", 1, "page.md:11: not played: it is no command"),
         ("cloudhsm-cli user list | jq .", 2, "page.md:10: this line needs a shell"),
+        ("listUsrs", 2, "page.md:10: not played: it is no command"),
+        (
+            "$ cloudhsm-cli \\\n  login --username admin --role admin",
+            2,
+            "page.md:11: a login by a single command",
+        ),
         ("$ sudo configure -m", 2, "page.md:10: this line needs a shell"),
         (
             "$ cloudhsm-cli login --username admin --role admin",
@@ -83,6 +91,10 @@ fn output_in_a_block_of_its_own_is_compared_or_warned_of() {
         &Page::with(&format!("{command}{}", output(&shown(99)))).report(&[], 1),
         "-Number of users found:99",
     );
+    Page::with(&format!("{command}<!-- #! clock +1 day -->\n{}{command}", output(&shown(3)))).report(&[], 0);
+    let quit =
+        fenced("aws-cloudhsm>listUsers\naws-cloudhsm>quit\ndisconnecting from servers, please wait...");
+    Page::with(&format!("{quit}{}", output(&shown(99)))).report(&[], 1);
     let warned = Page::with(&format!("{command}{}", fenced(&shown(99)))).report(&[], 0);
     assert_has(&warned, "page.md:12: warning: this block looks like output");
     let other = Page::with(&format!("{command}{}", fenced("make install"))).report(&[], 0);
@@ -168,6 +180,8 @@ fn the_variations_of_aws_pass_and_real_differences_do_not() {
         ("aws-cloudhsm > user \\ \nlist\n{\n…".to_owned(), 0),
         ("aws-cloudhsm>listUsers\n…\n1 PCO admin NO 0 NO\n…".to_owned(), 0),
         ("aws-cloudhsm>listUsers\n…\n3 PCO alice NO 0 NO\n…".to_owned(), 1),
+        ("Command: listUsers\n…\n1 1 PCO admin NO 0 NO\n…".to_owned(), 0),
+        ("aws-cloudhsm>deleteUser CU nobody\n…\nhint: ask for help if this failed".to_owned(), 1),
         (nodes(&[node(7, "SUCCESS"), node(0, "SUCCESS")]), 0),
         (nodes(&[node(1, "SUCCESS")]), 1),
         (nodes(&[node(1, "SUCCESS"), node(0, "FAILURE")]), 1),
@@ -188,4 +202,22 @@ fn a_wrong_prompt_and_a_shell_command_are_explained() {
     assert!(sync.contains("the prompt here is server0>") && !sync.contains("exit"), "{sync}");
     let path = Page::of(&["aws-cloudhsm> /opt/cloudhsm/bin/key_mgmt_util"]).report(&[], 1);
     assert_has(&path, "page.md:9: this is a shell command");
+}
+
+#[test]
+fn no_diff_shows_a_password_that_stands_on_a_line_of_its_own() {
+    let stale = fenced("aws-cloudhsm>server 0\nstale");
+    let login = "login --username admin --role admin --password \\";
+    for text in [
+        fenced(&format!("aws-cloudhsm > {login}\n    secret123\nstale")),
+        fenced(&format!("aws-cloudhsm > {login}\n> secret123\nstale")),
+        fenced("aws-cloudhsm>loginHSM CO admin -hpswd\nsecret123\nstale"),
+        format!("{}Use **`secret123`**!\n{stale}", fenced("aws-cloudhsm>loginHSM CO admin secret123")),
+        format!("<!-- #! run loginHSM CO admin -hpswd -->\n<!-- #! run secret 123 -->\n{stale}"),
+        "<!-- #! run -->\n    loginHSM CO admin -hpswd\n    secret 123\n<!-- #! output -->\n    stale"
+            .to_owned(),
+    ] {
+        let report = Page::with(&text).report(&[], 1);
+        assert!(report.contains("********") && !report.contains("123"), "{report}");
+    }
 }

@@ -110,10 +110,14 @@ fn text_that_may_be_prose_is_not_removed() {
         "```\naws-cloudhsm>server 0\n\nThe fence was never closed.",
         "!!! note\n\n    aws-cloudhsm>server 0\n\n    This is prose.",
         "~~~\naws-cloudhsm>server 0\n```\nProse.\n~~~",
+        "> !!! note\n>\n>     aws-cloudhsm>server 0\n>\n>     This is prose.",
+        "```\naws-cloudhsm>server 0\n```\n```\nThen type:\nserver0>exit\n```",
+        "```\naws-cloudhsm>server 0\nDo you want to continue (y/n)? n\n```",
+        "```\naws-cloudhsm>server 0\ncloudhsm> createUser CU bob\n```",
         "```\naws-cloudhsm>server 0\n<!-- A comment. -->\n```",
     ] {
         let page = Page::with(text);
-        assert_has(&page.report(&["--update"], 1), "not updated, as this line is no output");
+        assert_has(&page.report(&["--update"], 1), "not updated, as this line may be no output");
         assert_eq!(page.text(), format!("{HEAD}{text}\n"));
     }
 }
@@ -129,6 +133,19 @@ fn a_transcript_keeps_its_comments_directives_and_shell_commands() {
         text.replace("#in the middle\nstale", "Server is in 'E2' mode...\n#in the middle")
     );
     check(&[file.path()]).with_code(0);
+}
+
+#[test]
+fn a_line_of_a_file_is_compared_even_if_it_looks_like_a_shell_command() {
+    let page = Page::of(&["aws-cloudhsm>listUsers\n#! file notes.txt\none\nops@host:~$ ls\ntwo"]);
+    let notes = page.0.path().join("notes.txt");
+    let transcript = page.0.path().join("notes.transcript");
+    fs::write(&transcript, "#! cluster 1\n#! file notes.txt\none\n$ ls\ntwo\naws-cloudhsm>quit\n").unwrap();
+    fs::write(&notes, "one\n").unwrap();
+    page.report(&[], 1);
+    check(&[transcript.to_str().unwrap()]).with_code(1);
+    fs::write(&notes, "one\nops@host:~$ ls\ntwo\n").unwrap();
+    page.report(&[], 0);
 }
 
 #[test]

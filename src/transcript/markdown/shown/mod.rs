@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::align::align;
+use super::align::{Weight, align};
 use super::variation::Variations;
 use crate::outcome::Unstable;
 use crate::transcript::banner::OBSOLETE_FLAG;
@@ -156,6 +156,18 @@ fn is_compared(part: &Part<'_>) -> bool {
     !part.is_optional() && !part.is_notice() && !is_open_confirmation(part.text)
 }
 
+impl Shown<'_> {
+    fn weight(&self) -> Weight {
+        if self.is_ellipsis {
+            Weight::Ellipsis
+        } else if self.part.key.contains(" on server ") && self.part.key.ends_with(':') {
+            Weight::Heading
+        } else {
+            Weight::Ordinary
+        }
+    }
+}
+
 impl Alignment<'_> {
     /// Returns whether the excerpt is true, and binds its names if so. Each run of lines is taken at its first place.
     fn fits(&self, bindings: &mut Bindings) -> bool {
@@ -183,11 +195,11 @@ impl Alignment<'_> {
 
     /// Decides which lines an update removes and adds. Returns `false` if there are too many to align.
     fn correct(&mut self, bindings: &mut Bindings) -> bool {
-        let is_ellipsis: Vec<bool> = self.shown.iter().map(|line| line.is_ellipsis).collect();
+        let weights: Vec<Weight> = self.shown.iter().map(Shown::weight).collect();
         let fit = |shown: usize, printed: usize, bindings: &mut Bindings| {
             self.variations.fit(self.shown.get(shown)?.part, self.printed.get(printed)?, bindings)
         };
-        let pairs = align(&is_ellipsis, self.printed.len(), |shown, printed| {
+        let pairs = align(&weights, self.printed.len(), |shown, printed| {
             bindings.probe(|it| fit(shown, printed, it))
         });
         let Some(mut pairs) = pairs else { return false };
@@ -221,16 +233,29 @@ impl Alignment<'_> {
             self.replace(at, printed.next());
         }
         for at in stale.iter().copied().rev().filter(|at| *at >= end) {
-            self.replace(at, printed.next_back());
+            // The author may have meant a line further up, and only forgotten the last ellipsis.
+            let last = printed.next_back();
+            self.replace_or_refuse(at, last.filter(|last| self.resembles(at, *last)));
         }
         for at in stale.into_iter().filter(|at| (first..end).contains(at)) {
             let successor = self.successor(at, printed.clone());
-            self.replace(at, successor);
-            match (successor, self.shown.get_mut(at)) {
-                (Some(successor), _) => printed.start = successor + 1,
-                (None, Some(line)) => line.is_unmatched = true,
-                (None, None) => {}
-            }
+            self.replace_or_refuse(at, successor);
+            printed.start = successor.map_or(printed.start, |successor| successor + 1);
+        }
+    }
+
+    fn resembles(&self, shown: usize, printed: usize) -> bool {
+        let (Some(Shown { part, .. }), Some(printed)) = (self.shown.get(shown), self.printed.get(printed))
+        else {
+            return false;
+        };
+        part.key.split(' ').next() == printed.key.split(' ').next() || self.variations.is_near(part, printed)
+    }
+
+    fn replace_or_refuse(&mut self, shown: usize, printed: Option<usize>) {
+        self.replace(shown, printed);
+        if let Some(line) = self.shown.get_mut(shown) {
+            line.is_unmatched = printed.is_none();
         }
     }
 
@@ -317,39 +342,4 @@ fn with_blank_lines<'a>(
 }
 
 #[cfg(test)]
-mod tests {
-    use super::as_shown;
-
-    #[test]
-    fn an_ellipsis_stands_for_any_number_of_lines_and_survives_a_change() {
-        let printed = "one\ncount: 2\n\nthree\nfour\n";
-        for shown in ["…\n", "one\n…\n", "...\nfour\n", "one\n…\ncount: 2\n…\n…\nfour\n…\n"] {
-            assert_eq!(as_shown(shown, printed), shown);
-        }
-        for (shown, updated) in [
-            ("…\ncount: 3\n…\n", "…\ncount: 2\n…\n"),
-            ("nil\n…\n", "one\n…\n"),
-            ("…\nfive\n", "…\nfour\n"),
-            ("one\n", printed),
-            ("one\n\ncount: 3\nthree\n\n…\n", "one\n\ncount: 2\nthree\n\n…\n"),
-        ] {
-            assert_eq!(as_shown(shown, printed), updated);
-        }
-        assert_ne!(as_shown("…\nfour\n…\none\n…\n", printed), "…\nfour\n…\none\n…\n");
-    }
-
-    #[test]
-    fn a_missing_row_is_taken_from_its_own_table() {
-        let printed = "on 0\nrow a 1\non 1\nrow a 1\nrow b 2\nend\n";
-        let shown = "on 0\n…\nrow b 2\n…\non 1\n…\nrow b 2\n…\n";
-        assert_eq!(as_shown(shown, printed), "on 0\n…\n…\non 1\n…\nrow b 2\n…\n");
-    }
-
-    /// Aligning each line with every other would take minutes.
-    #[test]
-    fn long_differences_are_compared_in_bounded_time() {
-        let lines = |name: &str| (0..5_000).map(|at| format!("{name} {at}\n")).collect::<String>();
-        assert_eq!(as_shown(&lines("a"), &lines("b")), lines("b"));
-        assert_eq!(as_shown(&format!("…\n{}…\n", lines("a")), &lines("b")), "…\n…\n");
-    }
-}
+mod tests;
