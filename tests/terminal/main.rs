@@ -207,7 +207,9 @@ fn a_line_typed_after_an_editing_key_is_not_lost() {
     session.send("password\rlistUsers\r");
     assert_eq!(without_status(&session.wait_for(LOGGED_IN)).trim(), "");
     session.wait_for(PROMPT);
-    assert_echoed_once(&session.wait_for(PROMPT), "listUsers");
+    // With line editing, the state is drawn before the next prompt.
+    let listed = session.wait_for(PROMPT);
+    assert_echoed_once(listed.split("\x1b[J").next().unwrap(), "listUsers");
 }
 
 #[test]
