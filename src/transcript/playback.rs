@@ -136,7 +136,7 @@ impl Playback {
     /// output is above all commands, returns its own line.
     pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
         let (number, line) = first_difference(&self.changes)?;
-        Some((number, self.file_mask().line(line).trim().to_owned()))
+        Some((number, self.mask.line(line).trim().to_owned()))
     }
 
     /// Returns a mask that also knows the lines which were not played: the file's prose, and its stale output.
