@@ -40,7 +40,7 @@ fn a_pause_shows_the_remaining_arguments() {
     session.wait_for_row("aws-cloudhsm>deleteUser <user-type> <user-name>");
     session.send("\x03");
     session.wait_for_row(PROMPT);
-    assert!(session.screen().ends_with("aws-cloudhsm>deleteUser \naws-cloudhsm>"), "{}", session.screen());
+    assert!(session.screen().ends_with("aws-cloudhsm>deleteUser ^C\naws-cloudhsm>"), "{}", session.screen());
 }
 
 #[test]

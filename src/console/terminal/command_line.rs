@@ -23,7 +23,8 @@ impl Terminal {
                     return Input::Given(line.into_text());
                 }
                 TypingEnd::Interrupt => return Input::Interrupted,
-                TypingEnd::CtrlD | TypingEnd::HangUp => return Input::Ended,
+                TypingEnd::CtrlD => return self.end_input(),
+                TypingEnd::HangUp => return Input::Ended,
                 // If the whole line is already buffered, the Tab was pasted rather than pressed.
                 TypingEnd::Control(TAB) if self.keyboard.has_complete_line() => line.push(' '),
                 // A late reply to `query_terminal`, over a slow connection.

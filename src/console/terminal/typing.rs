@@ -31,11 +31,14 @@ impl Terminal {
             match self.read_keys(prompt, &mut line, None) {
                 TypingEnd::Enter => return Input::Given(line.into_text()),
                 TypingEnd::Interrupt => return Input::Interrupted,
-                // Whoever gives up on a password does not want to lose the session, or a cluster that lives in it.
-                TypingEnd::CtrlD if self.has_screen() && matches!(echo, Echo::Nothing) => {
-                    return Input::Interrupted;
+                TypingEnd::CtrlD if self.has_screen() => {
+                    // Otherwise a copy of the session could not tell it from Enter.
+                    self.tty.write("^D\n");
+                    // Whoever gives up on a password does not want to lose the session, or a cluster that lives in it.
+                    return if matches!(echo, Echo::Nothing) { Input::Interrupted } else { Input::Ended };
                 }
-                TypingEnd::CtrlD | TypingEnd::HangUp => return Input::Ended,
+                TypingEnd::CtrlD => return self.end_input(),
+                TypingEnd::HangUp => return Input::Ended,
                 TypingEnd::Control(key) => self.apply_editing_key(&mut line, key),
                 TypingEnd::Pause => {}
             }
@@ -88,13 +91,17 @@ impl Terminal {
         self.tty.write(&line.take_unechoed());
     }
 
+    /// Ends the line on which Ctrl-D was pressed.
+    pub(super) fn end_input(&self) -> Input<String> {
+        self.tty.write("\n");
+        Input::Ended
+    }
+
     fn typing_end(&mut self, key: Keystroke, line: &TypedLine) -> TypingEnd {
         let (line_end, end) = match key {
             Keystroke::Enter => ("\n", TypingEnd::Enter),
             Keystroke::Control(CTRL_C) => ("^C\n", TypingEnd::Interrupt),
-            // Otherwise a copy of the session could not tell it from Enter.
-            Keystroke::Control(CTRL_D) if line.is_empty() && self.has_screen() => ("^D\n", TypingEnd::CtrlD),
-            Keystroke::Control(CTRL_D) if line.is_empty() => ("\n", TypingEnd::CtrlD),
+            Keystroke::Control(CTRL_D) if line.is_empty() => ("", TypingEnd::CtrlD),
             Keystroke::Control(other) => ("", TypingEnd::Control(other)),
             Keystroke::Text(_) | Keystroke::HangUp => ("\n", TypingEnd::HangUp),
         };

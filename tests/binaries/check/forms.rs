@@ -144,8 +144,9 @@ fn a_login_before_activation_gets_one_hint() {
 
 #[test]
 fn the_help_of_cloudhsm_cli_may_be_wrapped_at_any_width() {
-    let recorded =
-        run(&mut console(&["record", "--dev", "1", "-"]), "user list --help\n").with_code(0).stdout;
+    let recorded = run(&mut console(&["record", "--dev", "1", "-"]), "user list\nuser list --help\n")
+        .with_code(0)
+        .stdout;
     assert_has(&recorded, "Print help");
     check(&[Kept::new(&recorded.replace("Print help", "Print\n    help")).path()]).with_code(0);
     check(&[Kept::new(&recorded.replace("Print help", "Print\n    hints")).path()]).with_code(1);
