@@ -82,7 +82,7 @@ fn a_row_is_corrected_only_where_that_is_certain() {
 fn no_hsm_gets_the_address_of_another() {
     let banner = "Connecting to server '10.0.0.1': hostname '10.0.0.1', port [..]...\n\
         Connected to server '10.0.0.1': hostname '10.0.0.1', port [..].\nE2E enabled on server 0(10.0.0.1)";
-    let page = Page::with(&fenced(&format!("{banner}\naws-cloudhsm>listUsers")));
+    let page = Page::with(&fenced(&format!("#! clock +1 day\n{banner}\naws-cloudhsm>listUsers")));
     page.report(&["--update"], 0);
     assert_eq!(page.text().matches("'10.0.0.1'").count(), 4, "{}", page.text());
     assert_has(&page.text(), "E2E enabled on server 1(127.0.1.2)");
