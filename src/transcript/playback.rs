@@ -5,7 +5,7 @@ use std::mem;
 use super::compare::{Change, differ, new_text};
 use super::diff::{first_difference, unified};
 use super::evaluation::Evaluation;
-use super::failure::{Failure, UnplayedLine, UnplayedReason};
+use super::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 use super::finding::{Finding, FindingKind};
 use super::journal::{Entry, Journal, Log, Output};
 use super::line::{self, LineKind};
@@ -150,10 +150,11 @@ impl Playback {
         self.mask.with_file(&saved)
     }
 
-    /// Counts the file's lines that the run has not borne out.
+    /// Counts the file's lines that the run has not borne out, including the commands that have newly failed.
     pub(crate) fn unconfirmed_lines(&self) -> usize {
         let is_lost = |change: &&Change| matches!(change, Change::Removed(text) if !text.trim().is_empty());
-        self.changes.iter().filter(is_lost).count() + self.unplayed.len()
+        let regressions = self.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
+        self.changes.iter().filter(is_lost).count() + self.unplayed.len() + regressions.count()
     }
 }
 

@@ -106,6 +106,10 @@ proptest::proptest! {
 #[test]
 fn the_screen_of_every_step_passes() {
     assert_passes(&STEPS);
+    // Alone, a step has no other that shows whose session it is.
+    for step in STEPS {
+        assert_passes(&[step]);
+    }
 }
 
 #[test]
