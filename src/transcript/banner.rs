@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
+use super::compare::part::words;
 use super::line::LineKind;
-use super::part::words;
 use crate::shell::Tool;
 
 /// The last line of a session of the console.

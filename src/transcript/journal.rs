@@ -22,7 +22,7 @@ use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused, directive_h
 pub struct Journal(Rc<RefCell<Log>>);
 
 #[derive(Default)]
-pub(super) struct Log {
+pub(crate) struct Log {
     pub(super) entries: Vec<Entry>,
     pub(super) commands: Vec<Command>,
     /// The output since the last entry.
@@ -59,14 +59,14 @@ pub(super) struct Log {
     is_at_start: bool,
 }
 
-pub(super) enum Entry {
+pub(crate) enum Entry {
     /// A comment, a directive, or a prompt with what was typed.
     Kept(String),
     Output(Output),
 }
 
 /// The text between two typed lines.
-pub(super) struct Output {
+pub(crate) struct Output {
     pub(super) expected: String,
     /// The number of the first expected line.
     pub(super) number: usize,
@@ -78,7 +78,7 @@ pub(super) struct Output {
 }
 
 /// A command or a file comparison that has run.
-pub(super) struct Command {
+pub(crate) struct Command {
     pub(super) number: usize,
     /// The tool and the line that was typed. `None` for a file comparison.
     pub(super) typed: Option<(Tool, Secret)>,

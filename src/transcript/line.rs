@@ -34,7 +34,7 @@ const KMU_PROMPT: &str = "Command:";
 
 /// What a line of a session is. Everything else matches on this, instead of looking at the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum LineKind {
+pub(crate) enum LineKind {
     Blank,
     Comment,
     Directive,

@@ -3,7 +3,7 @@
 use super::line::{
     CONTINUATION_PROMPT, LineKind, answer, command, directive, is_password_prompt, is_spaced_comment, tool_of,
 };
-use super::section::sections;
+use super::read::turns::sections;
 use crate::cli;
 use crate::command::PROMPTED;
 use crate::shell::Tool;

@@ -1,14 +1,16 @@
 //! A transcript or a page as `check` reads it, once.
 
-use super::evaluation::StopRule;
+use super::compare::evaluation::StopRule;
 use super::finding::{Finding, FindingKind};
-use super::layout::Layout;
 use super::line::{LineKind, command};
 use super::markdown::{self, Page, Values};
 use super::password::{has_stars, masked_passwords};
-use super::player::Operator;
+use super::play::player::Typist;
+use super::play::sessions;
+use super::read::layout::Layout;
+use super::read::turns;
 use super::step::{ClusterKind, Form, Source, Turn};
-use super::{Playback, Player, Strictness, section, sessions};
+use super::{Playback, Player, Strictness};
 use crate::testbed::{Directive, Testbed};
 
 /// The lines and the turns of a file.
@@ -29,7 +31,7 @@ pub(crate) struct Prepared<'r> {
 impl Runbook {
     pub(crate) fn of_transcript(text: &str) -> Self {
         let layout = Layout::of_transcript(text);
-        Self { turns: section::turns(&layout.transcript()), layout, page: None }
+        Self { turns: turns::turns(&layout.transcript()), layout, page: None }
     }
 
     pub(crate) fn of_page(text: &str) -> Self {
@@ -112,7 +114,7 @@ impl Prepared<'_> {
     pub(crate) fn replay(
         &self,
         testbed: &Testbed,
-        operator: Operator,
+        typist: Typist,
         stop_rule: StopRule,
     ) -> Result<Playback, Finding> {
         let Runbook { layout, turns, page } = self.runbook;
@@ -120,7 +122,7 @@ impl Prepared<'_> {
         let steps = self.filled.lines.iter().map(|line| line.step.clone()).collect();
         let form = if page.is_some() { Form::Page } else { Form::of(&text) };
         let mut player = Player::of_steps(&text, steps, form, Strictness::AsSaved, testbed);
-        player.operator = operator;
+        player.typist = typist;
         let mut played = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);

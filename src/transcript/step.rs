@@ -8,7 +8,7 @@ use crate::testbed::Site;
 
 /// What a line is, and what the player needs to know beyond its text.
 #[derive(Clone)]
-pub(super) struct Step {
+pub(crate) struct Step {
     pub(super) kind: LineKind,
     pub(super) source: Source,
     /// For a command of a page, the answer to the password prompts that the page leaves unanswered.
@@ -17,7 +17,7 @@ pub(super) struct Step {
 
 /// How a file gives a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Source {
+pub(crate) enum Source {
     /// After its prompt, which must be the one that the tool shows.
     Prompted,
     /// In the block below `#! run`, which has no prompts and no output.
@@ -27,7 +27,7 @@ pub(super) enum Source {
 }
 
 /// Consecutive lines that one session reads, with the directives above them.
-pub(super) struct Turn {
+pub(crate) struct Turn {
     /// The index below the last line.
     pub(super) end: usize,
     pub(super) target: (Tool, Option<Site>),
@@ -39,7 +39,7 @@ pub(super) struct Turn {
 
 /// The kind of text that is played.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Form {
+pub(crate) enum Form {
     /// A whole session with the prompts of AWS's tool.
     Session,
     /// A whole session with the fewer prompts of a script.

@@ -2,22 +2,16 @@
 
 mod arguments;
 mod batch;
-mod case;
 mod check;
 mod commands;
 mod config;
 mod dev;
 mod hsms;
-mod junit;
-mod left_out;
 mod record;
-mod search;
 mod sign;
 pub(super) mod startup_failure;
-mod stray;
 mod text_file;
 mod translate;
-mod verdict;
 
 use std::fmt::Display;
 use std::process::ExitCode;
@@ -41,7 +35,7 @@ const PROGRAM: &str = "cloudhsm_mgmt_util";
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let mut arguments = stray::parse();
+    let mut arguments = arguments::parse();
     console::start_log();
     let ran = match (arguments.subcommand.take(), arguments.generate) {
         (Some(Subcommands::Sign(sign)), _) => sign.run().map(|()| 0).map_err(|error| (code::FAILED, error)),

@@ -7,9 +7,10 @@ use clap::Args;
 use hsmd::faults::FaultSpec;
 
 use super::batch::{self, Ended, Worker};
+use super::check::{case, verdict};
 use super::hsms::{HsmArguments, Hsms};
+use super::text;
 use super::text_file::TextFile;
-use super::{case, text, verdict};
 use crate::console;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionOptions};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use files::{AccessError, Text, limit};
 
-use super::case::name_of;
+use super::check::case::name_of;
 use crate::console;
 use crate::transcript::markdown::Page;
 use crate::transcript::{Finding, FindingKind, Kind, Runbook, SavedText};

@@ -2,7 +2,7 @@
 
 /// The keyword and its arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::transcript) enum PageDirective<'a> {
+pub(crate) enum PageDirective<'a> {
     /// `skip`: what follows does not run.
     Skip,
     /// `run loginHSM CU ann crypto123`: a hidden line.
@@ -17,7 +17,7 @@ pub(in crate::transcript) enum PageDirective<'a> {
 
 impl<'a> PageDirective<'a> {
     /// Parses a line that begins with `#!`.
-    pub(in crate::transcript) fn parse(line: &'a str) -> Option<Self> {
+    pub(crate) fn parse(line: &'a str) -> Option<Self> {
         let text = line.trim().strip_prefix("#!")?;
         if text.trim_start() == "skip" {
             return Some(Self::Skip);

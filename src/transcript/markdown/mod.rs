@@ -2,36 +2,30 @@
 //!
 //! A page becomes a transcript by blanking all else. `blocks` finds its structure, and `reader` makes steps of that;
 //! `stray` reports the steps that would not run. A page differs from a transcript in three ways: its sessions stay open
-//! while another tool has its turn, it may omit output (`shown`), and its input has placeholders (`values`).
+//! while another tool has its turn, it may omit output (`compare::excerpt`), and its input has placeholders (`placeholders`).
 
-mod addresses;
-mod align;
+mod block_lines;
 mod blocks;
 mod directive;
 mod element;
+mod placeholders;
 mod reader;
 mod script;
-mod session;
-mod shown;
 mod stray;
 mod turns;
-mod values;
-mod variation;
 
+use super::compare::pattern::ESCAPE;
 use super::finding::Finding;
 use super::line::{LineKind, answer, command, is_fence};
-use super::pattern::ESCAPE;
+use placeholders::Variable;
 use stray::Place;
-use values::Variable;
 
-pub(super) use addresses::readdressed;
+pub use super::compare::excerpt::as_shown;
 pub use blocks::code_blocks;
 pub(super) use directive::PageDirective;
 pub use element::CodeBlock;
+pub(super) use placeholders::Values;
 pub(super) use reader::read;
-pub use shown::as_shown;
-pub(super) use shown::{Excerpt, Omissions, is_whole_banner};
-pub(super) use values::Values;
 
 /// What a page has besides its sessions.
 #[derive(Default)]

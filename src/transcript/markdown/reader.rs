@@ -1,19 +1,19 @@
-//! Reads the elements of a page in order, and decides what runs. `session` reads the lines of a block that does.
+//! Reads the elements of a page in order, and decides what runs. `block_lines` reads the lines of a block that does.
 
 use super::blocks::elements;
 use super::directive::PageDirective;
 use super::element::{CodeBlock, Element};
+use super::placeholders::{Variable, has_placeholder};
 use super::stray::{self, Place};
 use super::turns::Turns;
-use super::values::{Variable, has_placeholder};
 use super::{LeftOut, Page};
 use crate::shell::{Tool, program_named};
 use crate::testbed::{Directive, directive};
 use crate::transcript::banner;
 use crate::transcript::failure::UnplayedReason;
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT};
-use crate::transcript::layout::{Layout, Role};
 use crate::transcript::line::{LineKind, answer, command, is_password_prompt, redacted, tool_of};
+use crate::transcript::read::layout::{Layout, Role};
 use crate::transcript::step::{Source, Step, Turn};
 
 /// Phrases that are typical of the tools' output, and rare elsewhere.
@@ -78,7 +78,7 @@ pub(super) enum Continued {
 }
 
 /// Returns the lines and the turns of a page, and what else it has.
-pub(in crate::transcript) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
+pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     let layout = Layout::of_prose(text);
     let elements = elements(&layout.lines.iter().map(|line| line.saved.as_str()).collect::<Vec<_>>());
     let mut reader = Reader {

@@ -1,6 +1,6 @@
 //! The lines of `#! run`, which have no prompts.
 
-use super::values::with_sample_values;
+use super::placeholders::with_sample_values;
 use crate::cli;
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;

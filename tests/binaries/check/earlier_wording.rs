@@ -31,7 +31,7 @@ fn earlier_wordings_pass_and_no_others() {
 #[test]
 fn the_current_wording_of_each_message_is_in_the_source() {
     let source = rust_source(Path::new("src"));
-    let entries = fs::read_to_string("src/transcript/earlier_wording.txt").unwrap();
+    let entries = fs::read_to_string("src/transcript/compare/tolerance/earlier_wording.txt").unwrap();
     let messages: Vec<_> = entries.lines().filter_map(|line| line.strip_prefix("=== message: ")).collect();
     assert!(!messages.is_empty());
     for message in messages {

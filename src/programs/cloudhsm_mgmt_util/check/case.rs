@@ -1,0 +1,131 @@
+//! The results of `check` as text: each file's messages, the summary, and the exit code.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::verdict::Verdict;
+use crate::plural::counted;
+use crate::programs::cloudhsm_mgmt_util::PROGRAM;
+use crate::sanitize::shown;
+use crate::shell::code;
+use crate::transcript::{Finding, FindingKind, Severity};
+
+/// One file's result.
+pub(super) struct Case {
+    pub(super) name: String,
+    pub(super) verdict: Verdict,
+    pub(super) time: Duration,
+    /// The findings in the order of the file.
+    findings: Vec<Finding>,
+    pub(super) diff: String,
+}
+
+/// Each verdict in the order of the summary, with its word. A skipped file is no transcript.
+const WORDS: [(Verdict, &str); 7] = [
+    (Verdict::Passed, "passed"),
+    (Verdict::Updated, "updated"),
+    (Verdict::Kept, "not updated"),
+    (Verdict::Differs, "differs"),
+    (Verdict::Invalid, "invalid"),
+    (Verdict::Interrupted, "interrupted"),
+    (Verdict::NotRun, "not run"),
+];
+
+impl Case {
+    pub(super) fn new(path: &Path, verdict: Verdict) -> Self {
+        Self { name: name_of(path), verdict, time: Duration::ZERO, findings: Vec::new(), diff: String::new() }
+    }
+
+    pub(super) fn conclude(&mut self, verdict: Verdict, findings: Vec<Finding>) {
+        self.verdict = verdict;
+        self.findings = findings;
+    }
+
+    pub(super) fn is_success(&self) -> bool {
+        matches!(self.verdict, Verdict::Passed | Verdict::Updated | Verdict::Skipped)
+    }
+
+    /// Returns whether the file has ended the whole check.
+    pub(super) fn has_stopped(&self) -> bool {
+        self.findings.iter().any(|finding| finding.kind == FindingKind::Stopped)
+    }
+
+    /// Returns the lines for standard error. The diff has already said what differs.
+    pub(super) fn messages(&self) -> String {
+        let findings =
+            self.findings.iter().filter(|finding| !matches!(finding.kind, FindingKind::Differs(_)));
+        let lines = lines(&self.name, findings);
+        if self.verdict == Verdict::Invalid { format!("{PROGRAM}: {lines}") } else { lines }
+    }
+
+    /// Returns all findings and the diff.
+    pub(super) fn report(&self) -> String {
+        lines(&self.name, &self.findings) + &self.diff
+    }
+
+    /// Returns one line that says what is wrong.
+    pub(super) fn message(&self) -> String {
+        let Some(finding) = self.first_problem().or(self.findings.first()) else {
+            return self.word().to_owned();
+        };
+        finding.in_file(&self.name).lines().next().unwrap_or_default().to_owned()
+    }
+
+    /// Returns the first line that has a problem.
+    pub(super) fn line(&self) -> Option<usize> {
+        self.first_problem()?.line
+    }
+
+    fn first_problem(&self) -> Option<&Finding> {
+        let is_advice = |it: &&Finding| {
+            matches!(it.kind.severity(), Severity::Caveat | Severity::Explanation | Severity::Warning)
+        };
+        if self.is_success() { None } else { self.findings.iter().find(|finding| !is_advice(finding)) }
+    }
+
+    fn word(&self) -> &'static str {
+        WORDS.into_iter().find(|(verdict, _)| *verdict == self.verdict).map_or("", |(_, word)| word)
+    }
+}
+
+/// Returns a file's name as reports show it, which cannot control a terminal.
+pub(crate) fn name_of(path: &Path) -> String {
+    shown(&path.to_string_lossy()).into_owned()
+}
+
+/// Returns each finding on a line of its own.
+pub(crate) fn lines<'f>(name: &str, findings: impl IntoIterator<Item = &'f Finding>) -> String {
+    findings.into_iter().map(|finding| finding.in_file(name) + "\n").collect()
+}
+
+/// Names the files that have failed, above a last line such as `2 transcripts passed, 1 differs`. If no file could be
+/// played, the errors have said it all.
+pub(super) fn summary(cases: &[Case]) -> String {
+    if cases.iter().all(|case| matches!(case.verdict, Verdict::Invalid | Verdict::Skipped)) {
+        return String::new();
+    }
+    let name = |case: &Case| {
+        let line = case.line().map(|line| format!(":{line}")).unwrap_or_default();
+        format!("{}: {}{line}\n", case.word(), case.name)
+    };
+    let failed = cases.iter().filter(|case| !case.is_success() && case.verdict != Verdict::NotRun);
+    let mut parts: Vec<String> = Vec::new();
+    for (verdict, word) in WORDS {
+        let count = cases.iter().filter(|case| case.verdict == verdict).count();
+        let word = if verdict == Verdict::Differs && count > 1 { "differ" } else { word };
+        match (count, parts.is_empty()) {
+            (0, _) => {}
+            (_, true) => parts.push(format!("{} {word}", counted(count, "transcript"))),
+            (_, false) => parts.push(format!("{count} {word}")),
+        }
+    }
+    format!("{}{}\n", failed.map(name).collect::<String>(), parts.join(", "))
+}
+
+pub(super) fn exit_code(cases: &[Case]) -> u8 {
+    match cases.iter().all(Case::is_success) {
+        true => 0,
+        false if cases.iter().any(|case| case.verdict == Verdict::Invalid) => code::WRONG,
+        false => code::FAILED,
+    }
+}

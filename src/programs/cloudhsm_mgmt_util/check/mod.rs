@@ -1,0 +1,299 @@
+//! `cloudhsm_mgmt_util check`: plays transcripts and prints where the console differs from them.
+
+pub(super) mod case;
+mod junit;
+mod left_out;
+mod search;
+pub(super) mod verdict;
+
+use std::num::NonZero;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::thread;
+use std::time::Instant;
+
+use clap::Args;
+use files::AccessLog;
+
+use super::batch::{self, Ended, Worker};
+use super::hsms::{HsmArguments, Hsms};
+use super::record::{Recording, reject_passwords};
+use super::text;
+use super::text_file::TextFile;
+use crate::console;
+use crate::sanitize::printed;
+use crate::shell::OnError;
+use crate::testbed::Testbed;
+use crate::transcript::{ClusterKind, Finding, FindingKind, Kind, Playback, Prepared, StopRule, Typist};
+use case::Case;
+use search::Found;
+use verdict::{Mode, Verdict};
+
+/// Replay transcripts and show the lines that differ
+///
+/// A transcript is a session as cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli prints it. The text after a prompt is
+/// typed, and the rest is expected output. Passwords are written out, or read with -env. Lines that begin with # are
+/// comments. In an expected line, [..] matches anything, and [=name] matches the same text everywhere; a line [caution]
+/// matches the banner before a change. Blank lines, tabs and the number of spaces do not matter. The startup banner is
+/// compared only if the transcript has it. Directives such as `#! cluster 2`, `#! setup COMMAND`, `#! clone 2`,
+/// `#! server 1 dies after 2` and `#! file PATH` prepare the cluster, inject faults and compare files;
+/// docs/test-clusters.md lists them. --yes and --on-refusal answer only the prompts that a file does not show.
+///
+/// In a Markdown page, the code blocks that show a prompt run in order, on one cluster; no shell is run. A page may omit
+/// output, whole or with a line `...`, but a command must succeed unless its failure is shown. Any HSM address matches.
+/// Directives can stand in HTML comments: `#! skip` leaves out what follows, `#! run COMMAND` types a hidden line,
+/// `#! run` takes the next block as commands, `#! output` takes it as output, and `#! var NAME=VALUE` fills a placeholder;
+/// docs/runbooks.md explains them. On a test cluster, confirmations that the page does not show are answered.
+///
+/// On any other cluster, the first command that differs or fails unexpectedly ends the whole check, unless you pass
+/// --on-error continue.
+#[derive(Args)]
+#[expect(
+    rustdoc::broken_intra_doc_links,
+    rustdoc::invalid_html_tags,
+    reason = "it is a help text, in which a backslash would show"
+)]
+#[command(after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
+pub(super) struct CheckArguments {
+    /// Transcripts and Markdown pages of at most 10 MB each, or directories to search for *.transcript and for pages with
+    /// a `#! cluster` line
+    #[arg(value_name = "TRANSCRIPT", required = true)]
+    transcripts: Vec<PathBuf>,
+
+    #[command(flatten)]
+    hsms: HsmArguments,
+
+    /// Show and rewrite the lines that differ, and turn scripts into transcripts. A file is not changed if a line was not
+    /// run, or a command newly fails
+    #[arg(long)]
+    update: bool,
+
+    /// With --update, also accept commands that newly fail
+    #[arg(long, requires = "update")]
+    accept_failures: bool,
+
+    /// Also write the results to this file, as JUnit XML
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+
+    /// Give the placeholder <NAME> of a page its value; can be repeated [default: $CLOUDHSM_VAR_NAME]
+    #[arg(long = "var", value_name = "NAME=VALUE")]
+    values: Vec<String>,
+
+    /// Name each block and shell command that a page leaves out
+    #[arg(long)]
+    verbose: bool,
+
+    /// Check this many files at once, unless they share the HSMs of --config [default: the number of processors]
+    #[arg(short = 'j', long, value_name = "N")]
+    jobs: Option<NonZero<usize>>,
+}
+
+const EXIT_CODES: &str = "\
+Exit codes:
+  0  every transcript passed, or was updated
+  1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
+  2  usage or configuration error, or an invalid transcript or set-up; other files still run";
+
+/// The result of one file, before anything is printed or written.
+struct Checked {
+    case: Case,
+    /// The line that says what a page has run.
+    account: String,
+    /// What the sessions have reported on standard error.
+    reports: String,
+    /// The file, and the text that is to replace it.
+    update: Option<(TextFile, String)>,
+}
+
+impl CheckArguments {
+    /// Plays all transcripts; returns the exit code.
+    pub(super) fn run(self) -> Result<u8, String> {
+        // Not left to clap, whose error would show the argument.
+        if !self.values.iter().all(|argument| argument.contains('=')) {
+            return Err("--var: the form is NAME=VALUE".to_owned());
+        }
+        let found: Arc<[Found]> = self.transcripts.iter().flat_map(|path| search::find(path)).collect();
+        let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
+        let junit = self.junit.clone();
+        let start = Instant::now();
+        let write_junit = |cases: &[Case]| match &junit {
+            Some(path) => junit::write(path, cases, start.elapsed()).map_err(text),
+            None => Ok(()),
+        };
+        // CI must not show the report of an earlier run, even if this one is killed.
+        if let Some(path) = &junit {
+            junit::supersede(path, &cases);
+        }
+        let hsms = match self.hsms.load() {
+            Ok(hsms) => hsms,
+            Err(error) => {
+                for case in &mut cases {
+                    case.conclude(Verdict::Invalid, vec![Finding::unusable(&error)]);
+                }
+                return write_junit(&cases).and(Err(error));
+            }
+        };
+        let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
+        let jobs = if self.hsms.is_configured() { 1 } else { jobs };
+        let count = found.len();
+        let stopped_by = OnceLock::new();
+        let work =
+            move |index, worker: &Worker| Some(self.checked(&hsms, found.get(index)?, worker, &stopped_by));
+        let signal = batch::run(count, jobs, work, |index, ended| match (cases.get_mut(index), ended) {
+            (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(),
+            (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
+            (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
+        });
+        let written = write_junit(&cases);
+        super::print(&case::summary(&cases));
+        if let Some(signal) = signal.map_err(text)? {
+            console::exit_by_signal(signal);
+        }
+        written.map(|()| case::exit_code(&cases))
+    }
+
+    /// Checks a file, and keeps what it has to say until those before it have had their turn. `stopped_by` gets the name of
+    /// the file after which no other may run.
+    fn checked(&self, hsms: &Hsms, found: &Found, worker: &Worker, stopped_by: &OnceLock<String>) -> Checked {
+        let start = Instant::now();
+        let case = Case::new(&found.path, Verdict::NotRun);
+        let mut checked = Checked { case, account: String::new(), reports: String::new(), update: None };
+        if let Some((verdict, finding)) = &found.verdict {
+            checked.case.conclude(*verdict, vec![finding.clone()]);
+            return checked;
+        }
+        if let Some(name) = stopped_by.get() {
+            checked.case.conclude(Verdict::NotRun, vec![FindingKind::AfterStop(name.clone()).into()]);
+            return checked;
+        }
+        let (played, reports) = console::capture_reports(|| {
+            let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
+            Ok((self.play(hsms, &file, worker)?, file))
+        });
+        match played {
+            Ok((played, file)) => self.judge(file, played, &mut checked),
+            Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
+        }
+        if checked.case.has_stopped() {
+            stopped_by.get_or_init(|| checked.case.name.clone());
+        }
+        checked.case.time = start.elapsed();
+        Checked { reports, ..checked }
+    }
+
+    fn judge(&self, file: TextFile, played: Playback, checked: &mut Checked) {
+        let mut findings = verdict::findings(&played);
+        if let Some(page) = file.page() {
+            findings.extend(page.warnings.iter().cloned());
+            checked.account = left_out::account(&file.name, page, played.commands, self.verbose);
+        }
+        if self.update && played.differs() {
+            findings.extend(file.obstacle_to_update(&played.text));
+        }
+        let (verdict, findings) = verdict::judge(findings, self.mode());
+        checked.case.diff = played.diff(&file.name);
+        checked.case.conclude(verdict, findings);
+        if verdict == Verdict::Updated {
+            checked.update = Some((file, played.text));
+        }
+    }
+
+    fn mode(&self) -> Mode {
+        match (self.update, self.accept_failures) {
+            (false, _) => Mode::Check,
+            (true, false) => Mode::Update,
+            (true, true) => Mode::AcceptFailures,
+        }
+    }
+
+    fn play(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, Vec<Finding>> {
+        let played = match (&file.runbook, file.saved.kind()) {
+            (Some(runbook), _) => {
+                let prepared = runbook.prepare(&self.values, hsms.kind())?;
+                if !runbook.has_sessions() {
+                    return Ok(Playback::default());
+                }
+                let may_be_copied = !runbook.is_recording() && !self.hsms.is_configured();
+                if may_be_copied {
+                    self.replay_as_either(hsms, file, &prepared, worker)
+                } else {
+                    self.replay(hsms, file, &prepared, Typist::Program, worker)
+                }
+            }
+            (None, Kind::Script) if self.update => {
+                reject_passwords(&self.hsms, file)?;
+                let setup = self.hsms.setup.as_deref();
+                Recording { script: file, setup, directives: &[], destination: file.directory() }
+                    .run(hsms, worker)
+            }
+            (None, Kind::Script) => Err(FindingKind::Script.into()),
+            (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
+        };
+        played.map_err(|error| {
+            // The commands above the directive have run, and later files may rely on those below it.
+            let stops = matches!(error.kind, FindingKind::Directive { .. })
+                && hsms.kind() == ClusterKind::Other
+                && hsms.arguments.on_error != Some(OnError::Continue)
+                && !self.accept_failures;
+            let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
+            [error].into_iter().chain(stop).collect()
+        })
+    }
+
+    /// Plays a file as a program's session. If it shows lines that a program does not get, it may be a person's, and is
+    /// played again as such on a new cluster. The play that bears out more lines counts.
+    fn replay_as_either(
+        &self,
+        hsms: &Hsms,
+        file: &TextFile,
+        prepared: &Prepared<'_>,
+        worker: &Worker,
+    ) -> Result<Playback, Finding> {
+        let accesses = AccessLog::start();
+        let played = self.replay(hsms, file, prepared, Typist::Program, worker)?;
+        // A pipe cannot be read twice.
+        if played.unconfirmed_lines() == 0 || played.has_used_stream || accesses.take().has_stream {
+            return Ok(played);
+        }
+        match console::capture_reports(|| self.replay(hsms, file, prepared, Typist::Person, worker)) {
+            (Ok(again), _) if again.unconfirmed_lines() < played.unconfirmed_lines() => Ok(again),
+            (Ok(_) | Err(_), _) => Ok(played),
+        }
+    }
+
+    fn replay(
+        &self,
+        hsms: &Hsms,
+        file: &TextFile,
+        prepared: &Prepared<'_>,
+        typist: Typist,
+        worker: &Worker,
+    ) -> Result<Playback, Finding> {
+        let stop_rule = match self.mode() {
+            Mode::Check => StopRule::AtDifference,
+            Mode::Update => StopRule::AtNewFailure,
+            Mode::AcceptFailures => StopRule::Never,
+        };
+        let play = |testbed: &Testbed| prepared.replay(testbed, typist, stop_rule);
+        if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
+    }
+}
+
+impl Checked {
+    /// Updates the file, and prints the result. Only the main thread does so, which a signal does not cut off.
+    fn publish(mut self) -> Case {
+        super::print(&printed(&self.case.diff));
+        super::print(&printed(&self.account));
+        if let Some((file, text)) = self.update
+            && let Err(error) = file.write(&text)
+        {
+            let is_refusal = error.kind == FindingKind::ChangedOnDisk;
+            self.case.conclude(if is_refusal { Verdict::Kept } else { Verdict::Invalid }, vec![error]);
+        }
+        for line in self.reports.lines().chain(self.case.messages().lines()) {
+            console::report(line);
+        }
+        self.case
+    }
+}

@@ -1,0 +1,77 @@
+//! Finds the tests in a directory.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use files::{AccessError, Text, limit};
+
+use super::verdict::Verdict;
+use crate::programs::cloudhsm_mgmt_util::text_file::is_markdown;
+use crate::transcript::{Finding, FindingKind, Runbook};
+
+/// A file to check or to name.
+pub(super) struct Found {
+    pub(super) path: PathBuf,
+    /// The verdict and its reason, if they are known without playing anything.
+    pub(super) verdict: Option<(Verdict, Finding)>,
+}
+
+/// Returns a file, or what a directory has, in the order of the paths.
+pub(super) fn find(path: &Path) -> Vec<Found> {
+    if !path.is_dir() {
+        return vec![Found { path: path.to_owned(), verdict: None }];
+    }
+    let mut found = Vec::new();
+    search(path, &mut found);
+    found.sort_by(|one, other| one.path.cmp(&other.path));
+    if found.iter().all(|it| matches!(it.verdict, Some((Verdict::Skipped, _)))) {
+        let verdict = Some((Verdict::Invalid, FindingKind::NoTestInDirectory.into()));
+        found.push(Found { path: path.to_owned(), verdict });
+    }
+    found
+}
+
+/// Adds the transcripts and pages below a directory. Links to directories are not followed.
+fn search(directory: &Path, found: &mut Vec<Found>) {
+    let entries = match fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
+        Ok(entries) => entries,
+        Err(error) => {
+            let verdict = Some((Verdict::Invalid, AccessError::from(error).into()));
+            return found.push(Found { path: directory.to_owned(), verdict });
+        }
+    };
+    for entry in entries {
+        let path = entry.path();
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            search(&path, found);
+        } else if path.extension().is_some_and(|extension| extension == "transcript") {
+            found.push(Found { path, verdict: None });
+        } else if is_markdown(&path) {
+            found.extend(page(path));
+        }
+    }
+}
+
+/// Returns a Markdown file if it is a test, or if a reader might take it for one.
+fn page(path: PathBuf) -> Option<Found> {
+    let skipped =
+        |path, reason: FindingKind| Some(Found { path, verdict: Some((Verdict::Skipped, reason.into())) });
+    let bytes = match files::read_regular(&path, limit::SCRIPT) {
+        Ok(bytes) => bytes,
+        Err(error) => return skipped(path, FindingKind::Unreadable(error.to_string())),
+    };
+    // A test with a wrong byte is still a test, and fails when it is read.
+    let (runbook, error) = match Text::decode(&bytes) {
+        Ok(text) => (Runbook::of_page(&text), None),
+        Err(error) => (Runbook::of_page(&String::from_utf8_lossy(&bytes).replace('\0', "")), Some(error)),
+    };
+    let page = runbook.page.as_ref()?;
+    if page.has_cluster_comment || page.has_cluster_in_block && page.has_prompt {
+        return Some(Found { path, verdict: None });
+    }
+    match error {
+        Some(error) => skipped(path, FindingKind::Unreadable(error.to_string())),
+        None if page.has_prompt => skipped(path, FindingKind::NoTest),
+        None => None,
+    }
+}

@@ -1,0 +1,141 @@
+//! The verdict on a file, which follows from the findings alone.
+
+use crate::transcript::{FailureKind, Finding, FindingKind, Playback, Severity};
+
+/// The maximum number of unplayed lines that a report names. After the first, the others are usually its consequence.
+const MAX_UNPLAYED: usize = 10;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Passed,
+    Updated,
+    /// The file was not updated, because a line would be lost or a new failure accepted.
+    Kept,
+    Differs,
+    /// The file could not be played.
+    Invalid,
+    Interrupted,
+    NotRun,
+    /// A Markdown file in a directory is no test.
+    Skipped,
+}
+
+/// What `check` does with a file that differs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    Check,
+    Update,
+    /// An update that also accepts commands which newly fail.
+    AcceptFailures,
+}
+
+/// Returns all findings of a run.
+pub(super) fn findings(played: &Playback) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for failure in &played.failures {
+        match failure.kind {
+            FailureKind::Regression => {
+                findings.push(FindingKind::Failed(failure.reason.clone()).at(failure.number));
+            }
+            FailureKind::FirstRun => {
+                findings.push(FindingKind::RecordedFailure(failure.reason.clone()).at(failure.number));
+            }
+            FailureKind::Expected => {}
+        }
+    }
+    findings.extend(unplayed(played));
+    if let Some((number, command)) = played.first_difference() {
+        findings.push(FindingKind::Differs(command).at(number));
+    }
+    findings.extend(played.findings.iter().cloned());
+    if !played.has_run && played.unplayed.is_empty() {
+        let kind = if played.commands == 0 { FindingKind::NoCommand } else { FindingKind::OnlyQuit };
+        findings.push(kind.into());
+    }
+    findings
+}
+
+/// Returns the first lines that had no effect, and the number of the others.
+pub(crate) fn unplayed(played: &Playback) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = played.unplayed.iter().take(MAX_UNPLAYED).map(Finding::from).collect();
+    if played.unplayed.len() > MAX_UNPLAYED {
+        findings.push(FindingKind::MoreUnplayed(played.unplayed.len() - MAX_UNPLAYED).into());
+    }
+    findings
+}
+
+/// Returns the verdict, and the findings that are worth reporting with it, in the order of the file.
+pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Finding>) {
+    let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
+    let has_severity = |severity| has(&|kind| kind.severity() == severity);
+    let needs_consent = mode == Mode::Update
+        && has(&|kind| matches!(kind, FindingKind::Failed(_)))
+        && !has(&|kind| *kind == FindingKind::NoPlaceForFailure);
+    let verdict = if !has_severity(Severity::Failure) && !has_severity(Severity::Difference) {
+        Verdict::Passed
+    } else if mode == Mode::Check {
+        Verdict::Differs
+    } else if needs_consent || has_severity(Severity::Failure) || has_severity(Severity::Refusal) {
+        Verdict::Kept
+    } else {
+        Verdict::Updated
+    };
+    let has_failure = has(&|kind| matches!(kind, FindingKind::Failed(_) | FindingKind::RecordedFailure(_)));
+    findings.retain(|finding| match finding.kind.severity() {
+        Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning => true,
+        Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::Kept | Verdict::Updated),
+        Severity::Explanation => verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failure),
+    });
+    if needs_consent {
+        findings.push(FindingKind::NewlyFails.into());
+    }
+    findings.sort_by_key(|finding| finding.line.unwrap_or(usize::MAX));
+    (verdict, findings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{FindingKind, Mode, Verdict, judge};
+
+    #[test]
+    fn the_verdict_follows_from_the_findings() {
+        let differs = || FindingKind::Differs(String::new()).at(2);
+        let failed = || FindingKind::Failed(String::new()).at(2);
+        let hint = || FindingKind::NotActivated("").at(1);
+        for (findings, verdicts, reported) in [
+            (vec![], [Verdict::Passed; 3], [0; 3]),
+            (vec![hint(), FindingKind::UncomparedOutput.at(9)], [Verdict::Passed; 3], [1; 3]),
+            (vec![differs(), hint()], [Verdict::Differs, Verdict::Updated, Verdict::Updated], [2, 1, 1]),
+            (vec![differs(), failed()], [Verdict::Differs, Verdict::Kept, Verdict::Updated], [2, 3, 2]),
+            (
+                vec![differs(), FindingKind::WouldLose.at(5)],
+                [Verdict::Differs, Verdict::Kept, Verdict::Kept],
+                [1, 2, 2],
+            ),
+            (
+                vec![failed(), FindingKind::NoPlaceForFailure.at(2)],
+                [Verdict::Differs, Verdict::Kept, Verdict::Kept],
+                [1, 2, 2],
+            ),
+            (
+                vec![differs(), FindingKind::NowSucceeds.at(2)],
+                [Verdict::Differs, Verdict::Updated, Verdict::Updated],
+                [1, 2, 2],
+            ),
+            (vec![FindingKind::NoCommand.into()], [Verdict::Differs, Verdict::Kept, Verdict::Kept], [1; 3]),
+        ] {
+            let judged =
+                [Mode::Check, Mode::Update, Mode::AcceptFailures].map(|mode| judge(findings.clone(), mode));
+            assert_eq!(judged.clone().map(|(verdict, _)| verdict), verdicts, "{findings:?}");
+            assert_eq!(judged.map(|(_, findings)| findings.len()), reported, "{findings:?}");
+        }
+    }
+
+    #[test]
+    fn findings_are_in_the_order_of_the_file() {
+        let findings =
+            vec![FindingKind::NoCommand.into(), FindingKind::Stopped.at(34), FindingKind::Stopped.at(2)];
+        let lines: Vec<_> = judge(findings, Mode::Check).1.iter().map(|finding| finding.line).collect();
+        assert_eq!(lines, [Some(2), Some(34), None]);
+    }
+}

@@ -1,0 +1,247 @@
+//! Compares each command's output with the file, and decides whether its failure was expected.
+//!
+//! A run is evaluated at its end, or after each command if it has to stop at the first divergence.
+
+use super::excerpt::{Excerpt, Omissions, is_whole_banner};
+use super::failure_words::{is_worse, shows_failure};
+use super::part::Strictness;
+use super::tolerance::hints;
+use super::whole::{Change, Comparison, differ, unchanged};
+use crate::outcome::ErrorKind;
+use crate::shell::program_named;
+use crate::testbed::Directive;
+use crate::transcript::failure::{Failure, FailureKind};
+use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::journal::{Command, Entry, Log, Output};
+use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation};
+use crate::transcript::step::{Form, Source, Step};
+
+/// What ends a run early, so that later commands cannot do harm.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StopRule {
+    Never,
+    /// A command that fails, although the file does not show that.
+    AtNewFailure,
+    /// Such a failure, any other difference in the output, or a line that was not played.
+    AtDifference,
+}
+
+pub(crate) struct Evaluation {
+    pub(crate) form: Form,
+    pub(crate) comparison: Comparison,
+    /// The names and addresses of the HSMs, for which a page may show others.
+    pub(crate) hsms: Vec<String>,
+    /// Prompts without any output are a script in another form, which expects nothing.
+    expects_output: bool,
+    /// The changes to each entry of the log, as far as it has been evaluated.
+    pub(crate) compared: Vec<Vec<Change>>,
+    /// The number of commands that have been evaluated.
+    judged: usize,
+    pub(crate) failures: Vec<Failure>,
+    pub(crate) findings: Vec<Finding>,
+    /// Whether a page shows the whole banner of a tool.
+    pub(crate) has_whole_banner: bool,
+    first_difference: Option<usize>,
+    first_regression: Option<usize>,
+    /// The line at which the stop rule has ended the run.
+    pub(crate) stopped_at: Option<usize>,
+}
+
+impl Evaluation {
+    pub(crate) fn new(text: &str, steps: &[Step], form: Form, strictness: Strictness) -> Self {
+        let has_output = |(line, step): &(&str, &Step)| {
+            matches!(step.kind, LineKind::Command(_))
+                || step.kind == LineKind::Directive && Directive::is_file(line)
+        };
+        let mut after_banner = text.lines().zip(steps).skip_while(|line| !has_output(line));
+        Self {
+            form,
+            comparison: Comparison::new(text, strictness),
+            hsms: Vec::new(),
+            expects_output: after_banner.any(|(_, step)| step.kind == LineKind::Output),
+            compared: Vec::new(),
+            judged: 0,
+            failures: Vec::new(),
+            findings: Vec::new(),
+            has_whole_banner: false,
+            first_difference: None,
+            first_regression: None,
+            stopped_at: None,
+        }
+    }
+
+    pub(crate) fn strictness(&self) -> Strictness {
+        self.comparison.strictness
+    }
+
+    /// Returns whether the run must stop. No command may be running.
+    pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
+        if self.stopped_at.is_none() && rule != StopRule::Never {
+            self.advance(log);
+            let unplayed = log.unplayed.first().map(|line| line.number);
+            let difference =
+                [self.first_regression, self.first_difference, unplayed].into_iter().flatten().min();
+            self.stopped_at = if rule == StopRule::AtDifference { difference } else { self.first_regression };
+        }
+        self.stopped_at.is_some()
+    }
+
+    /// Evaluates what the log has gained.
+    pub(crate) fn advance(&mut self, log: &Log) {
+        let mut outputs = Vec::new();
+        for entry in log.entries.get(self.compared.len()..).unwrap_or_default() {
+            match entry {
+                Entry::Kept(line) => self.compared.push(unchanged(line)),
+                Entry::Output(output) => {
+                    outputs.push((self.compared.len(), output));
+                    self.compared.push(Vec::new());
+                }
+            }
+        }
+        for group in outputs.chunk_by(|(_, one), (_, other)| one.command == other.command) {
+            let index = group.first().and_then(|(_, output)| output.command);
+            self.judge_silent(log, index.unwrap_or_default());
+            let command = index.and_then(|index| log.commands.get(index));
+            let outputs: Vec<&Output> = group.iter().map(|(_, output)| *output).collect();
+            let mut differs = false;
+            for ((at, output), changes) in group.iter().zip(self.compare(command, &outputs)) {
+                if differ(&changes) {
+                    differs = true;
+                    self.first_difference.get_or_insert(command.map_or(output.number.max(1), |it| it.number));
+                }
+                if let Some(slot) = self.compared.get_mut(*at) {
+                    *slot = changes;
+                }
+            }
+            if let Some(command) = command
+                && index == Some(self.judged)
+            {
+                self.judge(command, &outputs, differs);
+            }
+        }
+        self.judge_silent(log, log.commands.len());
+    }
+
+    /// Judges the commands before this index that have neither printed nor expected anything.
+    fn judge_silent(&mut self, log: &Log, end: usize) {
+        for command in log.commands.get(self.judged..end).unwrap_or_default() {
+            self.judge(command, &[], false);
+        }
+    }
+
+    /// Returns the changes to each piece of a command's output, or of a banner.
+    fn compare(&mut self, command: Option<&Command>, outputs: &[&Output]) -> Vec<Vec<Change>> {
+        let omissions = match command {
+            None => Omissions::Beginning,
+            Some(command) if command.result.outcome.is_success() => Omissions::SuccessLines,
+            Some(command) if is_hidden_failure(command, outputs) => Omissions::None,
+            Some(_) => Omissions::Marked,
+        };
+        let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
+        let has_place = command.is_none_or(|it| it.source == Source::Prompted);
+        let mut compared = Vec::new();
+        for Output { expected, number, printed, hints: advice, .. } in outputs {
+            if self.strictness() == Strictness::Exact {
+                compared.push(self.comparison.changes(expected, printed, unstable));
+                continue;
+            }
+            let hsms = if self.form == Form::Page { self.hsms.as_slice() } else { &[] };
+            let rest = hints::blanked(expected, printed, advice, hsms);
+            let changes = if self.form != Form::Page {
+                self.comparison.changes(&rest, printed, unstable)
+            } else if shows_nothing(expected)
+                && command.is_some()
+                && (omissions != Omissions::None || !has_place)
+            {
+                unchanged(expected)
+            } else {
+                if command.is_none() && is_whole_banner(expected, printed) {
+                    self.has_whole_banner = true;
+                }
+                let excerpt = Excerpt { expected: &rest, hsms, omissions };
+                let (changes, unmatched) = excerpt.changes(printed, unstable, &mut self.comparison);
+                self.findings
+                    .extend(unmatched.into_iter().map(|offset| FindingKind::Unmatched.at(number + offset)));
+                changes
+            };
+            compared.push(hints::restored(changes, expected, &rest));
+        }
+        compared
+    }
+
+    fn judge(&mut self, command: &Command, outputs: &[&Output], differs: bool) {
+        self.judged += 1;
+        let is_success = command.result.outcome.is_success();
+        if is_success && !differs {
+            return;
+        }
+        let expected: String = outputs.iter().map(|output| output.expected.as_str()).collect();
+        let printed: String = outputs.iter().map(|output| output.printed.as_str()).collect();
+        if is_success {
+            if shows_failure(&expected) && !shows_failure(&printed) {
+                self.findings.push(FindingKind::NowSucceeds.at(command.number));
+            }
+            return;
+        }
+        let kind = if self.form == Form::Page && is_hidden_failure(command, outputs) {
+            if command.source == Source::Hidden
+                || command.unanswered.is_some()
+                || !differs
+                || printed.trim().is_empty()
+            {
+                self.findings.push(FindingKind::NoPlaceForFailure.at(command.number));
+            }
+            FailureKind::Regression
+        } else if !self.expects_output {
+            if self.form == Form::Page { FailureKind::Expected } else { FailureKind::FirstRun }
+        } else if differs && is_worse(&expected, &printed) {
+            FailureKind::Regression
+        } else {
+            FailureKind::Expected
+        };
+        if kind == FailureKind::Regression {
+            self.first_regression.get_or_insert(command.number);
+        }
+        self.failures.push(Failure { number: command.number, reason: reason(command, &printed), kind });
+    }
+}
+
+/// Returns whether a page presents a failed command as if it had succeeded. It shows a failure by a line or an answer
+/// that says so, or by the command's last output in full.
+fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
+    let is_named = command.is_declined || outputs.iter().any(|output| shows_failure(&output.expected));
+    let last = outputs.iter().rfind(|output| !output.printed.trim().is_empty());
+    let is_whole =
+        last.is_some_and(|it| !shows_nothing(&it.expected) && !it.expected.lines().any(is_ellipsis));
+    command.source == Source::Hidden || !(is_named || is_whole && command.unanswered.is_none())
+}
+
+/// Returns whether a page omits this output as a whole.
+fn shows_nothing(expected: &str) -> bool {
+    expected.lines().all(|line| line.trim().is_empty() || is_open_confirmation(line))
+}
+
+/// Returns why a command has failed.
+fn reason(command: &Command, printed: &str) -> String {
+    if let Some(problem) = command.unanswered {
+        return problem.to_owned();
+    }
+    let Some(error) = &command.result.error else {
+        let line = printed.lines().find(|line| shows_failure(line));
+        return line.map_or("the command failed", str::trim).to_owned();
+    };
+    if let Some((tool, line)) = &command.typed
+        && error.kind == ErrorKind::UnknownCommand
+        && let Some(word) = line.expose().split_whitespace().next()
+        && (word.starts_with(['/', '~'])
+            || word.starts_with("./")
+            || word.contains(":\\")
+            || program_named(word).is_some())
+    {
+        return format!(
+            "this is a shell command, which {} does not run; write `$ ` in place of the prompt",
+            tool.name()
+        );
+    }
+    error.to_string()
+}

@@ -1,0 +1,345 @@
+//! Compares a command's output with the excerpt that a page shows of it.
+
+use std::ops::Range;
+
+use super::align::{Weight, align};
+use super::part::{Part, Strictness, expected_parts, printed_parts};
+use super::pattern::Bindings;
+use super::tolerance::variation::Variations;
+use super::whole::{Change, Comparison, new_text, unchanged};
+use crate::outcome::Unstable;
+use crate::transcript::banner::OBSOLETE_FLAG;
+use crate::transcript::line::{is_ellipsis, is_open_confirmation};
+
+/// The words by which the console reports that one server has done its part.
+const SUCCESS: &str = " success on server ";
+
+/// The lines that a page shows of some output.
+pub(crate) struct Excerpt<'a> {
+    pub(crate) expected: &'a str,
+    /// The names and addresses of the HSMs.
+    pub(crate) hsms: &'a [String],
+    pub(crate) omissions: Omissions,
+}
+
+/// What an excerpt may leave out, besides blank lines and the caution banner.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Omissions {
+    /// Nothing, because the command has failed and the page has to show that.
+    None,
+    /// The lines for which an ellipsis stands.
+    Marked,
+    /// Those, and the beginning, as of a tool's banner.
+    Beginning,
+    /// Those, and all lines about the servers on which the command has succeeded.
+    SuccessLines,
+}
+
+/// A line of an excerpt that is compared.
+struct Shown<'a> {
+    part: &'a Part<'a>,
+    is_ellipsis: bool,
+    /// What an update does.
+    is_removed: bool,
+    added_below: Vec<usize>,
+    /// Whether it is unknown which printed line this one meant.
+    is_unmatched: bool,
+}
+
+/// The lines of an excerpt, and the printed ones.
+struct Alignment<'a> {
+    /// The first line is no line of the page. It stands for the beginning of the output.
+    shown: Vec<Shown<'a>>,
+    printed: Vec<&'a Part<'a>>,
+    variations: &'a Variations<'a>,
+    /// The indices from the first ellipsis to the last one. The lines between them have no fixed place.
+    floating: Range<usize>,
+}
+
+/// Returns the printed text as a page with this expectation should show it. The result is `expected` if they agree.
+#[must_use]
+pub fn as_shown(expected: &str, printed: &str) -> String {
+    let excerpt = Excerpt { expected, hsms: &[], omissions: Omissions::Marked };
+    new_text(&excerpt.changes(printed, &[], &mut Comparison::new(expected, Strictness::AsSaved)).0)
+}
+
+/// Returns whether a page shows as many lines of a banner as the tool has printed.
+pub(crate) fn is_whole_banner(expected: &str, printed: &str) -> bool {
+    let count = |text: &str| {
+        text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with(OBSOLETE_FLAG)).count()
+    };
+    count(printed) > 0 && count(expected) >= count(printed) && !expected.lines().any(is_ellipsis)
+}
+
+impl Excerpt<'_> {
+    /// Returns what must change so that the excerpt is true, and the indices of the lines that cannot be corrected.
+    pub(crate) fn changes(
+        &self,
+        printed: &str,
+        unstable: &[Unstable],
+        comparison: &mut Comparison,
+    ) -> (Vec<Change>, Vec<usize>) {
+        let expected = expected_parts(self.expected, Strictness::AsSaved);
+        let variations = Variations::new(self.hsms, self.expected, printed);
+        let start = Part { text: "", key: "".into() };
+        let fits = |printed: &str, comparison: &mut Comparison| {
+            let parts = printed_parts(printed, Strictness::AsSaved);
+            let mut alignment = self.alignment(&start, &expected, &parts, &variations);
+            comparison.matches(&expected, printed)
+                || alignment.fits(&mut comparison.bindings)
+                || self.omit_success_lines(&mut alignment) && alignment.fits(&mut comparison.bindings)
+        };
+        if fits(printed, comparison) {
+            return (unchanged(self.expected), Vec::new());
+        }
+        let printed = comparison.as_worded(self.expected, printed, unstable);
+        if fits(&printed, comparison) {
+            return (unchanged(self.expected), Vec::new());
+        }
+        let parts = printed_parts(&printed, Strictness::AsSaved);
+        let mut alignment = self.alignment(&start, &expected, &parts, &variations);
+        self.omit_success_lines(&mut alignment);
+        if !alignment.correct(&mut comparison.bindings) {
+            if alignment.floating.is_empty() {
+                return (comparison.align(&expected, &printed), Vec::new());
+            }
+            alignment.give_up();
+        }
+        alignment.into_changes(&expected, &parts, comparison)
+    }
+
+    fn alignment<'a>(
+        &self,
+        start: &'a Part<'a>,
+        expected: &'a [Part<'a>],
+        printed: &'a [Part<'a>],
+        variations: &'a Variations<'a>,
+    ) -> Alignment<'a> {
+        let line = |part, is_ellipsis| Shown {
+            part,
+            is_ellipsis,
+            is_removed: false,
+            added_below: Vec::new(),
+            is_unmatched: false,
+        };
+        let compared = expected.iter().filter(|part| is_compared(part));
+        // A tool that fails at startup, although the page shows no banner, has its whole banner added.
+        let has_open_start = self.omissions == Omissions::Beginning && compared.clone().next().is_some();
+        let mut shown = vec![line(start, has_open_start)];
+        shown.extend(
+            compared.map(|part| line(part, self.omissions != Omissions::None && is_ellipsis(part.text))),
+        );
+        let has_caution = expected.iter().any(Part::is_banner);
+        let printed = printed.iter().filter(|part| !part.is_optional() && (has_caution || !part.is_banner()));
+        let first = shown.iter().position(|line| line.is_ellipsis).unwrap_or_default();
+        let end = shown.iter().rposition(|line| line.is_ellipsis).map_or(0, |last| last + 1);
+        Alignment { shown, printed: printed.collect(), variations, floating: first..end }
+    }
+
+    /// Drops the printed success lines if the excerpt has nothing like them. Returns whether it has done so.
+    fn omit_success_lines(&self, alignment: &mut Alignment<'_>) -> bool {
+        let Alignment { shown, printed, variations, .. } = alignment;
+        let is_success = |part: &Part<'_>| part.key.contains(SUCCESS);
+        let is_shown = |part: &&Part<'_>| {
+            is_success(part)
+                && shown.iter().any(|it| is_success(it.part) || variations.is_near(it.part, part))
+        };
+        if self.omissions != Omissions::SuccessLines || printed.iter().any(is_shown) {
+            return false;
+        }
+        printed.retain(|part| !is_success(part));
+        true
+    }
+}
+
+fn is_compared(part: &Part<'_>) -> bool {
+    !part.is_optional() && !part.is_notice() && !is_open_confirmation(part.text)
+}
+
+impl Shown<'_> {
+    fn weight(&self) -> Weight {
+        if self.is_ellipsis {
+            Weight::Ellipsis
+        } else if self.part.key.contains(" on server ") && self.part.key.ends_with(':') {
+            Weight::Heading
+        } else {
+            Weight::Ordinary
+        }
+    }
+}
+
+impl Alignment<'_> {
+    /// Returns whether the excerpt is true, and binds its names if so. Each run of lines is taken at its first place.
+    fn fits(&self, bindings: &mut Bindings) -> bool {
+        let has_open_start = self.shown.first().is_some_and(|start| start.is_ellipsis);
+        let shown = self.shown.get(usize::from(!has_open_start)..).unwrap_or_default();
+        let runs: Vec<&[Shown<'_>]> = shown.split(|line| line.is_ellipsis).collect();
+        bindings.attempt(|bindings| {
+            let mut rest = self.printed.as_slice();
+            for (index, run) in runs.iter().enumerate() {
+                let Some(slack) = rest.len().checked_sub(run.len()) else { return false };
+                let first = if index + 1 == runs.len() { slack } else { 0 };
+                let last = if index == 0 { 0 } else { slack };
+                let begins_at = |start: &usize| {
+                    let mut pairs = run.iter().zip(rest.get(*start..).unwrap_or_default());
+                    bindings.attempt(|it| {
+                        pairs.all(|(shown, printed)| self.variations.fit(shown.part, printed, it).is_some())
+                    })
+                };
+                let Some(start) = (first..=last).find(begins_at) else { return false };
+                rest = rest.get(start + run.len()..).unwrap_or_default();
+            }
+            true
+        })
+    }
+
+    /// Decides which lines an update removes and adds. Returns `false` if there are too many to align.
+    fn correct(&mut self, bindings: &mut Bindings) -> bool {
+        let weights: Vec<Weight> = self.shown.iter().map(Shown::weight).collect();
+        let fit = |shown: usize, printed: usize, bindings: &mut Bindings| {
+            self.variations.fit(self.shown.get(shown)?.part, self.printed.get(printed)?, bindings)
+        };
+        let pairs = align(&weights, self.printed.len(), |shown, printed| {
+            bindings.probe(|it| fit(shown, printed, it))
+        });
+        let Some(mut pairs) = pairs else { return false };
+        // Each pair was tried alone. Together, they may give two values to one name.
+        pairs.retain(|(shown, printed)| fit(*shown, *printed, bindings).is_some());
+        pairs.push((self.shown.len(), self.printed.len()));
+        let mut start = (0, 0);
+        for (shown, printed) in pairs {
+            self.correct_gap(start.0..shown, start.1..printed);
+            start = (shown + 1, printed + 1);
+        }
+        true
+    }
+
+    /// Corrects the lines between two pairs.
+    fn correct_gap(&mut self, shown: Range<usize>, mut printed: Range<usize>) {
+        let is_ellipsis = |at: &usize| self.shown.get(*at).is_some_and(|line| line.is_ellipsis);
+        let stale: Vec<usize> = shown.clone().filter(|at| *at > 0 && !is_ellipsis(at)).collect();
+        if !shown.clone().any(|at| is_ellipsis(&at)) {
+            for at in stale {
+                self.replace(at, None);
+            }
+            if let Some(above) = self.shown.get_mut(shown.end.saturating_sub(1)) {
+                above.added_below.extend(printed);
+            }
+            return;
+        }
+        // Lines above the first ellipsis and below the last one have fixed places.
+        let Range { start: first, end } = self.floating;
+        for at in stale.iter().copied().filter(|at| *at < first) {
+            self.replace(at, printed.next());
+        }
+        for at in stale.iter().copied().rev().filter(|at| *at >= end) {
+            // The author may have meant a line further up, and only forgotten the last ellipsis.
+            let last = printed.next_back();
+            self.replace_or_refuse(at, last.filter(|last| self.resembles(at, *last)));
+        }
+        for at in stale.into_iter().filter(|at| (first..end).contains(at)) {
+            let successor = self.successor(at, printed.clone());
+            self.replace_or_refuse(at, successor);
+            printed.start = successor.map_or(printed.start, |successor| successor + 1);
+        }
+    }
+
+    fn resembles(&self, shown: usize, printed: usize) -> bool {
+        let (Some(Shown { part, .. }), Some(printed)) = (self.shown.get(shown), self.printed.get(printed))
+        else {
+            return false;
+        };
+        part.key.split(' ').next() == printed.key.split(' ').next() || self.variations.is_near(part, printed)
+    }
+
+    fn replace_or_refuse(&mut self, shown: usize, printed: Option<usize>) {
+        self.replace(shown, printed);
+        if let Some(line) = self.shown.get_mut(shown) {
+            line.is_unmatched = printed.is_none();
+        }
+    }
+
+    /// Returns the one line that differs from a shown line in a single word. Equal lines count as one.
+    fn successor(&self, shown: usize, printed: Range<usize>) -> Option<usize> {
+        let shown = self.shown.get(shown)?.part;
+        let lines = printed.filter_map(|at| Some((at, *self.printed.get(at)?)));
+        let mut near = lines.filter(|(_, printed)| self.variations.is_near(shown, printed));
+        let (at, first) = near.next()?;
+        near.all(|(_, other)| other.key == first.key).then_some(at)
+    }
+
+    fn replace(&mut self, shown: usize, printed: Option<usize>) {
+        if let Some(line) = self.shown.get_mut(shown) {
+            line.is_removed = true;
+            line.added_below.extend(printed);
+        }
+    }
+
+    /// Marks all lines as differing, and leaves their correction to the author.
+    fn give_up(&mut self) {
+        for line in self.shown.iter_mut().skip(1).filter(|line| !line.is_ellipsis) {
+            line.is_removed = true;
+            line.is_unmatched = true;
+        }
+    }
+
+    fn into_changes(
+        self,
+        expected: &[Part<'_>],
+        printed: &[Part<'_>],
+        comparison: &Comparison,
+    ) -> (Vec<Change>, Vec<usize>) {
+        let additions = |line: &Shown<'_>| {
+            let parts = line.added_below.iter().filter_map(|at| self.printed.get(*at));
+            with_blank_lines(parts.copied(), printed).into_iter().map(|part| comparison.addition(part))
+        };
+        let mut shown = self.shown.iter();
+        let mut changes: Vec<Change> = Vec::new();
+        // Lines at the beginning go right above the first shown line, if there is one.
+        let mut leading: Vec<Change> = shown.next().into_iter().flat_map(additions).collect();
+        if self.shown.len() == 1 {
+            changes.append(&mut leading);
+        }
+        let mut unmatched = Vec::new();
+        let mut index = 0;
+        for part in expected {
+            let line = if is_compared(part) { shown.next() } else { None };
+            if let Some(line) = line {
+                changes.append(&mut leading);
+                let text = part.text.to_owned();
+                changes.push(if line.is_removed { Change::Removed(text) } else { Change::Same(text) });
+                changes.extend(additions(line));
+                if line.is_unmatched {
+                    unmatched.push(index);
+                }
+            } else {
+                changes.push(Change::Same(part.text.to_owned()));
+            }
+            index += part.text.lines().count();
+        }
+        (changes, unmatched)
+    }
+}
+
+/// Returns some of the printed parts, in their order, with the blank lines between the first and the last.
+fn with_blank_lines<'a>(
+    parts: impl Iterator<Item = &'a Part<'a>>,
+    printed: &'a [Part<'a>],
+) -> Vec<&'a Part<'a>> {
+    let mut parts = parts.peekable();
+    let mut found = Vec::new();
+    for part in printed {
+        if parts.peek().is_none() {
+            break;
+        }
+        if parts.next_if(|next| std::ptr::eq(*next, part)).is_some()
+            || part.is_optional() && !found.is_empty()
+        {
+            found.push(part);
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,61 @@
+//! The addresses of HSMs in output. A page shows those of its author's cluster.
+
+use std::net::Ipv4Addr;
+use std::ops::Range;
+
+/// Returns a printed line with the addresses of a shown one in place of its HSMs', or `None` if they do not correspond.
+/// An address that is not among `hsms`, such as one in a key's label, stays.
+pub(crate) fn readdressed(printed: &str, shown: &str, hsms: &[String]) -> Option<String> {
+    let own = addresses(printed);
+    let others = addresses(shown);
+    if own.is_empty() || own.len() != others.len() {
+        return None;
+    }
+    let mut line = printed.to_owned();
+    for (own, other) in own.into_iter().zip(others).rev() {
+        if hsms.iter().any(|hsm| Some(hsm.as_str()) == printed.get(own.clone())) {
+            line.replace_range(own, shown.get(other)?);
+        }
+    }
+    Some(line)
+}
+
+/// Finds the names in `server 0(name)`, and IPv4 addresses.
+fn addresses(line: &str) -> Vec<Range<usize>> {
+    let mut found: Vec<Range<usize>> = Vec::new();
+    let mut start = 0;
+    let is_separator = |character: char| !character.is_ascii_digit() && character != '.';
+    for piece in line.split_inclusive(is_separator) {
+        let end = start + piece.len();
+        let number = piece.trim_end_matches(is_separator).trim_end_matches('.');
+        let is_new = found.last().is_none_or(|last| last.end <= start);
+        if is_new && number.parse::<Ipv4Addr>().is_ok() {
+            found.push(start..start + number.len());
+        } else if is_new && piece.ends_with('(') && number.parse::<u8>().is_ok() {
+            let name = line.get(end..).and_then(|rest| rest.find(')'));
+            found.extend(name.map(|length| end..end + length));
+        }
+        start = end;
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::readdressed;
+
+    #[test]
+    fn only_the_addresses_of_hsms_are_replaced() {
+        let hsms = ["127.0.1.1".to_owned(), "127.0.1.2".to_owned()];
+        for (printed, shown, expected) in [
+            ("on server 0(127.0.1.1):", "on server 0(hsm-a):", Some("on server 0(hsm-a):")),
+            ("0(127.0.1.1), 1(127.0.1.2).", "0(<ip>), 1(10.0.0.2).", Some("0(<ip>), 1(10.0.0.2).")),
+            ("HSM 127.0.1.1.", "HSM 10.0.0.1.", Some("HSM 10.0.0.1.")),
+            ("label 10.0.0.1", "label 10.0.0.2", Some("label 10.0.0.1")),
+            ("6(o)", "6(s)", Some("6(o)")),
+            ("server 0(127.0.1.1)", "server 0", None),
+        ] {
+            assert_eq!(readdressed(printed, shown, &hsms).as_deref(), expected);
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! The console's repair advice. Releases may reword it, so only its presence is compared.
+
+use crate::transcript::line::LineKind;
+
+/// Returns the printed text, with the transcript's wording of each piece of advice that both have.
+pub(crate) fn reworded(expected: &str, printed: &str) -> String {
+    let mut old = pieces(expected).filter(|piece| subject(piece).is_some()).peekable();
+    pieces(printed).map(|new| old.next_if(|old| subject(old) == subject(new)).unwrap_or(new)).collect()
+}
+
+/// Returns whether this line of the text is one of the commands that its advice lists.
+pub(crate) fn lists(text: &str, line: &str) -> bool {
+    pieces(text)
+        .filter(|piece| subject(piece).is_some())
+        .any(|piece| piece.lines().any(|it| it == line.trim_end()))
+}
+
+/// Returns the subject of a piece of advice, such as `To repair server 1`, or `None` for other text.
+fn subject(piece: &str) -> Option<&str> {
+    let (subject, _) = piece.split_once(',')?;
+    (subject.starts_with("To repair server ") || subject == "If approvals are needed").then_some(subject)
+}
+
+/// Splits a text into lines, but keeps advice together with the commands that it lists.
+fn pieces(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let mut lines = text.split_inclusive('\n').peekable();
+        let first = lines.next()?;
+        let mut length = first.len();
+        if subject(first).is_some() && first.trim_end().ends_with(':') {
+            // Advice lists one repair command, between commands that change the mode or log in.
+            let mut has_command = false;
+            let is_output = |kind: LineKind| !kind.is_typed() && !kind.is_remark();
+            while let Some(line) = lines.next_if(|line| is_output(LineKind::of(line))) {
+                let is_frame = matches!(line.split_whitespace().next(), Some("server" | "exit" | "loginHSM"));
+                if !is_frame && std::mem::replace(&mut has_command, true) {
+                    break;
+                }
+                length += line.len();
+            }
+        }
+        let (piece, rest) = text.split_at_checked(length)?;
+        text = rest;
+        Some(piece)
+    })
+}

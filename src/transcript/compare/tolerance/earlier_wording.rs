@@ -1,0 +1,70 @@
+//! The earlier wordings of help pages and messages, which `check` accepts in place of the current ones.
+
+use std::sync::LazyLock;
+
+use crate::transcript::compare::part::words;
+use crate::{cmu, kmu};
+
+/// Each entry is a title line that starts with `=== `, followed by the earlier text. Add an entry before you reword
+/// anything that a session prints; a title can occur several times.
+///
+/// | Title | Entry |
+/// | --- | --- |
+/// | `help`, `help syncKey` | a page of the console |
+/// | `key_mgmt_util help`, `key_mgmt_util loginHSM -h` | a page of `key_mgmt_util` |
+/// | `message: CURRENT TEXT` | a message, or the part of one that has changed |
+const TEXT: &str = include_str!("earlier_wording.txt");
+
+/// The last line of the console's `help WORD`, which lists the commands that mention a word.
+const END_OF_SEARCH: &str = "help <command> explains one.";
+
+/// A text that has been reworded.
+struct Rewording {
+    current: String,
+    earlier: &'static str,
+    earlier_words: String,
+}
+
+static REWORDINGS: LazyLock<Vec<Rewording>> = LazyLock::new(|| {
+    let parse = |entry: &'static str| {
+        let (title, earlier) = entry.split_once('\n')?;
+        let current = current(title)?.trim().to_owned();
+        Some(Rewording { current, earlier: earlier.trim(), earlier_words: words(earlier) })
+    };
+    TEXT.trim_start_matches("=== ").split("\n=== ").filter_map(parse).collect()
+});
+
+/// Returns the printed text, with the earlier wording of each page or message that the transcript has in that wording.
+pub(crate) fn with_earlier_wording(expected: &str, printed: &str) -> String {
+    // Which commands mention a word changes with the wording of their pages.
+    if is_earlier_search(expected) && printed.trim_end().ends_with(END_OF_SEARCH) {
+        return expected.to_owned();
+    }
+    // The help of `cloudhsm-cli` is wrapped to the width of the terminal, if there is one.
+    if printed.contains("\nUsage: ") && words(expected) == words(printed) {
+        return expected.to_owned();
+    }
+    let expected = words(expected);
+    let saved = REWORDINGS.iter().filter(|rewording| expected.contains(&rewording.earlier_words));
+    saved.fold(printed.to_owned(), |text, rewording| text.replace(&rewording.current, rewording.earlier))
+}
+
+/// Returns whether the text is a result of `help WORD`, all of whose rows are from an earlier list of commands.
+fn is_earlier_search(text: &str) -> bool {
+    let Some(rows) = text.trim_end().strip_suffix(END_OF_SEARCH) else { return false };
+    let is_known = |row: &str| TEXT.lines().any(|line| line.starts_with("    ") && words(line) == words(row));
+    !rows.trim().is_empty() && rows.trim().lines().all(is_known)
+}
+
+/// Returns the current text for the title of an entry.
+fn current(title: &str) -> Option<String> {
+    if let Some(message) = title.strip_prefix("message: ") {
+        return Some(message.to_owned());
+    }
+    match title.split_whitespace().collect::<Vec<_>>().as_slice() {
+        ["help", command @ ..] => cmu::help(command.first().copied()).ok(),
+        ["key_mgmt_util", "help"] => Some(kmu::list()),
+        ["key_mgmt_util", command, "-h"] => kmu::COMMANDS.find(command).ok().map(kmu::page),
+        _ => None,
+    }
+}

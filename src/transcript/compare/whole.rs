@@ -1,0 +1,256 @@
+//! Compares what was printed with what was expected.
+
+use std::time::{Duration, Instant};
+
+use similar::{Algorithm, DiffOp, capture_diff_slices_deadline};
+
+use super::part::{Part, SHORTHAND, Strictness, expected_parts, printed_parts};
+use super::pattern::Bindings;
+use super::tolerance::advice;
+use super::tolerance::earlier_wording::with_earlier_wording;
+use crate::outcome::Unstable;
+use crate::transcript::report::stabilize::with_joined_values;
+
+/// The maximum number of expected lines that a printed line is matched against. The limit keeps alignment linear.
+const LOOK_AHEAD: usize = 50;
+
+/// The time limit of the search for the shortest diff. A longer diff is still correct, and no verdict depends on it.
+pub(crate) const DIFF_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// An edit of some lines, which include their line endings.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    /// Lines that stay as the transcript has them.
+    Same(String),
+    /// Lines that were expected but not printed.
+    Removed(String),
+    /// Lines that were printed but not expected.
+    Added(String),
+    /// A comment that was removed from the middle of some output, at its new place below that.
+    Moved(String),
+    /// A banner was printed and not expected, and the transcript abbreviates banners.
+    AddedShorthand,
+}
+
+/// The state for comparing one transcript, in which each name has one value.
+pub(crate) struct Comparison {
+    pub(crate) strictness: Strictness,
+    pub(crate) bindings: Bindings,
+    /// Whether a new banner is written as its shorthand.
+    abbreviates: bool,
+}
+
+/// Returns the printed text, with the expected line in place of each line that it matches exactly. If the expected text
+/// abbreviates the banner, so does the result.
+#[must_use]
+pub fn with_wildcards(expected: &str, printed: &str) -> String {
+    new_text(&Comparison::new(expected, Strictness::Exact).changes(expected, printed, &[]))
+}
+
+/// Merges as [`with_wildcards`] does, but with [`Strictness::AsSaved`].
+#[must_use]
+pub fn as_saved(expected: &str, printed: &str) -> String {
+    new_text(&Comparison::new(expected, Strictness::AsSaved).changes(expected, printed, &[]))
+}
+
+/// Returns the changes for a text that stays as it is.
+pub(crate) fn unchanged(text: &str) -> Vec<Change> {
+    Vec::from_iter((!text.is_empty()).then(|| Change::Same(text.to_owned())))
+}
+
+pub(crate) fn differ(changes: &[Change]) -> bool {
+    !changes.iter().all(|change| matches!(change, Change::Same(_)))
+}
+
+/// Returns the text after the changes.
+pub(crate) fn new_text(changes: &[Change]) -> String {
+    let mut text = String::new();
+    for change in changes {
+        let lines = match change {
+            Change::Same(lines) | Change::Added(lines) | Change::Moved(lines) => lines,
+            Change::AddedShorthand => SHORTHAND,
+            Change::Removed(_) => continue,
+        };
+        // The previous line may be a transcript's last one, which can lack its line ending.
+        if !text.is_empty() && !text.ends_with(['\n', '\r']) {
+            text.push('\n');
+        }
+        text.push_str(lines);
+    }
+    text
+}
+
+impl Comparison {
+    pub(crate) fn new(transcript: &str, strictness: Strictness) -> Self {
+        let abbreviates = transcript.lines().any(|line| line.trim() == SHORTHAND.trim());
+        Self { strictness, bindings: Bindings::default(), abbreviates }
+    }
+
+    /// Returns what must change in the expected text so that it matches the printed one.
+    pub(crate) fn changes(&mut self, expected: &str, printed: &str, unstable: &[Unstable]) -> Vec<Change> {
+        let old = expected_parts(expected, self.strictness);
+        if self.matches(&old, printed) {
+            return unchanged(expected);
+        }
+        let printed = self.as_worded(expected, printed, unstable);
+        if self.matches(&old, &printed) { unchanged(expected) } else { self.align(&old, &printed) }
+    }
+
+    /// Returns the printed text in the form of the expected one, where both mean the same.
+    pub(super) fn as_worded(&self, expected: &str, printed: &str, unstable: &[Unstable]) -> String {
+        let printed = with_joined_values(expected, printed, unstable);
+        match self.strictness {
+            Strictness::Exact => printed,
+            Strictness::AsSaved => with_earlier_wording(expected, &advice::reworded(expected, &printed)),
+        }
+    }
+
+    /// Returns whether the printed text is the expected one, and binds the new names if so.
+    pub(crate) fn matches(&mut self, old: &[Part<'_>], printed: &str) -> bool {
+        let new = printed_parts(printed, self.strictness);
+        let mut all_match = |old: Vec<&Part<'_>>, new: Vec<&Part<'_>>| {
+            old.len() == new.len()
+                && self
+                    .bindings
+                    .attempt(|bindings| old.iter().zip(new).all(|(old, new)| old.matches(new, bindings)))
+        };
+        // Try with the blank lines first, because a wildcard may match one.
+        all_match(old.iter().collect(), new.iter().collect())
+            || self.strictness == Strictness::AsSaved
+                && all_match(
+                    old.iter().filter(|part| !part.is_optional() && !part.is_notice()).collect(),
+                    new.iter().filter(|part| !part.is_optional()).collect(),
+                )
+    }
+
+    /// Returns the shortest diff that can be found in time.
+    pub(crate) fn align(&mut self, old: &[Part<'_>], printed: &str) -> Vec<Change> {
+        let new = printed_parts(printed, self.strictness);
+        let deadline = Instant::now().checked_add(DIFF_TIMEOUT);
+        let mut changes = Vec::new();
+        for step in capture_diff_slices_deadline(Algorithm::Myers, &keys(old), &keys(&new), deadline) {
+            let expected = old.get(step.old_range()).unwrap_or_default();
+            match step {
+                DiffOp::Equal { .. } => {
+                    changes.extend(expected.iter().map(|part| Change::Same(part.text.to_owned())));
+                }
+                DiffOp::Delete { .. } | DiffOp::Insert { .. } | DiffOp::Replace { .. } => {
+                    self.align_wildcards(
+                        expected,
+                        new.get(step.new_range()).unwrap_or_default(),
+                        &mut changes,
+                    );
+                }
+            }
+        }
+        changes
+    }
+
+    /// Returns the change that adds a printed part.
+    pub(super) fn addition(&self, part: &Part<'_>) -> Change {
+        if self.abbreviates && part.is_banner() {
+            Change::AddedShorthand
+        } else {
+            Change::Added(part.text.to_owned())
+        }
+    }
+
+    /// Aligns two runs of lines that have no equal pair, by matching wildcards.
+    fn align_wildcards(&mut self, mut old: &[Part<'_>], new: &[Part<'_>], changes: &mut Vec<Change>) {
+        let removed = |part: &Part<'_>| Change::Removed(part.text.to_owned());
+        let mut added = Vec::new();
+        for part in new {
+            let found =
+                old.iter().take(LOOK_AHEAD).position(|pattern| pattern.matches(part, &mut self.bindings));
+            let Some((passed, [pattern, rest @ ..])) = found.and_then(|at| old.split_at_checked(at)) else {
+                added.push(self.addition(part));
+                continue;
+            };
+            changes.extend(passed.iter().map(removed));
+            changes.append(&mut added);
+            changes.push(Change::Same(pattern.text.to_owned()));
+            old = rest;
+        }
+        changes.extend(old.iter().map(removed));
+        changes.append(&mut added);
+    }
+}
+
+fn keys<'p>(parts: &'p [Part<'_>]) -> Vec<&'p str> {
+    parts.iter().map(|part| part.key.as_ref()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{as_saved, with_wildcards};
+    use crate::transcript::compare::part::{CAUTION, SHORTHAND};
+
+    #[test]
+    fn a_wildcard_matches_any_text_within_a_line() {
+        let expected = "same\n0x[..]\nend\n";
+        assert_eq!(with_wildcards(expected, "same\n0xab\nend\n"), expected);
+        assert_eq!(with_wildcards(expected, "same\nmore\n0xab\nend\n"), "same\nmore\n0x[..]\nend\n");
+        assert_eq!(with_wildcards(expected, "same\nab\nend\n"), "same\nab\nend\n");
+        assert_eq!(with_wildcards("[..]", "a\nb\n"), "[..]\nb\n");
+    }
+
+    #[test]
+    fn a_name_matches_only_one_value() {
+        let expected = "a\n0x[=k]\nb\n0x[=k]\n";
+        assert_eq!(with_wildcards(expected, "a\n0x12\nb\n0x12\n"), expected);
+        assert_eq!(with_wildcards(expected, "a\n0x12\nb\n0x13\n"), "a\n0x[=k]\nb\n0x13\n");
+        assert_eq!(with_wildcards("[=k\n", "x\n"), "x\n");
+    }
+
+    #[test]
+    fn the_shorthand_matches_only_the_exact_banner() {
+        let shown = |banner: &str| format!("a\n{banner}Do you?y\nb\n");
+        let expected = shown(SHORTHAND);
+        assert_eq!(with_wildcards(&expected, &shown(CAUTION)), expected);
+        assert_eq!(with_wildcards(&shown(CAUTION), &shown(CAUTION)), shown(CAUTION));
+        for wrong in ["", "x\n", &CAUTION.replace("  \n", "\n"), &CAUTION[..CAUTION.len() - 1], &CAUTION[1..]]
+        {
+            assert_eq!(with_wildcards(&expected, &shown(wrong)), shown(wrong));
+        }
+        let mixed = [&expected, &shown(CAUTION), &shown(&CAUTION.replace("  \n", "[..]\n")), &expected[..]];
+        assert_eq!(with_wildcards(&mixed.concat(), &shown(CAUTION).repeat(4)), mixed.concat());
+        // New banners are abbreviated, too.
+        let twice = shown(CAUTION).repeat(2);
+        assert_eq!(with_wildcards(&expected, &twice), expected.repeat(2));
+        assert_eq!(with_wildcards("", &twice), twice);
+    }
+
+    #[test]
+    fn a_saved_file_is_compared_by_its_words() {
+        let printed = format!("a\n{CAUTION}Id\t\tName\t  \n\nKey: 0x12\nend\n");
+        let copied = printed.replace('\t', "        ");
+        let trimmed: String = printed.lines().map(|line| format!("{}\n", line.trim_end())).collect();
+        let short = printed.replace(CAUTION, "[caution] \n").replace("0x12", "[..]");
+        for saved in [&printed, &copied, &trimmed, &short] {
+            assert_eq!(as_saved(saved, &printed), *saved);
+            // Matching lines stay as they were saved, even next to a difference.
+            let altered = saved.replace("end", "another end");
+            assert_eq!(as_saved(&altered, &printed), *saved);
+        }
+        assert_eq!(as_saved("a b\n", "ab\n"), "ab\n");
+        assert_ne!(with_wildcards(&copied, &printed), copied);
+    }
+
+    #[test]
+    fn both_forms_of_the_banner_are_kept() {
+        let both = format!("a\n{SHORTHAND}b\n{CAUTION}c\n");
+        assert_eq!(
+            with_wildcards(&both, &format!("a\n{CAUTION}b\n{CAUTION}d\n")),
+            both.replace("\nc\n", "\nd\n")
+        );
+    }
+
+    /// Comparing each line with every other would take minutes.
+    #[test]
+    fn long_differences_are_compared_in_linear_time() {
+        let lines = |name: &str| (0..4_000).map(|at| format!("{name} {at}\n")).collect::<String>();
+        assert_eq!(with_wildcards(&lines("a [..]"), &lines("b")), lines("b"));
+        assert_eq!(as_saved(&lines("a"), "b\n"), "b\n");
+        assert_eq!(as_saved(&"a\n".repeat(4_000), "a\nb\n"), "a\nb\n");
+    }
+}

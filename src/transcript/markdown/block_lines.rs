@@ -1,0 +1,278 @@
+//! Reads the lines of a block that runs.
+
+use super::LeftOut;
+use super::element::CodeBlock;
+use super::reader::{Continued, Mode, Reader};
+use super::script::{self, ScriptLine};
+use super::stray::{self, Place};
+use crate::shell::Tool;
+use crate::transcript::banner;
+use crate::transcript::finding::FindingKind;
+use crate::transcript::line::{
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_open_confirmation, is_password_prompt,
+    is_quit, is_spaced_comment, prompt_of,
+};
+use crate::transcript::password::{is_masked_answer, may_prompt};
+use crate::transcript::read::layout::{Role, dedented, indentation};
+use crate::transcript::step::{Source, Step};
+use crate::{cli, cmu};
+
+/// A block while it is read.
+struct Block<'b> {
+    code: &'b CodeBlock,
+    mode: Mode,
+    /// What new lines begin with.
+    margin: String,
+    /// Whether no input or output has been read yet.
+    is_at_start: bool,
+}
+
+impl Reader {
+    pub(super) fn read_lines(&mut self, code: &CodeBlock, mode: Mode) {
+        let mut lines = Vec::new();
+        for span in &code.lines {
+            let Some(line) = self.layout.lines.get_mut(span.index) else { continue };
+            line.is_doubtful = code.is_doubtful || code.place() == Place::Yaml;
+            if let Some((margin, text)) = line.saved.split_at_checked(span.margin) {
+                lines.push((span.index, margin.to_owned(), text.to_owned()));
+            }
+        }
+        // The session is indented as far as its first prompt.
+        let first_input = lines.iter().find(|(.., text)| LineKind::of(text.trim_start()).is_typed());
+        let Some((_, outer, first)) = first_input.or(lines.first()) else { return };
+        let inner = if mode == Mode::Output && first_input.is_none() { "" } else { indentation(first) };
+        // The first line of a list item has its bullet in the margin.
+        let margin = outer.replace(|character| !matches!(character, '>' | '\t'), " ") + inner;
+        let is_command = |text: &str| matches!(LineKind::of(text.trim_start()), LineKind::Command(_));
+        let first_command = first_input.filter(|(.., text)| is_command(text)).map(|(index, ..)| *index);
+        let mut block = Block { code, mode, margin, is_at_start: true };
+        for (index, _, text) in &lines {
+            if mode == Mode::Script {
+                self.read_script_line(*index, text, Source::Script);
+            } else {
+                self.read_line(*index, dedented(text, inner), &mut block);
+            }
+            // Text above a block's first prompt is compared as the output of the block above, but may be a caption.
+            if mode == Mode::Session
+                && first_command.is_some_and(|first| *index < first)
+                && !self.turns.is_in_banner
+                && !self.is_in_file
+                && let Some(line) = self.layout.lines.get_mut(*index)
+            {
+                line.is_doubtful = true;
+            }
+        }
+        self.continued = None;
+        self.passwords_due = 0;
+    }
+
+    fn read_line(&mut self, index: usize, line: &str, block: &mut Block<'_>) {
+        let (text, mut kind) = self.classified(line, block.code);
+        let continues_above = block.mode == Mode::Output && block.is_at_start && !kind.is_lead();
+        let role = if continues_above { Role::Sequel } else { Role::Session }(block.margin.clone());
+        match kind {
+            LineKind::Directive => return self.read_directive(index, &text, role),
+            LineKind::Comment => return self.set(index, text, Step::new(kind), role),
+            LineKind::Blank if self.is_inside => return self.set(index, text, Step::new(kind), role),
+            LineKind::Blank => return,
+            LineKind::Shell => {
+                self.page.left_out.push((index + 1, LeftOut::ShellCommand));
+                self.is_inside = false;
+                self.lacks_output = false;
+                block.is_at_start = false;
+                return self.report_stray(index, line, Place::Code);
+            }
+            LineKind::Command(tool) => {
+                self.begin_command(tool, command(&text).map_or("", |(_, typed)| typed));
+            }
+            LineKind::Answer if is_open_confirmation(&text) => kind = LineKind::Unanswered,
+            // Below a shell command, this is another program's prompt.
+            LineKind::Answer if !self.is_inside && !continues_above && is_open_password_prompt(&text) => {
+                return;
+            }
+            LineKind::Answer | LineKind::Continuation | LineKind::Unanswered | LineKind::Input => {}
+            LineKind::Output if self.is_output(&text, block) => self.report_stray(index, line, Place::Output),
+            LineKind::Output => return self.report_stray(index, line, block.code.place()),
+        }
+        if continues_above && kind != LineKind::Output && !matches!(kind, LineKind::Command(_)) {
+            self.is_inside = true;
+        }
+        block.is_at_start = false;
+        self.continued = is_continued(kind, &text).then_some(Continued::Prompt);
+        self.lacks_output = kind != LineKind::Output;
+        self.turns.include(index);
+        self.set(index, text, Step::new(kind), role);
+    }
+
+    /// Returns a line as the player is to see it, and its kind. Pages are laxer with prompts than transcripts.
+    fn classified(&self, line: &str, block: &CodeBlock) -> (String, LineKind) {
+        let text = line.trim_start();
+        let kind = LineKind::of(text);
+        match kind {
+            LineKind::Output if self.continued.is_some() => (continuation(line), LineKind::Continuation),
+            LineKind::Command(Tool::Keys) if block.place() == Place::Yaml => {
+                (line.to_owned(), LineKind::Output)
+            }
+            LineKind::Command(Tool::Cli) => match text.strip_prefix(prompt_of(Tool::Cli)) {
+                Some(typed) if self.is_for_console(typed, block) => {
+                    (format!("{}{typed}", prompt_of(Tool::Console)), LineKind::Command(Tool::Console))
+                }
+                Some(_) | None => (without_blanks_after_backslash(text).to_owned(), kind),
+            },
+            LineKind::Shell if self.is_in_file && !line.starts_with("$ ") => {
+                (line.to_owned(), LineKind::Output)
+            }
+            LineKind::Command(_) | LineKind::Answer | LineKind::Shell => (text.to_owned(), kind),
+            _ => (line.to_owned(), LineKind::of(line)),
+        }
+    }
+
+    /// Returns whether a command after `aws-cloudhsm >` is the console's. That is the prompt of `cloudhsm-cli`, but pages
+    /// also write the console's so.
+    fn is_for_console(&self, typed: &str, block: &CodeBlock) -> bool {
+        let is_only_console = |word: &str| {
+            Tool::Console.command(word).is_some() && !cli::is_command(word) && !Tool::Cli.accepts(word)
+        };
+        match typed.split_whitespace().collect::<Vec<_>>().as_slice() {
+            ["help", topic, ..] if cli::is_command(topic) => {
+                self.turns.current == Some(Tool::Console) && Tool::Console.accepts(typed)
+            }
+            ["help", _, ..] => true,
+            // Both tools have this command, so the one in use gets it, or else the one whose list the block shows.
+            ["help"] => match self.turns.current {
+                Some(tool) => tool == Tool::Console,
+                None => block.text.contains("loginHSM"),
+            },
+            [word, ..] => is_only_console(word),
+            [] => false,
+        }
+    }
+
+    fn begin_command(&mut self, tool: Tool, typed: &str) {
+        self.turns.command(tool);
+        self.is_in_file = false;
+        self.is_inside = !is_quit(tool, typed) && typed.trim() != "^D";
+        if !self.is_inside {
+            self.turns.quit();
+        }
+    }
+
+    /// Returns whether a line without a prompt is output: of a command, or of a tool that starts or ends.
+    ///
+    /// A phrase of a banner begins a new session, unless it stands within the output of a command. A block that continues
+    /// another one is within that output, so there only a banner's first line does.
+    fn is_output(&mut self, text: &str, block: &Block<'_>) -> bool {
+        let is_sequel = block.mode == Mode::Output && block.is_at_start;
+        let may_begin = !self.is_inside || block.is_at_start && (!is_sequel || banner::is_opening(text));
+        if let Some(tool) = banner::tool(text)
+            && may_begin
+            && !self.turns.is_in_banner
+        {
+            self.turns.banner(tool);
+            self.is_inside = true;
+        }
+        if is_sequel {
+            self.is_inside = true;
+        }
+        self.is_inside || banner::is_goodbye(text)
+    }
+
+    fn report_stray(&mut self, index: usize, line: &str, place: Place) {
+        if let Some(error) = stray::find(line, place) {
+            self.fail(index, error);
+        }
+    }
+
+    /// Reads a hidden line, or a line of the block below `#! run`.
+    pub(super) fn read_script_line(&mut self, index: usize, line: &str, source: Source) {
+        let line = without_blanks_after_backslash(line);
+        let kind = LineKind::of(line);
+        // A password may look like a comment or an abbreviated command.
+        let is_password = self.passwords_due > 0
+            && !is_spaced_comment(line)
+            && !line.trim().contains(' ')
+            && !Tool::intended(line).is_some_and(|tool| tool.accepts(line));
+        let (played, kind) = match (kind, self.continued) {
+            (LineKind::Blank, _) => return,
+            (LineKind::Directive, _) => return self.read_directive(index, line.trim(), Role::Hidden),
+            (_, Some(continued)) => {
+                let played = continuation(line);
+                if continued == Continued::Shell {
+                    self.continue_for_shell(index, played.trim_start_matches('>'));
+                }
+                (played, LineKind::Continuation)
+            }
+            _ if is_password || cmu::is_answer(line) => (line.trim().to_owned(), LineKind::Input),
+            (LineKind::Comment, None) => return,
+            (_, None) => match script::read(line, self.turns.current) {
+                Ok(ScriptLine::Command { tool, typed, is_for_shell }) => {
+                    self.begin_command(tool, typed);
+                    typed.clone_into(&mut self.arguments);
+                    self.continued = Some(if is_for_shell { Continued::Shell } else { Continued::Prompt });
+                    // A new password is typed twice.
+                    self.passwords_due = if may_prompt(tool, typed) { 2 } else { 0 };
+                    (format!("{}{typed}", prompt_of(tool)), LineKind::Command(tool))
+                }
+                Ok(ScriptLine::Interactive) => {
+                    self.turns.current = Some(Tool::Cli);
+                    return;
+                }
+                Ok(ScriptLine::Input) => (line.trim().to_owned(), LineKind::Input),
+                Err(error) => return self.fail(index, error),
+            },
+        };
+        if kind == LineKind::Input {
+            self.passwords_due = self.passwords_due.saturating_sub(1);
+        }
+        if !is_continued(kind, &played) {
+            self.continued = None;
+        }
+        // Only `#! output` gives such a command output.
+        self.is_inside = false;
+        self.lacks_output = source == Source::Script;
+        self.turns.include(index);
+        self.set(index, played, Step { source, ..Step::new(kind) }, Role::Hidden);
+    }
+
+    fn continue_for_shell(&mut self, index: usize, line: &str) {
+        self.arguments = format!("{} {line}", self.arguments.trim_end_matches('\\'));
+        if script::needs_shell(line) {
+            self.fail(index, FindingKind::NeedsShell);
+        } else if !line.ends_with('\\') && script::is_login(&self.arguments) {
+            self.fail(index, FindingKind::OneShotLogin);
+        }
+    }
+
+    /// Marks the password prompts that have no answer. One that is shown again right below was answered with Enter.
+    pub(super) fn mark_open_password_prompts(&mut self) {
+        let mut below = None;
+        for line in self.layout.lines.iter_mut().rev().filter(|line| line.step.kind != LineKind::Blank) {
+            let prompt = answer(&line.played).map(|(prompt, _)| prompt);
+            if line.step.kind == LineKind::Answer && is_open_password_prompt(&line.played) && prompt != below
+            {
+                line.step.kind = LineKind::Unanswered;
+            }
+            below = prompt;
+        }
+    }
+}
+
+fn is_open_password_prompt(line: &str) -> bool {
+    answer(line).is_some_and(|(prompt, typed)| is_password_prompt(prompt) && is_masked_answer(typed))
+}
+
+/// Returns a continued line after its prompt, which a page may omit.
+fn continuation(line: &str) -> String {
+    let line = without_blanks_after_backslash(line);
+    if line.trim_start().starts_with(CONTINUATION_PROMPT.trim_end()) {
+        line.trim_start().to_owned()
+    } else {
+        // The blank keeps two words apart, as the line break does for a reader.
+        format!("{CONTINUATION_PROMPT} {line}")
+    }
+}
+
+/// A reader cannot see such blanks, which would keep the line from being continued.
+fn without_blanks_after_backslash(line: &str) -> &str {
+    if line.trim_end().ends_with('\\') { line.trim_end() } else { line }
+}

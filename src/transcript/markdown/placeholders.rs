@@ -1,0 +1,340 @@
+//! The placeholders in a page's input, such as `<admin password>`, and their values.
+
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
+use std::env;
+use std::ops::Range;
+
+use protocol::Secret;
+
+use crate::console::is_password_flag;
+use crate::shell::Tool;
+use crate::testbed::Directive;
+use crate::transcript::compare::pattern::{ESCAPE, literal};
+use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::line::{LineKind, answer, command, is_password_prompt};
+use crate::transcript::password::login_name;
+use crate::transcript::read::layout::{Layout, Line};
+use crate::transcript::step::ClusterKind;
+
+/// The beginning of the variables' names. Without one, `<user>` and `<path>` would silently get the shell's values.
+const PREFIX: &str = "CLOUDHSM_VAR_";
+
+/// The maximum length of a placeholder's name.
+const LONGEST_NAME: usize = 64;
+
+/// A value of this length, which is the shortest password's, is hidden even inside a longer word.
+const UNMISTAKABLE: usize = 7;
+
+/// The placeholder whose value answers the password prompts that a page leaves open.
+const PASSWORD: &str = "<password>";
+
+/// A `#! var` directive.
+pub(crate) struct Variable {
+    pub(super) index: usize,
+    pub(super) name: String,
+    pub(super) value: String,
+}
+
+/// The values that a page has used.
+#[derive(Default)]
+pub(crate) struct Values {
+    /// Each spelling of each placeholder.
+    pub(crate) placeholders: HashSet<String>,
+    /// The variable of each placeholder in the input.
+    variables: HashSet<String>,
+    /// What no report may show. The longest comes first.
+    hidden: Vec<Hidden>,
+    /// The answers to password prompts, where no command shows them as such.
+    pub(crate) passwords: Vec<Secret>,
+}
+
+/// A value, or one of its longer words.
+struct Hidden {
+    text: String,
+    placeholder: String,
+    /// The indices of the lines at which the placeholder has this value.
+    lines: Range<usize>,
+}
+
+/// Where the values come from.
+struct Sources<'a> {
+    /// The arguments of `--var`, by variable.
+    given: HashMap<String, &'a str>,
+    /// The page's own values, by variable. Only a test cluster uses them.
+    stated: HashMap<String, Vec<&'a Variable>>,
+    cluster: ClusterKind,
+}
+
+impl Sources<'_> {
+    /// Returns a placeholder's value at a line, and the lines at which it has that value.
+    fn value(&self, placeholder: &str, index: usize) -> Option<(String, Range<usize>)> {
+        let variable = variable(placeholder);
+        let given = self.given.get(&variable).map(|value| (*value).to_owned());
+        if let Some(value) = given.or_else(|| env::var(&variable).ok())
+            && !value.trim().is_empty()
+        {
+            return Some((value, 0..usize::MAX));
+        }
+        if self.cluster != ClusterKind::Test {
+            return None;
+        }
+        let stated = self.stated.get(&variable)?;
+        let next = stated.partition_point(|it| it.index < index);
+        let current = stated.get(next.checked_sub(1)?)?;
+        Some((current.value.clone(), current.index..stated.get(next).map_or(usize::MAX, |next| next.index)))
+    }
+}
+
+impl Values {
+    /// Puts the values into the input, and into the output that names the same placeholders. `given` has the arguments of
+    /// `--var`, which win over the environment, as that does over `#! var`.
+    pub(crate) fn fill(
+        layout: &mut Layout,
+        stated: &[Variable],
+        given: &[String],
+        cluster: ClusterKind,
+        errors: &mut Vec<Finding>,
+    ) -> Self {
+        let given = given.iter().filter_map(|argument| argument.split_once('='));
+        let given = given.map(|(name, value)| (variable(name), value)).collect();
+        let mut sources = Sources { given, stated: HashMap::new(), cluster };
+        for it in stated {
+            sources.stated.entry(variable(&it.name)).or_default().push(it);
+        }
+        let mut values = Self::default();
+        let mut typed = String::new();
+        for (index, line) in layout.lines.iter_mut().enumerate().filter(|(_, line)| line.step.kind.is_step())
+        {
+            if line.step.kind != LineKind::Continuation {
+                typed.clear();
+            }
+            values.fill_input(index, line, &mut typed, &sources, errors);
+        }
+        for (index, line) in
+            layout.lines.iter_mut().enumerate().filter(|(_, it)| it.step.kind == LineKind::Output)
+        {
+            line.played = replaced(&line.played, |placeholder, _| {
+                let is_used = values.variables.contains(&variable(placeholder))
+                    || sources.stated.contains_key(&variable(placeholder));
+                let (value, _) = sources.value(placeholder, index)?;
+                is_used.then(|| literal(&value))
+            });
+        }
+        values.choose_passwords(layout, &sources, errors);
+        let mut known = HashSet::new();
+        values.hidden.retain(|hidden| known.insert((hidden.text.clone(), hidden.lines.clone())));
+        values.hidden.sort_by_key(|hidden| Reverse(hidden.text.len()));
+        values
+    }
+
+    /// Fills one line. `typed` has the lines above it that belong to the same command.
+    fn fill_input(
+        &mut self,
+        index: usize,
+        line: &mut Line,
+        typed: &mut String,
+        sources: &Sources<'_>,
+        errors: &mut Vec<Finding>,
+    ) {
+        let is_cli = match (line.step.kind, Directive::in_line(&line.played)) {
+            (LineKind::Command(Tool::Cli) | LineKind::Continuation, _) => true,
+            (_, Some(Directive::Setup(command))) => {
+                Tool::intended(&with_sample_values(command)) == Some(Tool::Cli)
+            }
+            _ => false,
+        };
+        // No text has a NUL, so one can keep the escape's place until the values, which may contain anything, are in.
+        let escaped = line.played.replace(&format!("<{ESCAPE}"), "<\0");
+        let filled = replaced(&escaped, |placeholder, before| {
+            let name = placeholder.trim_matches(['<', '>']).to_owned();
+            let found = sources.value(placeholder, index);
+            // Without a value, a path in angle brackets is typed as it is.
+            if found.is_none() && is_path(placeholder) {
+                return None;
+            }
+            self.placeholders.insert(placeholder.to_owned());
+            let is_new = self.variables.insert(variable(placeholder));
+            let Some((value, lines)) = found else {
+                if is_new {
+                    errors.push(FindingKind::NoValue { name, variable: variable(placeholder) }.at(index + 1));
+                }
+                return None;
+            };
+            if is_new && value.contains(['\n', '\r']) {
+                errors.push(FindingKind::LineBreak(name).at(index + 1));
+            }
+            let before = format!("{typed}{}", before.trim_start_matches('>'));
+            let text = if is_cli { quoted(&value, &before) } else { value.clone() };
+            self.hide_value(&text, placeholder, lines.clone());
+            self.hide_value(&value, placeholder, lines);
+            Some(text)
+        });
+        line.played = filled.replace('\0', "");
+        typed.push_str(line.played.trim_start_matches('>').trim_end_matches('\\'));
+        if line.step.kind == LineKind::Input {
+            self.passwords.push(Secret::new(line.played.clone()));
+        }
+    }
+
+    /// Gives each command the answer to the password prompts that the page leaves open.
+    fn choose_passwords(&mut self, layout: &mut Layout, sources: &Sources<'_>, errors: &mut Vec<Finding>) {
+        let pin = Secret::new(env::var("CLOUDHSM_PIN").unwrap_or_default());
+        let mut rest = layout.lines.as_mut_slice();
+        let mut index = 0;
+        while let Some((line, below)) = std::mem::take(&mut rest).split_first_mut() {
+            if let (LineKind::Command(tool), Some((_, typed))) = (line.step.kind, command(&line.played)) {
+                let own = || {
+                    (index + 1..)
+                        .zip(below.iter())
+                        .take_while(|(_, it)| !matches!(it.step.kind, LineKind::Command(_)))
+                };
+                let continued = own().filter(|(_, it)| it.step.kind == LineKind::Continuation);
+                let parts =
+                    [typed].into_iter().chain(continued.map(|(_, it)| it.played.trim_start_matches('>')));
+                let typed: String = parts.map(|part| part.trim_end_matches('\\')).collect();
+                let shown = own().find(|(_, it)| is_open_password_prompt(it)).map(|(at, _)| at);
+                let password = match (pin.expose().split_once(':'), login_name(tool, &typed)) {
+                    (Some((user, password)), Some(name)) if user.eq_ignore_ascii_case(name) => {
+                        Some(password.to_owned())
+                    }
+                    _ if sources.cluster == ClusterKind::Test => {
+                        sources.value(PASSWORD, shown.unwrap_or(index)).map(|(value, _)| value)
+                    }
+                    _ => None,
+                };
+                if password.is_none()
+                    && !own().any(|(_, it)| it.step.kind == LineKind::Input)
+                    && let Some(at) = shown
+                {
+                    errors.push(FindingKind::NoPassword.at(at + 1));
+                }
+                line.step.password = password.map(Secret::new);
+                self.passwords.extend(line.step.password.clone());
+            }
+            rest = below;
+            index += 1;
+        }
+    }
+
+    fn hide_value(&mut self, value: &str, placeholder: &str, lines: Range<usize>) {
+        // A short number, such as a handle, is no secret, and its digits occur in much other text.
+        let is_number =
+            |text: &str| text.len() < UNMISTAKABLE && text.bytes().all(|digit| digit.is_ascii_digit());
+        for text in value.split_whitespace().filter(|word| word.len() > 3).chain([value]) {
+            let hidden =
+                Hidden { text: text.to_owned(), placeholder: placeholder.to_owned(), lines: lines.clone() };
+            if !is_number(text) {
+                self.hidden.push(hidden);
+            }
+        }
+    }
+
+    /// Returns a message with its placeholder in place of each value.
+    pub(crate) fn hide(&self, text: &str) -> String {
+        with_placeholders(text, &self.hidden.iter().collect::<Vec<_>>())
+    }
+
+    /// Returns a new line of output as it is to stand above the line with this index: with placeholders for their values
+    /// there, and with an escape in text that only looks like one.
+    pub(crate) fn write_back(&self, index: usize, line: &str) -> String {
+        let line = replaced(line, |placeholder, _| {
+            self.variables
+                .contains(&variable(placeholder))
+                .then(|| placeholder.replacen('<', &format!("<{ESCAPE}"), 1))
+        });
+        let current = self.hidden.iter().filter(|hidden| hidden.lines.contains(&index.saturating_sub(1)));
+        with_placeholders(&line, &current.collect::<Vec<_>>())
+    }
+}
+
+fn is_open_password_prompt(line: &Line) -> bool {
+    line.step.kind == LineKind::Unanswered
+        && answer(&line.played).is_some_and(|(prompt, _)| is_password_prompt(prompt))
+}
+
+fn with_placeholders(text: &str, hidden: &[&Hidden]) -> String {
+    let is_word = |character: Option<char>| character.is_some_and(char::is_alphanumeric);
+    let mut shown = String::new();
+    let mut rest = text;
+    while let Some(first) = rest.chars().next() {
+        let found = hidden.iter().find_map(|Hidden { text, placeholder, .. }| {
+            let after = rest.strip_prefix(text.as_str())?;
+            let is_whole = !is_word(shown.chars().next_back()) && !is_word(after.chars().next());
+            (is_whole || text.len() >= UNMISTAKABLE).then_some((placeholder.as_str(), after))
+        });
+        let (piece, after) = found.unwrap_or_else(|| rest.split_at(first.len_utf8()));
+        shown.push_str(piece);
+        rest = after;
+    }
+    shown
+}
+
+/// Returns a value as it must follow this text in a line of `cloudhsm-cli`, which splits words as a shell does. A
+/// password, and a value within quotation marks, is to be taken letter for letter.
+fn quoted(value: &str, before: &str) -> String {
+    let mut quote = None;
+    let mut characters = before.chars();
+    while let Some(character) = characters.next() {
+        match (quote, character) {
+            (Some(open), _) if open == character => quote = None,
+            (None | Some('"'), '\\') => drop(characters.next()),
+            (None, '"' | '\'') => quote = Some(character),
+            _ => {}
+        }
+    }
+    let (above, word) = before.rsplit_once(char::is_whitespace).unwrap_or(("", before));
+    let is_password = above.split_whitespace().next_back().is_some_and(is_password_flag)
+        || word.split_once('=').is_some_and(|(flag, _)| is_password_flag(flag));
+    let is_special = |character: char| character.is_whitespace() || "\\'\"#".contains(character);
+    match quote {
+        Some('"') => value.replace('\\', "\\\\").replace('"', "\\\""),
+        Some(_) => value.replace('\'', "'\\''"),
+        None if is_password && value.contains(is_special) => format!("'{}'", value.replace('\'', "'\\''")),
+        None => value.to_owned(),
+    }
+}
+
+/// Returns the variable for a name, whose case and punctuation do not matter.
+fn variable(name: &str) -> String {
+    let words = name.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty());
+    format!("{PREFIX}{}", words.collect::<Vec<_>>().join("_").to_uppercase())
+}
+
+pub(super) fn has_placeholder(line: &str) -> bool {
+    placeholders(line).next().is_some()
+}
+
+/// Returns a line with a word for each placeholder that most arguments accept.
+pub(super) fn with_sample_values(line: &str) -> String {
+    replaced(line, |_, _| Some("1".to_owned()))
+}
+
+/// Replaces each placeholder by what `value` returns, given the placeholder and the new text before it.
+fn replaced(line: &str, mut value: impl FnMut(&str, &str) -> Option<String>) -> String {
+    let mut filled = String::with_capacity(line.len());
+    let mut end = 0;
+    for range in placeholders(line) {
+        filled.push_str(line.get(end..range.start).unwrap_or_default());
+        end = range.end;
+        let placeholder = line.get(range).unwrap_or_default();
+        let value = value(placeholder, &filled);
+        filled.push_str(value.as_deref().unwrap_or(placeholder));
+    }
+    filled + line.get(end..).unwrap_or_default()
+}
+
+fn is_path(placeholder: &str) -> bool {
+    placeholder.trim_start_matches('<').starts_with(['/', '.', '~'])
+}
+
+/// Finds the placeholders of a line, with their angle brackets.
+fn placeholders(line: &str) -> impl Iterator<Item = Range<usize>> {
+    let is_name = |character: char| character.is_alphanumeric() || " _-./'~".contains(character);
+    line.match_indices('<').filter_map(move |(start, _)| {
+        let rest =
+            line.get(start + 1..).filter(|rest| rest.starts_with(char::is_alphabetic) || is_path(rest))?;
+        let (length, end) = rest.char_indices().take(LONGEST_NAME + 1).find(|(_, it)| !is_name(*it))?;
+        (end == '>').then_some(start..start + length + 2)
+    })
+}

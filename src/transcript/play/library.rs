@@ -1,0 +1,154 @@
+//! The library's functions that replay a transcript or record a script on a testbed.
+
+use std::cell::RefCell;
+
+use super::recorder::Recorder;
+use super::sessions;
+use crate::console::Console;
+use crate::shell::{OnError, Shell, Tool};
+use crate::testbed::{SessionOptions, Site, Testbed};
+use crate::transcript::compare::evaluation::{Evaluation, StopRule};
+use crate::transcript::compare::whole::Change;
+use crate::transcript::finding::Finding;
+use crate::transcript::journal::{Entry, Journal};
+use crate::transcript::line::{AS_SCRIPT, directive};
+use crate::transcript::password::pin_use;
+use crate::transcript::read::layout::Layout;
+use crate::transcript::read::turns::{Section, sections, turns};
+use crate::transcript::step::Form;
+use crate::transcript::{Playback, Player, Stage, Strictness, banner};
+
+/// Replays a transcript. Its sessions may be indented, and have text above and below them.
+///
+/// # Errors
+///
+/// If a directive fails.
+pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Playback, String> {
+    let layout = Layout::of_transcript(transcript);
+    let mut played = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
+    layout.restore(&mut played, |_, line| line.to_owned());
+    Ok(played)
+}
+
+/// Replays sessions that have no text around them, with a custom stage for the directives.
+///
+/// # Errors
+///
+/// If a directive fails.
+pub fn replay_staged(
+    transcript: &str,
+    testbed: &Testbed,
+    stage: impl Stage,
+    strictness: Strictness,
+) -> Result<Playback, String> {
+    let player = Player::of_transcript(transcript, strictness, stage);
+    sessions::play(player, &turns(transcript), testbed, StopRule::Never).map_err(Finding::message)
+}
+
+/// Replays as [`replay`] does, with a custom stage for the directives. `session` starts each session, and runs it with
+/// [`Journal::run`].
+///
+/// # Errors
+///
+/// If a directive or `session` fails.
+pub fn replay_with<S: Stage>(
+    transcript: &str,
+    testbed: &Testbed,
+    stage: S,
+    strictness: Strictness,
+    mut session: impl FnMut(&mut Player<S>, (Tool, Option<Site>)) -> Result<(), String>,
+) -> Result<Playback, String> {
+    let player = RefCell::new(Player::of_transcript(transcript, strictness, stage));
+    let played = sessions::run_turns(&player, &turns(transcript), testbed, |turn, _| {
+        session(&mut player.borrow_mut(), turn.target).map_err(Finding::unusable)
+    });
+    played.map_err(Finding::message)
+}
+
+/// Runs a script as a pipe does, and returns its transcript.
+///
+/// # Errors
+///
+/// If a directive fails.
+pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -> Result<Playback, String> {
+    record_sessions(script, testbed, options).map_err(Finding::message)
+}
+
+/// Works like [`record_script`], with a typed error.
+pub(crate) fn record_sessions(
+    script: &str,
+    testbed: &Testbed,
+    options: SessionOptions,
+) -> Result<Playback, Finding> {
+    record_with(script, testbed, testbed, |console, journal, section, head| {
+        let before = journal.log().printed.len();
+        let body = section.body();
+        let lines: Vec<&str> = body.lines().collect();
+        let pin = pin_use(section.target.0, &lines);
+        let options = testbed.options(options);
+        let work = |shell: Option<&mut dyn Shell>| {
+            run_session(shell, journal, head.map(|head| (before, head)), options.on_error, testbed);
+        };
+        testbed.session_with_pin(section.target, console, options, pin, work).map_err(Finding::unusable)
+    })
+}
+
+/// Records a script. `session` receives the banner lines to keep, or `None` to keep all.
+pub(super) fn record_with(
+    script: &str,
+    testbed: &Testbed,
+    mut stage: impl Stage,
+    mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), Finding>,
+) -> Result<Playback, Finding> {
+    let script = script.replace("\r\n", "\n").replace('\r', "\n");
+    let lines: Vec<&str> = script.lines().collect();
+    let journal = Journal::default();
+    journal.log().origins = testbed.origins.clone();
+    let mut has_skipped_prompts = false;
+    for mut section in sections(&lines) {
+        section.start_at_first_fault();
+        journal.log().current = None;
+        for (number, line) in (section.offset + 1..).zip(section.lead()) {
+            journal.comment(number, line, &mut stage);
+            journal.check_directives()?;
+        }
+        journal.log().begin_session();
+        let body = section.body();
+        let mut recorder =
+            Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
+        if !body.is_empty() && !journal.log().has_stopped {
+            // The banner stays above a fault: that tells `replay` to connect first.
+            let head = directive(&body).is_none().then_some([].as_slice());
+            session(&mut recorder, &journal, &section, head)?;
+        }
+        recorder.finish();
+        has_skipped_prompts = has_skipped_prompts || recorder.has_skipped_prompts.get();
+        journal.check_directives()?;
+    }
+    if has_skipped_prompts {
+        journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
+    }
+    let mut evaluation = Evaluation::new("", &[], Form::Script, Strictness::Exact);
+    let mut played = Playback::of_run(&journal, &mut evaluation, testbed);
+    // The whole transcript is new text, so the diff shows all of it.
+    played.changes = vec![Change::Added(played.text.clone())];
+    Ok(played)
+}
+
+/// Runs the commands of a tool that has started. `banner` is where its banner begins in the pending output, with the lines
+/// that the transcript has of it.
+pub(super) fn run_session(
+    shell: Option<&mut dyn Shell>,
+    journal: &Journal,
+    banner: Option<(usize, &[String])>,
+    on_error: OnError,
+    testbed: &Testbed,
+) {
+    if let Some((start, head)) = banner {
+        let mut log = journal.log();
+        if banner::trim(&mut log.printed, start, head, shell.is_some()) {
+            log.checks_startup = true;
+        }
+    }
+    journal.run(shell, on_error, testbed);
+}

@@ -1,0 +1,339 @@
+//! The player as a console: the line that each prompt gets.
+
+use std::cell::RefCell;
+
+use protocol::Secret;
+
+use super::{Form, Player, Stage, Timing, Typist};
+use crate::console::{Console, Input, Screen};
+use crate::testbed::directive_summary;
+use crate::transcript::compare::part::Strictness;
+use crate::transcript::finding::NO_PASSWORD;
+use crate::transcript::journal::Command;
+use crate::transcript::line::{
+    CONTINUATION_PROMPT, LineKind, command, is_command, is_confirmation, is_password_prompt, option_answer,
+    strip_prompt, tool_of,
+};
+use crate::transcript::step::Source;
+
+/// The screen of a person's session. Its size is not known, so nothing is condensed to fit it.
+const SCREEN: Screen = Screen { rows: 10_000, columns: 1_000 };
+
+const NO_CONFIRMATION: &str =
+    "the confirmation was not answered; this is no test cluster, so that needs --yes";
+
+/// The console of one of several sessions that read from the same player.
+pub(crate) struct SharedPlayer<'p, S>(pub(crate) &'p RefCell<Player<S>>);
+
+impl<S: Stage> Player<S> {
+    /// Returns the index of the next line that has this prompt, with the text after it. A command is looked for in the
+    /// whole turn, and other input only above the next command.
+    fn find(&self, prompt: &str, wanted: LineKind) -> Option<(usize, String)> {
+        let mut lookalikes = self.lookalikes();
+        for at in self.next..self.end {
+            let line = self.line_at(at);
+            let looks_like = self.kind(at);
+            let kind = lookalikes.kind(line, looks_like);
+            let is_unprompted = self.steps.get(at).is_some_and(|step| step.source != Source::Prompted);
+            let typed = match kind {
+                _ if kind != looks_like => None,
+                LineKind::Command(_) if !matches!(wanted, LineKind::Command(_)) => return None,
+                // A script's line goes to its tool in any mode.
+                LineKind::Command(_) if is_unprompted && kind == wanted => {
+                    command(line).map(|(_, typed)| typed)
+                }
+                LineKind::Unanswered | LineKind::Input => None,
+                _ => strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end())),
+            };
+            if let Some(typed) = typed {
+                // A terminal may leave blanks after the backslash, where it has erased the state.
+                let typed =
+                    if self.kind(at + 1) == LineKind::Continuation { typed.trim_end() } else { typed };
+                return Some((at, typed.strip_prefix(' ').unwrap_or(typed).to_owned()));
+            }
+        }
+        None
+    }
+
+    /// Returns the input after the next occurrence of this prompt, or `None` if there is none.
+    fn read_input(&mut self, prompt: &str, wanted: LineKind) -> Option<Input<String>> {
+        let is_command_prompt = matches!(wanted, LineKind::Command(_));
+        loop {
+            if self.stage.is_cancelled() {
+                return Some(Input::Ended);
+            }
+            let (at, typed) = self.find(prompt, wanted)?;
+            self.consume(at, Timing::InSession);
+            if self.journal.log().has_failed_directive() || is_command_prompt && self.has_diverged() {
+                return Some(Input::Ended);
+            }
+            self.enter(at, prompt, &typed);
+            // A terminal runs a typed directive, and repeats the prompt.
+            if LineKind::of(&typed) != LineKind::Directive || is_password_prompt(prompt) {
+                return Some(self.input(&typed));
+            }
+            self.journal.run_directive(self.next, &typed, &mut self.stage);
+        }
+    }
+
+    fn enter(&mut self, at: usize, prompt: &str, typed: &str) {
+        let shown = format!("{prompt}{typed}");
+        let is_exact = self.evaluation.strictness() == Strictness::Exact && prompt.ends_with(' ');
+        self.journal.log().keep(if is_exact { &shown } else { self.line_at(at) });
+        self.next = at + 1;
+    }
+
+    /// Converts typed text to input: `^D` ends the input, and `^C` at the end of a line cancels that line.
+    fn input(&self, typed: &str) -> Input<String> {
+        match typed {
+            "^D" => Input::Ended,
+            abandoned if abandoned.ends_with("^C") => Input::Interrupted,
+            line => Input::Given(self.stage.typed(line)),
+        }
+    }
+
+    /// Answers a prompt of a command. `is_answer` tells which lines of a script can be meant for it.
+    fn respond(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
+        debug_assert!(LineKind::of(prompt) == LineKind::Answer, "{prompt:?} is missing from PROMPTS");
+        match self.form {
+            Form::Session | Form::Script => {
+                self.read_input(prompt, LineKind::Answer).unwrap_or_else(|| self.cancel(prompt))
+            }
+            Form::Page => self.respond_in_page(prompt, is_answer),
+        }
+    }
+
+    /// Cancels a prompt that the transcript does not answer, unless an option does, so that the session continues.
+    fn cancel(&mut self, prompt: &str) -> Input<String> {
+        let has_command = (self.next..self.end).any(|at| matches!(self.kind(at), LineKind::Command(_)));
+        let (key, input) = match option_answer(prompt, self.options) {
+            Some(answer) => (answer, Input::Given(answer.to_owned())),
+            None if has_command => ("^C", Input::Interrupted),
+            None => ("^D", Input::Ended),
+        };
+        self.journal.print(&format!("{prompt}{key}\n"));
+        input
+    }
+
+    /// A page may show a prompt with its answer, show it without, or omit it. A script's line can answer it in each case.
+    fn respond_in_page(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
+        let scripted = self.take_scripted(is_answer);
+        let is_contradicted = |(_, shown): (usize, String)| {
+            scripted.as_ref().is_some_and(|(it, _)| declines(prompt, it) != declines(prompt, &shown))
+        };
+        if !self.find(prompt, LineKind::Answer).is_some_and(is_contradicted)
+            && let Some(input) = self.read_input(prompt, LineKind::Answer)
+        {
+            return self.noting_refusal(prompt, input);
+        }
+        let is_shown = |at: &usize| {
+            self.kind(*at) == LineKind::Unanswered
+                && strip_prompt(self.line_at(*at), prompt.trim_end()).is_some()
+        };
+        let shown = self.before_next_command().find(is_shown);
+        if let Some(at) = shown {
+            self.consume(at, Timing::InSession);
+            self.keep(at..at + 1);
+        }
+        match scripted {
+            _ if self.journal.log().has_failed_directive() => Input::Ended,
+            // An answer that readers do not see shows them no failure.
+            Some((line, Source::Hidden)) => self.input(&line),
+            Some((line, Source::Script | Source::Prompted)) => self.noting_refusal(prompt, self.input(&line)),
+            None => self.default_answer(prompt),
+        }
+    }
+
+    /// Notes if the page's own answer declines or cancels, since the page then shows that the command fails.
+    fn noting_refusal(&self, prompt: &str, input: Input<String>) -> Input<String> {
+        let is_accepted = matches!(&input, Input::Given(typed) if !declines(prompt, typed));
+        if !is_accepted && let Some(command) = self.journal.log().running() {
+            command.is_declined = true;
+        }
+        input
+    }
+
+    /// Takes the next line of a script, if that is an answer. The directives above it run first.
+    fn take_scripted(&mut self, is_answer: &dyn Fn(&str) -> bool) -> Option<(String, Source)> {
+        let at = self.before_next_command().find(|at| self.kind(*at) == LineKind::Input)?;
+        let line = self.line_at(at).to_owned();
+        if !is_answer(&line) {
+            return None;
+        }
+        self.erase(at);
+        let is_in_script = |above: &usize| self.kind(*above).is_lead();
+        let directive = (self.next..at).take_while(is_in_script).filter(|it| self.kind(*it).is_step()).last();
+        if let Some(directive) = directive {
+            self.consume(directive + 1, Timing::InSession);
+        }
+        Some((line, self.steps.get(at)?.source))
+    }
+
+    /// Returns the answer that a page leaves to its reader, or cancels the prompt.
+    fn default_answer(&mut self, prompt: &str) -> Input<String> {
+        let (answer, problem) = if is_password_prompt(prompt) {
+            let password = self.steps.get(self.command).and_then(|step| step.password.as_ref());
+            (password.map(Secret::expose), Some(NO_PASSWORD))
+        } else {
+            (option_answer(prompt, self.options), is_confirmation(prompt).then_some(NO_CONFIRMATION))
+        };
+        if let Some(answer) = answer {
+            return Input::Given(answer.to_owned());
+        }
+        if let Some(command) = self.journal.log().running() {
+            command.unanswered = problem;
+        }
+        Input::Interrupted
+    }
+
+    /// Returns whether one of the current command's remaining lines begins with this text.
+    fn shows(&self, text: &str) -> bool {
+        self.before_next_command().any(|at| self.line_at(at).trim_start().starts_with(text))
+    }
+}
+
+/// Returns whether an answer declines a confirmation, or gives up on a server.
+fn declines(prompt: &str, typed: &str) -> bool {
+    (is_confirmation(prompt) || prompt.starts_with("Retry"))
+        && !typed.trim_start().starts_with(['y', 'Y', 'r', 'R'])
+}
+
+impl<S: Stage> Console for Player<S> {
+    fn line(&mut self, prompt: &str) -> Input<String> {
+        if prompt == CONTINUATION_PROMPT {
+            return self.read_input(prompt, LineKind::Continuation).unwrap_or(Input::Ended);
+        }
+        self.prompt = Some(prompt.to_owned());
+        self.exhausted_at = None;
+        let tool = tool_of(prompt.trim_end());
+        let Some(input) = self.read_input(prompt, LineKind::Command(tool)) else {
+            self.exhausted_at = Some(self.journal.log().printed.len());
+            self.text().borrow_mut().extend([prompt, "^D\n"]);
+            return Input::Ended;
+        };
+        if let Input::Given(line) = &input
+            && is_command(prompt, line)
+        {
+            self.command = self.next - 1;
+            let source = self.steps.get(self.command).map_or(Source::Prompted, |step| step.source);
+            let command = Command::typed(self.next, tool, line);
+            self.journal.log().begin_command(Command { source, ..command });
+        }
+        input
+    }
+
+    fn answer(&mut self, prompt: &str) -> Input<String> {
+        self.respond(prompt, &|_| true)
+    }
+
+    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        Some(self.respond(prompt, is_answer))
+    }
+
+    fn secret(&mut self, prompt: &str) -> Input<Secret> {
+        match self.answer(prompt) {
+            Input::Given(line) => Input::Given(Secret::new(line)),
+            Input::Interrupted => Input::Interrupted,
+            // With line editing, Ctrl-D at a password prompt only cancels the command.
+            Input::Ended if self.typist == Typist::Person => Input::Interrupted,
+            Input::Ended => Input::Ended,
+        }
+    }
+
+    fn print(&mut self, text: &str) {
+        self.journal.print(text);
+    }
+
+    fn screen(&self) -> Option<Screen> {
+        (self.typist == Typist::Person).then_some(SCREEN)
+    }
+
+    fn advise(&mut self, message: &str) {
+        if self.stage.has_person() {
+            return self.print(&format!("{message}\n"));
+        }
+        self.journal.log().hints.push(message.to_owned());
+    }
+
+    fn mention_directives(&mut self) {
+        self.journal.log().hints.push(directive_summary());
+    }
+
+    fn has_diagnostics(&self) -> bool {
+        self.typist == Typist::Person
+    }
+
+    fn has_person(&self) -> bool {
+        self.typist == Typist::Person || self.stage.has_person()
+    }
+
+    fn repeats_logins(&self) -> bool {
+        self.stage.has_person() || self.shows("Logged in again as ")
+    }
+
+    fn expects_the_original(&self) -> bool {
+        match self.form {
+            Form::Session => !self.has_person(),
+            Form::Script => false,
+            Form::Page => !self.has_person() && self.shows("Retry/"),
+        }
+    }
+
+    fn is_lost(&self) -> bool {
+        false
+    }
+}
+
+impl<S: Stage> Console for SharedPlayer<'_, S> {
+    fn line(&mut self, prompt: &str) -> Input<String> {
+        self.0.borrow_mut().line(prompt)
+    }
+
+    fn answer(&mut self, prompt: &str) -> Input<String> {
+        self.0.borrow_mut().answer(prompt)
+    }
+
+    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        self.0.borrow_mut().choose(prompt, is_answer)
+    }
+
+    fn secret(&mut self, prompt: &str) -> Input<Secret> {
+        self.0.borrow_mut().secret(prompt)
+    }
+
+    fn print(&mut self, text: &str) {
+        self.0.borrow_mut().print(text);
+    }
+
+    fn screen(&self) -> Option<Screen> {
+        self.0.borrow().screen()
+    }
+
+    fn advise(&mut self, message: &str) {
+        self.0.borrow_mut().advise(message);
+    }
+
+    fn mention_directives(&mut self) {
+        self.0.borrow_mut().mention_directives();
+    }
+
+    fn has_diagnostics(&self) -> bool {
+        self.0.borrow().has_diagnostics()
+    }
+
+    fn has_person(&self) -> bool {
+        self.0.borrow().has_person()
+    }
+
+    fn repeats_logins(&self) -> bool {
+        self.0.borrow().repeats_logins()
+    }
+
+    fn expects_the_original(&self) -> bool {
+        self.0.borrow().expects_the_original()
+    }
+
+    fn is_lost(&self) -> bool {
+        false
+    }
+}

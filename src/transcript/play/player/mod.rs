@@ -1,0 +1,355 @@
+//! A console that reads its input from a transcript, and writes the session into the journal.
+//!
+//! This file moves through the lines and accounts for each. `input` finds the line for a prompt.
+
+mod input;
+mod lookalikes;
+
+use std::cell::RefCell;
+use std::ops::Range;
+use std::rc::Rc;
+
+use crate::cmu::{self, Caution, OnRefusal};
+use crate::testbed::{Directive, SessionOptions};
+use crate::transcript::banner::is_goodbye;
+use crate::transcript::compare::evaluation::{Evaluation, StopRule};
+use crate::transcript::compare::part::Strictness;
+use crate::transcript::failure::{UnplayedLine, UnplayedReason};
+use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
+use crate::transcript::journal::Journal;
+use crate::transcript::line::{LineKind, command, lacks_prompt, redacted, shell_command};
+use crate::transcript::stage::Stage;
+use crate::transcript::step::{Form, Step};
+use lookalikes::Lookalikes;
+
+pub(super) use input::SharedPlayer;
+
+/// Plays a transcript.
+pub struct Player<S> {
+    lines: Vec<String>,
+    /// What each of the lines is.
+    steps: Vec<Step>,
+    pub(crate) form: Form,
+    pub(crate) typist: Typist,
+    /// The index of the first line that has not been consumed.
+    next: usize,
+    /// The index at which the current turn ends.
+    end: usize,
+    /// The index of the last command that was typed.
+    command: usize,
+    /// The last command prompt of the turn, unless a line was already reported for having another.
+    prompt: Option<String>,
+    /// The length of the pending output when no line was left for a prompt.
+    exhausted_at: Option<usize>,
+    /// The options that answer the prompts which the transcript does not show.
+    options: SessionOptions,
+    /// The comparison of the output so far.
+    pub(crate) evaluation: Evaluation,
+    pub(crate) stop_rule: StopRule,
+    journal: Journal,
+    /// The environment that runs the directives.
+    pub stage: S,
+}
+
+/// Whom the tools take the player for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Typist {
+    Program,
+    /// A person with line editing, who gets fewer prompts, more hints, and the labels of keys.
+    Person,
+}
+
+/// Whether a command follows the lines that are consumed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Timing {
+    InSession,
+    /// No command follows, so only files can still be compared.
+    TooLate,
+}
+
+impl<S: Stage> Player<S> {
+    /// Returns a player at the first line of a transcript.
+    #[must_use]
+    pub fn new(transcript: &str, stage: S) -> Self {
+        Self::of_transcript(transcript, Strictness::AsSaved, stage)
+    }
+
+    pub(crate) fn of_transcript(transcript: &str, strictness: Strictness, stage: S) -> Self {
+        Self::of_steps(
+            transcript,
+            Step::of_lines(transcript.lines()),
+            Form::of(transcript),
+            strictness,
+            stage,
+        )
+    }
+
+    /// Returns a player for a text whose lines are classified already.
+    pub(crate) fn of_steps(
+        text: &str,
+        steps: Vec<Step>,
+        form: Form,
+        strictness: Strictness,
+        stage: S,
+    ) -> Self {
+        Self {
+            lines: text.lines().map(str::to_owned).collect(),
+            form,
+            typist: Typist::Program,
+            next: 0,
+            end: steps.len(),
+            command: 0,
+            prompt: None,
+            exhausted_at: None,
+            options: SessionOptions::default(),
+            evaluation: Evaluation::new(text, &steps, form, strictness),
+            stop_rule: StopRule::Never,
+            steps,
+            journal: Journal::default(),
+            stage,
+        }
+    }
+
+    /// Returns the journal, which can be used while a session has the player.
+    #[must_use]
+    pub fn journal(&self) -> Journal {
+        self.journal.clone()
+    }
+
+    /// Returns the session so far, which can be read while a session has the player.
+    #[must_use]
+    pub fn text(&self) -> Rc<RefCell<String>> {
+        Rc::clone(&self.journal.log().session)
+    }
+
+    /// Returns the error of the first directive that failed, shared as [`text`](Self::text) is.
+    #[must_use]
+    pub fn error(&self) -> Rc<RefCell<Option<String>>> {
+        Rc::clone(&self.journal.log().shared_error)
+    }
+
+    /// Consumes the comments and blank lines before a session, and runs the directives among them.
+    pub fn read_comments(&mut self) {
+        self.journal.log().current = None;
+        while self.next < self.end && self.kind(self.next).is_lead() {
+            let Some(line) = self.lines.get(self.next) else { break };
+            self.next += 1;
+            self.journal.comment(self.next, line, &mut self.stage);
+        }
+        self.journal.log().begin_session();
+    }
+
+    /// Returns the lines of the current session that have not been played.
+    #[must_use]
+    pub fn rest(&self) -> &[String] {
+        self.lines.get(self.next..self.end).unwrap_or_default()
+    }
+
+    /// Takes over the options that answer prompts, so that an answer which the transcript shows comes first. Returns the
+    /// options for the session.
+    pub(super) fn take_answers(&mut self, options: SessionOptions) -> SessionOptions {
+        self.options = options;
+        SessionOptions { caution: Caution::Asked, on_refusal: OnRefusal::Ask, ..options }
+    }
+
+    /// Limits the current turn to the lines before this index.
+    pub(super) fn play_until(&mut self, end: usize) {
+        self.end = end;
+        self.prompt = None;
+    }
+
+    /// Returns the lines of the session above its first prompt.
+    pub(crate) fn head(&self) -> Vec<String> {
+        let head = self.before_next_command().filter(|at| !self.kind(*at).is_remark());
+        head.map(|at| self.line_at(at).to_owned()).collect()
+    }
+
+    /// Returns whether the session was waiting for a command when the turn's lines ran out, and so could go on.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.exhausted_at.is_some() && !self.rest().iter().any(|line| is_goodbye(line))
+    }
+
+    /// Returns whether the file is a page that does not show the console's last line.
+    pub(super) fn omits_goodbye(&self) -> bool {
+        self.form == Form::Page && !self.rest().iter().any(|line| is_goodbye(line))
+    }
+
+    /// Returns whether the run has stopped, or stops now, because the last command did not go as the file says.
+    pub(super) fn has_diverged(&mut self) -> bool {
+        self.evaluation.stops(&self.journal.log(), self.stop_rule)
+    }
+
+    /// Ends a turn. Text after the console's last line belongs to the transcript's author, and is kept.
+    pub(super) fn finish_turn(&mut self) {
+        let goodbye = self.rest().iter().position(|line| is_goodbye(line));
+        if let Some(length) = self.exhausted_at.take()
+            && goodbye.is_none()
+        {
+            let mut log = self.journal.log();
+            log.printed.truncate(length);
+            log.trim_printed();
+        }
+        if self.evaluation.stopped_at.is_some() {
+            return self.abandon_turn();
+        }
+        // A page has no prose among its played lines.
+        let last = if self.form == Form::Page { None } else { goodbye };
+        self.consume(last.map_or(self.end, |at| self.next + at + 1), Timing::TooLate);
+        let next_step = (self.next..self.end).find(|at| self.kind(*at).is_step());
+        self.keep(self.next..next_step.unwrap_or(self.end));
+        self.consume(self.end, Timing::TooLate);
+    }
+
+    /// Reports the turn's remaining commands as not played. Their output is left as it is, since nothing is known of it.
+    pub(super) fn abandon_turn(&mut self) {
+        self.journal.log().printed.clear();
+        for at in self.next..self.end {
+            if matches!(self.kind(at), LineKind::Command(_) | LineKind::Directive) {
+                self.journal.log().not_played(at + 1, redacted(self.line_at(at)));
+            }
+        }
+        self.keep(self.next..self.end);
+    }
+
+    /// Consumes the lines before `end`. Output is compared with what was printed, comments are kept, directives run, and
+    /// input is reported, because its prompt did not appear.
+    fn consume(&mut self, end: usize, timing: Timing) {
+        for at in self.next..end {
+            // A script may answer a prompt that does not appear.
+            if self.kind(at) == LineKind::Input && cmu::is_answer(self.line_at(at)) {
+                self.erase(at);
+            }
+        }
+        while self.next < end {
+            let (output_end, step) = self.measure_output(end);
+            if self.stands_above_output(step, end) {
+                let printed = self.journal.take_printed();
+                self.keep(self.next..step);
+                self.consume_step(timing);
+                self.journal.log().printed.insert_str(0, &printed);
+                continue;
+            }
+            self.close_output(output_end);
+            self.keep(output_end..step);
+            if step < end {
+                self.consume_step(timing);
+            }
+        }
+        self.close_output(self.next);
+    }
+
+    /// Returns whether this is a page's directive between a command and the block with its output.
+    fn stands_above_output(&self, step: usize, end: usize) -> bool {
+        let is_between = |at: &usize| self.kind(*at).is_lead() && !Directive::is_file(self.line_at(*at));
+        self.form == Form::Page
+            && (self.next..end)
+                .find(|at| !is_between(at))
+                .is_some_and(|at| at > step && self.kind(at) == LineKind::Output)
+    }
+
+    /// Returns the index below the expected output, and that of the next step or else `end`.
+    ///
+    /// Comments belong to what follows them, unless that is more output. A shell command ends a command's output, and the
+    /// text below it is the shell's.
+    fn measure_output(&self, end: usize) -> (usize, usize) {
+        let mut lookalikes = self.lookalikes();
+        // A banner may follow a shell command, and a file may contain one.
+        let has_command = self.journal.log().current().is_some_and(|command| command.typed.is_some());
+        let mut output_end = self.next;
+        let mut is_after_comment = false;
+        let mut is_after_shell = false;
+        for at in self.next..end {
+            match lookalikes.kind(self.line_at(at), self.kind(at)) {
+                kind if kind.is_step() => return (output_end, at),
+                LineKind::Shell if has_command => {
+                    is_after_shell = true;
+                    self.journal.log().findings.push(FindingKind::ShellCommand.at(at + 1));
+                    self.report_if_command(at);
+                }
+                LineKind::Comment => is_after_comment = true,
+                LineKind::Blank if is_after_comment => {}
+                LineKind::Output if is_after_shell => self.report_if_command(at),
+                _ if is_after_shell => {}
+                _ => {
+                    output_end = at + 1;
+                    is_after_comment = false;
+                }
+            }
+        }
+        (output_end, end)
+    }
+
+    fn report_if_command(&self, at: usize) {
+        let line = self.line_at(at);
+        if shell_command(line).map_or_else(|| lacks_prompt(line), |typed| command(typed).is_some()) {
+            let line = line.trim().to_owned();
+            self.journal.log().unplayed.push(UnplayedLine {
+                number: at + 1,
+                reason: UnplayedReason::NoPrompt,
+                line,
+            });
+        }
+    }
+
+    fn close_output(&mut self, end: usize) {
+        let expected = (self.next..end).flat_map(|at| [self.line_at(at), "\n"]).collect();
+        let mut log = self.journal.log();
+        log.printed = self.stage.printed(&log.printed);
+        log.close(expected, self.next + 1);
+    }
+
+    /// Records lines that stay as they are, and moves past them.
+    fn keep(&mut self, lines: Range<usize>) {
+        self.next = lines.end;
+        for at in lines {
+            self.journal.log().keep(self.line_at(at));
+        }
+    }
+
+    /// Runs a directive, or records that a line of input was not played.
+    fn consume_step(&mut self, timing: Timing) {
+        let kind = self.kind(self.next);
+        let Some(line) = self.lines.get(self.next) else { return };
+        self.next += 1;
+        if kind == LineKind::Directive && (timing == Timing::InSession || Directive::is_file(line)) {
+            return self.journal.comment(self.next, line, &mut self.stage);
+        }
+        let mut log = self.journal.log();
+        log.keep(line);
+        log.not_played(
+            self.next,
+            if kind == LineKind::Input { UNUSED_INPUT.to_owned() } else { redacted(line) },
+        );
+        if let Some((written, typed)) = command(line)
+            && let Some(prompt) = self.prompt.take()
+        {
+            log.findings.extend(prompt_mismatch(prompt, written, typed).map(|finding| finding.at(self.next)));
+        }
+    }
+
+    /// Turns a script's answer into a blank line, which does not divide the output around it.
+    fn erase(&mut self, at: usize) {
+        if let (Some(line), Some(step)) = (self.lines.get_mut(at), self.steps.get_mut(at)) {
+            line.clear();
+            step.kind = LineKind::Blank;
+        }
+    }
+
+    /// Returns the indices of the lines between the current position and the next command.
+    fn before_next_command(&self) -> impl Iterator<Item = usize> {
+        (self.next..self.end).take_while(|at| !matches!(self.kind(*at), LineKind::Command(_)))
+    }
+
+    fn lookalikes(&self) -> Lookalikes {
+        let log = self.journal.log();
+        Lookalikes::of(&(self.stage.printed(&log.printed) + &log.hints.join("\n")))
+    }
+
+    fn line_at(&self, at: usize) -> &str {
+        self.lines.get(at).map_or("", String::as_str)
+    }
+
+    fn kind(&self, at: usize) -> LineKind {
+        self.steps.get(at).map_or(LineKind::Blank, |step| step.kind)
+    }
+}

@@ -1,0 +1,169 @@
+//! The one loop that plays transcripts and pages, turn by turn.
+//!
+//! In a transcript, each turn has a session of its own. In a page, a tool's session stays open during the turns of the
+//! other tools, as in terminals side by side.
+
+use std::cell::RefCell;
+
+use super::player::SharedPlayer;
+use crate::cmu::Caution;
+use crate::console::Console;
+use crate::kmu;
+use crate::shell::{OnError, Tool};
+use crate::testbed::{PinUse, SessionOptions, Testbed, ToolSession};
+use crate::transcript::compare::evaluation::StopRule;
+use crate::transcript::finding::Finding;
+use crate::transcript::journal::Journal;
+use crate::transcript::password::pin_use;
+use crate::transcript::step::{Form, Turn};
+use crate::transcript::{Playback, Player, Stage, banner};
+
+/// The sessions that have not ended.
+struct Sessions<'s, S> {
+    open: Vec<(Tool, ToolSession<'s>)>,
+    player: &'s RefCell<Player<S>>,
+    journal: Journal,
+    testbed: &'s Testbed,
+    /// When to stop, if the cluster is no test cluster.
+    stop_rule: StopRule,
+}
+
+/// Plays all turns in sessions of the three tools.
+pub(crate) fn play<S: Stage>(
+    player: Player<S>,
+    turns: &[Turn],
+    testbed: &Testbed,
+    stop_rule: StopRule,
+) -> Result<Playback, Finding> {
+    let journal = player.journal();
+    let player = RefCell::new(player);
+    let mut consoles: Vec<SharedPlayer<'_, S>> = turns.iter().map(|_| SharedPlayer(&player)).collect();
+    let mut unused_consoles = consoles.iter_mut();
+    let mut sessions = Sessions { open: Vec::new(), player: &player, journal, testbed, stop_rule };
+    let played = run_turns(&player, turns, testbed, |turn, next| match unused_consoles.next() {
+        Some(console) => sessions.take_turn(turn, next, console),
+        None => Ok(()),
+    });
+    sessions.close(|_| true);
+    played
+}
+
+/// Runs the directives above each turn, and then calls `session` with the turn and the next one.
+pub(super) fn run_turns<S: Stage>(
+    player: &RefCell<Player<S>>,
+    turns: &[Turn],
+    testbed: &Testbed,
+    mut session: impl FnMut(&Turn, Option<&Turn>) -> Result<(), Finding>,
+) -> Result<Playback, Finding> {
+    let journal = player.borrow().journal();
+    journal.log().origins = testbed.origins.clone();
+    for (index, turn) in turns.iter().enumerate() {
+        player.borrow_mut().play_until(turn.end);
+        if player.borrow_mut().has_diverged() {
+            player.borrow_mut().abandon_turn();
+            continue;
+        }
+        player.borrow_mut().read_comments();
+        journal.check_directives()?;
+        let has_lines = !player.borrow().rest().is_empty();
+        if has_lines && !journal.log().has_stopped {
+            session(turn, turns.get(index + 1))?;
+        }
+        player.borrow_mut().finish_turn();
+        journal.check_directives()?;
+    }
+    let mut player = player.borrow_mut();
+    // A divergence at the last command still concerns the files that would run next.
+    player.has_diverged();
+    Ok(Playback::of_run(&journal, &mut player.evaluation, testbed))
+}
+
+impl<'s, S: Stage> Sessions<'s, S> {
+    fn take_turn(
+        &mut self,
+        turn: &Turn,
+        next: Option<&Turn>,
+        console: &'s mut dyn Console,
+    ) -> Result<(), Finding> {
+        let (tool, _) = turn.target;
+        let options = self.options();
+        let session = match self.open.iter().position(|(open, _)| *open == tool) {
+            Some(at) => Some(self.open.remove(at).1),
+            None => self.start(turn, console, options)?,
+        };
+        if let Some(mut session) = session {
+            self.testbed.resume_session(tool);
+            self.journal.run_commands(session.shell(), options.on_error, self.testbed);
+            if self.player.borrow().is_waiting() {
+                self.open.push((tool, session));
+            } else {
+                let before = self.journal.log().printed.len();
+                session.shell().say_goodbye();
+                if self.player.borrow().omits_goodbye() {
+                    self.journal.log().printed.truncate(before);
+                }
+            }
+        }
+        let has_stopped = self.journal.log().has_stopped;
+        self.close(|open| has_stopped || next.is_none_or(|next| next.ends(open)));
+        Ok(())
+    }
+
+    /// Returns the options of a turn, and tells the player those that concern it.
+    fn options(&self) -> SessionOptions {
+        let mut player = self.player.borrow_mut();
+        let is_test = self.testbed.supports_directives();
+        let stopping = SessionOptions { on_error: OnError::Stop, ..SessionOptions::default() };
+        let is_told_to_continue = self.testbed.options(stopping).on_error == OnError::Continue;
+        player.stop_rule = if is_test || is_told_to_continue { StopRule::Never } else { self.stop_rule };
+        // Nothing can go wrong on a test cluster, so there a page need not show its confirmations.
+        let caution = if is_test && player.form == Form::Page { Caution::Taken } else { Caution::Asked };
+        player.take_answers(self.testbed.options(SessionOptions { caution, ..SessionOptions::default() }))
+    }
+
+    /// Starts a tool, and keeps as much of its banner as the file expects. Returns `None` if the tool fails at startup.
+    fn start(
+        &self,
+        turn: &Turn,
+        console: &'s mut dyn Console,
+        options: SessionOptions,
+    ) -> Result<Option<ToolSession<'s>>, Finding> {
+        let is_page = self.player.borrow().form == Form::Page;
+        let head = self.player.borrow().head();
+        let pin = match pin_use(turn.target.0, self.player.borrow().rest()) {
+            // A page may show the prompt, so the player answers it.
+            PinUse::ForLogin if is_page => PinUse::Ignored,
+            pin => pin,
+        };
+        // A clone may have been added since the last session.
+        let dials = self.testbed.dials(Tool::Console, None).map_err(Finding::unusable)?;
+        self.player.borrow_mut().evaluation.hsms =
+            dials.into_iter().flat_map(|it| [it.name, it.hostname]).collect();
+        let before = self.journal.log().printed.len();
+        let mut session = self.testbed.open(turn.target, console, options).map_err(Finding::unusable)?;
+        let has_started = self.testbed.start_up(&mut session, options, pin);
+        // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
+        if head.iter().any(|line| line.contains(banner::COMMAND_LIST)) {
+            self.journal.print(&kmu::list());
+        }
+        let mut log = self.journal.log();
+        if !is_page && banner::trim(&mut log.printed, before, &head, has_started) || !has_started {
+            log.checks_startup = true;
+        } else if is_page && !turn.shows_banner {
+            log.printed.truncate(before);
+        }
+        Ok(has_started.then_some(session))
+    }
+
+    /// Ends some sessions, as the end of their input does. The file does not show that.
+    fn close(&mut self, is_over: impl Fn(Tool) -> bool) {
+        let printed = self.journal.take_printed();
+        for (_, mut session) in self.open.extract_if(.., |(tool, _)| is_over(*tool)) {
+            session.shell().say_goodbye();
+        }
+        self.journal.log().printed = printed;
+        if self.open.is_empty() {
+            self.testbed.end_session();
+        }
+    }
+}

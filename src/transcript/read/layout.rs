@@ -1,0 +1,154 @@
+//! The place of the sessions in a file that has other text, too.
+//!
+//! The player sees a transcript with as many lines as the file, so that line numbers agree. Its lines lack their margins,
+//! and the author's text is blank.
+
+use std::mem;
+
+use crate::testbed::Directive;
+use crate::transcript::banner;
+use crate::transcript::line::{LineKind, command, is_quit, lacks_prompt, tool_of};
+use crate::transcript::step::Step;
+
+/// The lines of a file.
+#[derive(Clone)]
+pub(crate) struct Layout {
+    pub(crate) lines: Vec<Line>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Line {
+    /// The line as the file has it, without its ending.
+    pub(crate) saved: String,
+    pub(crate) ending: &'static str,
+    /// The line as the player sees it.
+    pub(crate) played: String,
+    pub(crate) step: Step,
+    pub(crate) role: Role,
+    /// Whether the line may be prose although it is played, so that no update may remove it.
+    pub(crate) is_doubtful: bool,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// The author's text, which is neither compared nor changed.
+    Prose,
+    /// A directive or a command in a place where no output can stand.
+    Hidden,
+    /// A line of a session. New lines below it get this margin.
+    Session(String),
+    /// The first line of a block that continues a command's output. New lines above it get this margin.
+    Sequel(String),
+}
+
+impl Layout {
+    /// Returns the layout of a file that is all prose.
+    pub(crate) fn of_prose(text: &str) -> Self {
+        let separator = if text.contains('\n') { '\n' } else { '\r' };
+        let line = |line: &str| {
+            let ending = ["\r\n", "\n", "\r"].into_iter().find(|end| line.ends_with(end)).unwrap_or_default();
+            Line {
+                saved: line.strip_suffix(ending).unwrap_or(line).to_owned(),
+                ending,
+                played: String::new(),
+                step: Step::new(LineKind::Blank),
+                role: Role::Prose,
+                is_doubtful: false,
+            }
+        };
+        Self { lines: text.split_inclusive(separator).map(line).collect() }
+    }
+
+    /// Returns the layout of a transcript, whose sessions may be indented, and have text above and below them.
+    ///
+    /// A session begins with its banner or its first input, and ends with its last `quit` or at the next `#! tool`. All
+    /// lines between are played, and so are comments and directives, wherever they stand.
+    pub(crate) fn of_transcript(text: &str) -> Self {
+        let mut layout = Self::of_prose(text);
+        let prompts = text.lines().filter(|line| command(line.trim_start()).is_some());
+        let margin = prompts.map(indentation).min_by_key(|margin| margin.len()).unwrap_or_default();
+        let ends = session_ends(&layout.lines, margin);
+        let steps = Step::of_lines(layout.lines.iter().map(|line| dedented(&line.saved, margin)));
+        let mut is_inside = false;
+        for ((line, step), is_end) in layout.lines.iter_mut().zip(steps).zip(ends) {
+            let text = dedented(&line.saved, margin);
+            let kind = step.kind;
+            if kind.is_typed() || banner::tool(text).is_some() || Directive::is_file(text) {
+                is_inside = true;
+            }
+            // Beside an indented session, text at the left edge is the author's, also between two commands.
+            let is_outdented = !margin.is_empty() && indentation(&line.saved).is_empty() && !text.is_empty();
+            let is_played = match kind {
+                LineKind::Blank | LineKind::Shell => is_inside && !is_outdented,
+                // A command without its prompt must not pass for prose.
+                LineKind::Output => {
+                    is_inside && !is_outdented || banner::is_goodbye(text) || lacks_prompt(text)
+                }
+                LineKind::Comment
+                | LineKind::Directive
+                | LineKind::Command(_)
+                | LineKind::Continuation
+                | LineKind::Answer
+                | LineKind::Unanswered
+                | LineKind::Input => true,
+            };
+            if is_played {
+                line.played = text.to_owned();
+                line.step = step;
+                line.role = Role::Session(margin.to_owned());
+            }
+            if is_end {
+                is_inside = false;
+            }
+        }
+        extend_prose(layout.lines.iter_mut());
+        extend_prose(layout.lines.iter_mut().rev());
+        layout
+    }
+
+    /// Returns the transcript that the player sees.
+    pub(crate) fn transcript(&self) -> String {
+        self.lines.iter().flat_map(|line| [&line.played, "\n"]).collect()
+    }
+}
+
+/// Makes the blank lines that follow prose part of it.
+fn extend_prose<'l>(lines: impl Iterator<Item = &'l mut Line>) {
+    let mut is_prose = false;
+    for line in lines {
+        if is_prose && line.saved.trim().is_empty() {
+            line.role = Role::Prose;
+        }
+        is_prose = line.role == Role::Prose;
+    }
+}
+
+/// Returns for each line whether no output follows it until the next session: a session's last command if that quits, or
+/// the directive that begins the next one.
+fn session_ends(lines: &[Line], margin: &str) -> Vec<bool> {
+    // A key's label may look like `quit` after a prompt, but more commands follow that.
+    let mut is_last = true;
+    let is_end = |line: &Line| match command(dedented(&line.saved, margin)) {
+        Some((prompt, typed)) if !typed.trim().is_empty() => {
+            mem::take(&mut is_last) && is_quit(tool_of(prompt), typed)
+        }
+        Some(_) => false,
+        None => {
+            let is_start = Directive::is_session_start(&line.saved);
+            is_last = is_last || is_start;
+            is_start
+        }
+    };
+    let mut ends: Vec<bool> = lines.iter().rev().map(is_end).collect();
+    ends.reverse();
+    ends
+}
+
+pub(crate) fn indentation(line: &str) -> &str {
+    line.strip_suffix(line.trim_start_matches([' ', '\t'])).unwrap_or_default()
+}
+
+/// Removes up to as much indentation as the margin has.
+pub(crate) fn dedented<'l>(line: &'l str, margin: &str) -> &'l str {
+    line.get(indentation(line).len().min(margin.len())..).unwrap_or(line)
+}

@@ -1,0 +1,169 @@
+//! Unified diffs.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+
+use similar::{ChangeTag, TextDiff};
+
+use crate::transcript::compare::part::{SHORTHAND, words};
+use crate::transcript::compare::whole::{Change, DIFF_TIMEOUT};
+use crate::transcript::line::begins_output;
+
+/// The legend after the header of a hunk in which whitespace is made visible.
+const LEGEND: &str = "\u{b7} is a blank, \u{2192} a tab";
+
+/// The number of unchanged lines around a change.
+const CONTEXT: usize = 3;
+
+/// One line of a diff, with its line ending.
+struct DiffLine<'a> {
+    tag: ChangeTag,
+    text: &'a str,
+    /// The numbers of preceding lines in the old and the new text.
+    before: (usize, usize),
+    /// The number and the text of the last command at or above this line.
+    command: Option<(usize, &'a str)>,
+}
+
+/// Returns a unified diff, which is empty if the texts are equal. Lines that differ only in whitespace show it.
+#[must_use]
+pub fn diff(expected: &str, printed: &str, name: &str) -> String {
+    let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(expected, printed);
+    let change = |change: similar::Change<&str>| match change.tag() {
+        ChangeTag::Equal => Change::Same(change.value().to_owned()),
+        ChangeTag::Delete => Change::Removed(change.value().to_owned()),
+        ChangeTag::Insert => Change::Added(change.value().to_owned()),
+    };
+    unified(&diff.iter_all_changes().map(change).collect::<Vec<_>>(), name, str::to_owned)
+}
+
+/// Returns the unified diff of known changes, in linear time. `mask` hides what nobody may see of a line.
+pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> String) -> String {
+    let lines = lines(changes);
+    let mut text = String::new();
+    for hunk in hunks(&lines).into_iter().filter_map(|hunk| lines.get(hunk)) {
+        if text.is_empty() {
+            text = format!("--- {name}\n+++ {name} as played\n");
+        }
+        let whitespace_changes = whitespace_changes(hunk);
+        let command = hunk.iter().find(|line| line.tag != ChangeTag::Equal).and_then(|line| line.command);
+        let heading = command.map(|(number, line)| format!(" {name}:{number}: {}", mask(line).trim()));
+        let legend = match (&heading, whitespace_changes.is_empty()) {
+            (_, true) => String::new(),
+            (None, false) => format!(" {LEGEND}"),
+            (Some(_), false) => format!(" ({LEGEND})"),
+        };
+        text.extend([header(hunk), heading.unwrap_or_default(), legend, "\n".to_owned()]);
+        for line in hunk {
+            let shown = mask(line.text.trim_end_matches('\n'));
+            let shown = if whitespace_changes.contains(&words(line.text)) {
+                with_visible_whitespace(&shown)
+            } else {
+                shown
+            };
+            text.push_str(&format!("{}{shown}\n", line.tag));
+            if !line.text.ends_with('\n') {
+                text.push_str("\\ No newline at end of file\n");
+            }
+        }
+    }
+    text
+}
+
+/// Returns the number and the text of the command above the first change, or else of the changed line.
+pub(crate) fn first_difference(changes: &[Change]) -> Option<(usize, &str)> {
+    let line = lines(changes).into_iter().find(|line| line.tag != ChangeTag::Equal)?;
+    Some(line.command.unwrap_or((line.before.0 + 1, line.text.trim_end())))
+}
+
+fn lines(changes: &[Change]) -> Vec<DiffLine<'_>> {
+    let mut lines = Vec::new();
+    let mut before = (0, 0);
+    let mut command = None;
+    for change in changes {
+        let (tag, text) = match change {
+            Change::Same(text) => (ChangeTag::Equal, text.as_str()),
+            Change::Removed(text) => (ChangeTag::Delete, text.as_str()),
+            Change::Added(text) | Change::Moved(text) => (ChangeTag::Insert, text.as_str()),
+            Change::AddedShorthand => (ChangeTag::Insert, SHORTHAND),
+        };
+        for text in text.split_inclusive('\n') {
+            if begins_output(text) {
+                command = Some((before.0 + 1, text.trim_end()));
+            }
+            lines.push(DiffLine { tag, text, before, command });
+            before.0 += usize::from(tag != ChangeTag::Insert);
+            before.1 += usize::from(tag != ChangeTag::Delete);
+        }
+    }
+    lines
+}
+
+/// Returns the changed lines with their context, joined where they touch.
+fn hunks(lines: &[DiffLine<'_>]) -> Vec<Range<usize>> {
+    let mut hunks: Vec<Range<usize>> = Vec::new();
+    for (at, _) in lines.iter().enumerate().filter(|(_, line)| line.tag != ChangeTag::Equal) {
+        let start = at.saturating_sub(CONTEXT);
+        let end = at.saturating_add(CONTEXT + 1).min(lines.len());
+        match hunks.last_mut().filter(|last| last.end >= start) {
+            Some(last) => last.end = end,
+            None => hunks.push(start..end),
+        }
+    }
+    hunks
+}
+
+fn header(hunk: &[DiffLine<'_>]) -> String {
+    let (old, new) = hunk.first().map(|line| line.before).unwrap_or_default();
+    let range = |before: usize, other| match hunk.iter().filter(|line| line.tag != other).count() {
+        0 => format!("{before},0"),
+        1 => format!("{}", before + 1),
+        count => format!("{},{count}", before + 1),
+    };
+    format!("@@ -{} +{} @@", range(old, ChangeTag::Insert), range(new, ChangeTag::Delete))
+}
+
+/// Returns the words of the lines that look the same before and after, and are not.
+fn whitespace_changes(hunk: &[DiffLine<'_>]) -> HashSet<String> {
+    let with = |tag| hunk.iter().filter(move |line| line.tag == tag).map(|line| line.text);
+    let before: HashMap<String, &str> = with(ChangeTag::Delete).map(|line| (words(line), line)).collect();
+    let after = with(ChangeTag::Insert).map(|line| (words(line), line));
+    after
+        .filter(|(words, line)| before.get(words).is_some_and(|old| old != line))
+        .map(|(words, _)| words)
+        .collect()
+}
+
+fn with_visible_whitespace(line: &str) -> String {
+    let mut text = String::with_capacity(line.len());
+    for character in line.chars() {
+        match character {
+            ' ' => text.push('\u{b7}'),
+            '\t' => text.push('\u{2192}'),
+            odd if odd.is_whitespace() || odd.is_control() => text.extend(odd.escape_default()),
+            other => text.push(other),
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::diff;
+
+    #[test]
+    fn whitespace_is_shown_where_nothing_else_differs() {
+        assert_eq!(diff("a b\n", "a b\n", "x"), "");
+        assert_eq!(
+            diff("a b\nc\n", "a\tb \nd\n", "x"),
+            "--- x\n+++ x as played\n@@ -1,2 +1,2 @@ \u{b7} is a blank, \u{2192} a tab\n-a\u{b7}b\n-c\n+a\u{2192}b\u{b7}\n+d\n"
+        );
+        assert_eq!(
+            diff("a b\nc \n", "a b\nd \n", "x"),
+            "--- x\n+++ x as played\n@@ -1,2 +1,2 @@\n a b\n-c \n+d \n"
+        );
+        assert!(
+            diff("a b", "a b\n", "x").ends_with("\n-a\u{b7}b\n\\ No newline at end of file\n+a\u{b7}b\n")
+        );
+    }
+}

@@ -1,0 +1,247 @@
+//! The result of a run: what differs, what was not played, and which commands failed.
+
+use std::mem;
+
+use super::diff::{first_difference, unified};
+use super::mask::Mask;
+use super::stabilize::Wildcards;
+use crate::outcome::{CommandResult, Outcome, Unstable};
+use crate::testbed::{Testbed, Unused};
+use crate::transcript::compare::evaluation::Evaluation;
+use crate::transcript::compare::pattern::{Bindings, names};
+use crate::transcript::compare::tolerance::advice;
+use crate::transcript::compare::whole::{Change, differ, new_text};
+use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
+use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::journal::{Entry, Journal, Log, Output};
+use crate::transcript::line::{self, LineKind};
+use crate::transcript::step::Form;
+
+/// The number of new lines in which a line with a changed name is looked for.
+const MAX_CANDIDATES: usize = 50;
+
+/// The directive that activates a test cluster, as a transcript and as a page have it.
+const ACTIVATION: &str = "#! setup loginHSM CO admin password1";
+const HIDDEN_ACTIVATION: &str = "<!-- #! setup loginHSM CO admin password1 -->";
+
+/// The result of playing a transcript or recording a script.
+#[derive(Default)]
+pub struct Playback {
+    /// The transcript as it should read: what matched is unchanged, and what is new has wildcards for unstable values.
+    pub text: String,
+    /// The lines that should have had an effect, and had none.
+    pub unplayed: Vec<UnplayedLine>,
+    /// The commands that failed.
+    pub failures: Vec<Failure>,
+    /// Whether the run checked anything: a command other than `quit`, a file, a setup, or a tool's startup.
+    pub has_run: bool,
+    /// The number of commands that have run.
+    pub(crate) commands: usize,
+    /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
+    pub(crate) has_used_stream: bool,
+    /// What else the run has found.
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) changes: Vec<Change>,
+    /// Hides the file's passwords.
+    pub(crate) mask: Mask,
+}
+
+impl Playback {
+    /// Concludes a run.
+    pub(crate) fn of_run(journal: &Journal, evaluation: &mut Evaluation, testbed: &Testbed) -> Self {
+        let mut log = mem::take(&mut *journal.log());
+        log.unfired.get_or_insert_with(|| testbed.unused());
+        evaluation.advance(&log);
+        let compared = mem::take(&mut evaluation.compared);
+        let is_page = evaluation.form == Form::Page;
+        let mut unplayed = mem::take(&mut log.unplayed);
+        unplayed.extend(never_fired(&log));
+        let mut findings = mem::take(&mut log.findings);
+        findings.append(&mut evaluation.findings);
+        findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
+        if let Some(line) = log.login_before_activation {
+            findings.push(
+                FindingKind::NotActivated(if is_page { HIDDEN_ACTIVATION } else { ACTIVATION }).at(line),
+            );
+        }
+        // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
+        let bindings = &evaluation.comparison.bindings;
+        let mut wildcards = Wildcards::new(bindings, &log.origins.stable());
+        let mut changes = Vec::new();
+        for (entry, compared) in log.entries.iter().zip(compared) {
+            if let Entry::Output(output) = entry {
+                for (number, text) in removed_lines(output, &compared) {
+                    unplayed.extend(without_prompt(number, text, output));
+                    findings.extend(changed_name(text, &compared, bindings).map(|it| it.at(number)));
+                }
+                if let Some(command) = output.command.and_then(|index| log.commands.get(index)) {
+                    wildcards.begin(&unstable(&command.result, testbed));
+                }
+            }
+            changes.extend(stabilized(compared, &mut wildcards));
+        }
+        unplayed.sort_by_key(|line| line.number);
+        let has_command = log.commands.iter().any(|command| command.result.outcome != Outcome::Quit);
+        // The author of a page has meant its blocks to run, so its setup alone proves nothing.
+        let has_other_check = if is_page { evaluation.has_whole_banner } else { log.has_set_up };
+        let text = new_text(&changes);
+        let mut played = Self {
+            mask: Mask::of(&text),
+            text,
+            unplayed,
+            failures: mem::take(&mut evaluation.failures),
+            has_run: has_command || log.checks_startup || has_other_check,
+            commands: log.commands.len(),
+            has_used_stream: log.origins.has_used_stream(),
+            findings,
+            changes,
+        };
+        for unplayed in &mut played.unplayed {
+            unplayed.line = played.mask.line(&unplayed.line);
+        }
+        for failure in &mut played.failures {
+            failure.reason = played.mask.message(&failure.reason);
+        }
+        played
+    }
+
+    /// Replaces each line of a recording by what `restate` returns for it.
+    pub(crate) fn restate(&mut self, restate: impl FnMut(&str) -> Option<String>) {
+        self.text = self.text.lines().filter_map(restate).map(|line| line + "\n").collect();
+        self.changes = vec![Change::Added(self.text.clone())];
+    }
+
+    /// Adds lines above the transcript.
+    pub fn prepend(&mut self, lines: &str) {
+        self.text.insert_str(0, lines);
+        self.changes.insert(0, Change::Added(lines.to_owned()));
+    }
+
+    /// Returns whether the output differs from what the transcript expected.
+    #[must_use]
+    pub fn differs(&self) -> bool {
+        differ(&self.changes)
+    }
+
+    /// Returns the unified diff from the transcript to [`text`](Self::text), without passwords.
+    #[must_use]
+    pub fn diff(&self, name: &str) -> String {
+        if !self.differs() {
+            return String::new();
+        }
+        let mask = self.file_mask();
+        unified(&self.changes, name, |line| mask.line(line))
+    }
+
+    /// Returns the line number and the text of the first command whose output differs, without its password. If that
+    /// output is above all commands, returns its own line.
+    pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
+        let (number, line) = first_difference(&self.changes)?;
+        Some((number, self.mask.line(line).trim().to_owned()))
+    }
+
+    /// Returns a mask that also knows the lines which were not played: the file's prose, and its stale output.
+    fn file_mask(&self) -> Mask {
+        let mut saved = String::new();
+        for change in &self.changes {
+            if let Change::Same(text) | Change::Removed(text) = change {
+                saved.push_str(text);
+            }
+        }
+        self.mask.with_file(&saved)
+    }
+
+    /// Counts the file's lines that the run has not borne out, including the commands that have newly failed.
+    pub(crate) fn unconfirmed_lines(&self) -> usize {
+        let is_lost = |change: &&Change| matches!(change, Change::Removed(text) if !text.trim().is_empty());
+        let regressions = self.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
+        self.changes.iter().filter(is_lost).count() + self.unplayed.len() + regressions.count()
+    }
+}
+
+fn unstable(result: &CommandResult, testbed: &Testbed) -> Vec<Unstable> {
+    let mut unstable = result.unstable.clone();
+    // Only on a new cluster do the keys of the next run get the same handles.
+    if testbed.is_configured() {
+        for handle in result.new_keys() {
+            unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
+            unstable.extend(["Key Handle", "key handle"].map(Unstable::Measured));
+        }
+    }
+    unstable
+}
+
+/// Adds wildcards to the new lines. A comment inside a command's output moves to the end of that output.
+fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
+    let mut comments = Vec::new();
+    let stabilize = |change| match change {
+        Change::Added(text) => {
+            Change::Added(text.split_inclusive('\n').map(|line| wildcards.expected(line)).collect())
+        }
+        Change::Removed(line) if LineKind::of(&line) == LineKind::Comment => {
+            comments.push(Change::Moved(line.clone()));
+            Change::Removed(line)
+        }
+        other => other,
+    };
+    let mut changes: Vec<Change> = changes.into_iter().map(stabilize).collect();
+    changes.append(&mut comments);
+    changes
+}
+
+fn never_fired(log: &Log) -> Vec<UnplayedLine> {
+    let mut faults: Vec<&(usize, Unused)> = log.faults.iter().collect();
+    let locate = |fault: &Unused| {
+        let at = faults.iter().rposition(|(_, injected)| injected == fault);
+        // A fault of the set-up file has no line here.
+        let number = at.map_or(1, |at| faults.remove(at).0);
+        let reason = match fault {
+            Unused::Fault(_) => UnplayedReason::NeverFired,
+            Unused::Number(_) => UnplayedReason::NeverTaken,
+        };
+        UnplayedLine { number, reason, line: format!("#! {fault}") }
+    };
+    log.unfired.iter().flatten().map(locate).collect()
+}
+
+/// Returns the expected lines that were not printed, with their numbers.
+fn removed_lines<'c>(output: &Output, changes: &'c [Change]) -> Vec<(usize, &'c str)> {
+    let mut removed = Vec::new();
+    let mut number = output.number;
+    for change in changes {
+        let (Change::Same(text) | Change::Removed(text)) = change else { continue };
+        if matches!(change, Change::Removed(_)) {
+            removed.push((number, text.as_str()));
+        }
+        number += text.lines().count();
+    }
+    removed
+}
+
+/// Reports a removed line if it is a command: an update would drop it.
+fn without_prompt(number: usize, text: &str, output: &Output) -> Option<UnplayedLine> {
+    let is_command = LineKind::of(text) == LineKind::Output
+        && line::lacks_prompt(text)
+        && !advice::lists(&output.expected, text);
+    is_command.then(|| UnplayedLine {
+        number,
+        reason: UnplayedReason::NoPrompt,
+        line: text.trim().to_owned(),
+    })
+}
+
+/// Reports a removed line if it was printed, but with another value than one of its names has elsewhere.
+fn changed_name(text: &str, changes: &[Change], bindings: &Bindings) -> Option<FindingKind> {
+    names(text).next()?;
+    let added =
+        changes.iter().filter_map(|change| if let Change::Added(line) = change { Some(line) } else { None });
+    for line in added.take(MAX_CANDIDATES) {
+        let mut own = Bindings::default();
+        if own.matches(text.trim(), line.trim()) {
+            let differs =
+                |(name, value): &(&str, &str)| bindings.get(name).is_some_and(|other| other != *value);
+            return own.iter().find(differs).map(|(name, _)| FindingKind::NameDiffers(name.to_owned()));
+        }
+    }
+    None
+}
