@@ -6,6 +6,12 @@
 //!
 //! A page's `sh` blocks run in order, in one shell. A `text` block is the output of the block above it, where a line
 //! `…` stands for omitted lines. A `console` block is an interactive session.
+//!
+//! An attribute after a block's language, which readers do not see, keeps test code out of the examples:
+//!
+//! * `text exit=N`: the output includes standard error, as on a terminal, and the commands exit with N.
+//! * `save=PATH`: the block is a file that the page tells its reader to save.
+//! * `file=PATH`: the block is equal to that file.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
@@ -19,6 +25,7 @@ use std::process::Command;
 
 use libtest_mimic::{Arguments, Trial};
 use page::Page;
+use tempfile::TempDir;
 
 /// The lines that are not run, each with the reason.
 const NOT_RUN: &[(&str, &str)] = &[
@@ -130,7 +137,10 @@ fn page_trial(number: usize, page: Page) -> Trial {
         if !play::has_tools(&page, runs) {
             return Ok(());
         }
-        let printed = play::Sandbox::new(number).play(&page, Path::new("."), runs)?;
+        let sandbox = play::Sandbox::new(number);
+        // The README starts a cluster in the checkout, where its reader may have one already.
+        let copy = (page.path == "README.md").then(|| sandbox.checkout());
+        let printed = sandbox.play(&page, copy.as_ref().map_or(Path::new("."), TempDir::path), runs)?;
         for (_, check) in OUTPUT_CHECKS.iter().filter(|(path, _)| *path == page.path) {
             check(&printed.concat());
         }
@@ -182,10 +192,12 @@ fn programs_have_the_options(pages: &[Page]) {
     }
 }
 
-/// Tables and generated text are exempt.
+/// Tables, generated text and the programs' output are exempt.
 fn lines_are_short(pages: &[Page]) {
     for page in pages {
-        let lines = page.by_hand().lines().filter(|line| !line.starts_with('|'));
+        let output: Vec<&str> =
+            page.blocks.iter().filter_map(|block| block.shown.as_deref()).flat_map(str::lines).collect();
+        let lines = page.by_hand().lines().filter(|line| !line.starts_with('|') && !output.contains(line));
         let long: Vec<_> = lines.filter(|line| line.chars().count() > 120).collect();
         assert!(long.is_empty(), "{}: {long:#?}", page.path);
     }

@@ -44,18 +44,23 @@ impl Page {
         let mut blocks: Vec<Block> = Vec::new();
         let mut last = String::new();
         for block in code_blocks(page.by_hand()) {
-            let language = block.info.as_deref().unwrap_or("diagram");
+            let info = block.info.as_deref().unwrap_or("diagram");
+            let (language, attribute) = info.split_once(' ').unwrap_or((info, ""));
             let content = block.text;
-            match language {
-                "sh" => blocks.push(Block { script: content, shown: None }),
-                "text" if last == "sh" => blocks.last_mut().unwrap().shown = Some(content),
-                // tests/applications/pytest.rs runs the Python.
-                "python" if ["docs/testing.md", "docs/pytest.md"].contains(&page.path.as_str()) => {}
-                "rust" | "diagram" => {}
-                _ if language.split(' ').next() == Some("console") => {
-                    blocks.push(console::block(language["console".len()..].trim(), &content));
+            match (language, attribute.split_once('=').unwrap_or((attribute, ""))) {
+                ("sh", ("", _)) => blocks.push(Block { script: content, shown: None }),
+                ("text", ("", _)) if last == "sh" => blocks.last_mut().unwrap().shown = Some(content),
+                ("text", ("exit", code)) if last == "sh" => {
+                    let commands = blocks.pop().unwrap().script;
+                    blocks.push(Block { script: exiting_with(code, &commands), shown: Some(content) });
                 }
-                other => panic!("{}: a block of {other:?} that nothing checks:\n{content}", page.path),
+                (_, ("save", path)) => blocks.push(Block::with_input(&format!("cat > {path}"), &content)),
+                (_, ("file", path)) => blocks.push(Block::with_input(&format!("diff - {path}"), &content)),
+                // tests/applications/pytest.rs runs the Python.
+                ("python", _) if ["docs/testing.md", "docs/pytest.md"].contains(&page.path.as_str()) => {}
+                ("rust" | "diagram", _) => {}
+                ("console", (session, _)) => blocks.push(console::block(session, &content)),
+                _ => panic!("{}: a block of {info:?} that nothing checks:\n{content}", page.path),
             }
             language.clone_into(&mut last);
         }
@@ -80,12 +85,14 @@ impl Page {
         })
     }
 
-    /// Returns the link anchors of the headings.
+    /// Returns the link anchors: those of the headings, and each `<a id>`, which keeps links to a former heading working.
     pub(crate) fn anchors(&self) -> BTreeSet<String> {
         let headings = self.text.lines().filter(|line| line.starts_with('#'));
         let names = headings.map(|line| line.trim_start_matches(['#', ' ']).to_lowercase());
         let is_kept = |letter: &char| letter.is_alphanumeric() || "_-".contains(*letter);
-        names.map(|name| name.replace(' ', "-").chars().filter(is_kept).collect()).collect()
+        let current = names.map(|name| name.replace(' ', "-").chars().filter(is_kept).collect());
+        let former = self.text.split("<a id=\"").skip(1).filter_map(|rest| rest.split_once('"'));
+        current.chain(former.map(|(id, _)| id.to_owned())).collect()
     }
 
     /// Returns the code spans outside fenced blocks.
@@ -93,6 +100,21 @@ impl Page {
         let prose = self.by_hand().split("```").step_by(2);
         prose.flat_map(|prose| prose.split('`').skip(1).step_by(2)).collect()
     }
+}
+
+impl Block {
+    fn with_input(command: &str, input: &str) -> Self {
+        Self { script: format!("{command} << 'END_OF_FILE'\n{input}END_OF_FILE\n"), shown: None }
+    }
+}
+
+/// Returns a script that runs commands in a subshell, prints both their streams, and expects an exit code.
+fn exiting_with(code: &str, commands: &str) -> String {
+    // `||` would turn off `set -e` within the subshell, and so hide the failure of an earlier command.
+    format!(
+        "set +e\n(\nset -e\n{commands}) 2>&1\nstatus=$?\nset -e\n\
+         [ $status = {code} ] || {{ echo \"exit code $status, not {code}\" >&2; exit 1; }}\n"
+    )
 }
 
 /// Resolves the `..` components of a path.

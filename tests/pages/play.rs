@@ -97,6 +97,16 @@ impl Sandbox {
         Self { home: directory.path().display().to_string(), directory, number: sandbox_number(page) }
     }
 
+    /// Returns a copy of the checkout's examples and console configuration, which names this sandbox's addresses.
+    pub(crate) fn checkout(&self) -> TempDir {
+        let root = tempfile::tempdir().unwrap();
+        let copied = Command::new("cp").args(["-r", "config", "examples"]).arg(root.path()).status();
+        assert!(copied.unwrap().success());
+        let config = root.path().join("config/cloudhsm_mgmt_config.cfg");
+        fs::write(&config, self.localized(&fs::read_to_string(&config).unwrap())).unwrap();
+        root
+    }
+
     /// Runs the lines of a page that `runs` selects, in the directory `root`. Returns the output of each block, or its
     /// difference from what the page shows.
     pub(crate) fn play(
