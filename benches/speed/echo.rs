@@ -18,6 +18,7 @@ use tokio::runtime::Runtime;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+use super::certificate::self_signed;
 use super::process::Background;
 
 /// The argument that makes this executable run the servers. The directory, the number of servers and the request length
@@ -40,7 +41,7 @@ pub(crate) struct EchoServers {
 impl EchoServers {
     /// Starts the servers, with their files in `directory`, and connects to each.
     pub(crate) async fn start(directory: &Path, count: usize, request: Vec<u8>, response: &[u8]) -> Self {
-        let generated = rcgen::generate_simple_self_signed([NAME.to_owned()]).unwrap();
+        let generated = self_signed(NAME);
         fs::write(directory.join("crt"), generated.cert.der()).unwrap();
         fs::write(directory.join("key"), generated.signing_key.serialize_der()).unwrap();
         fs::write(directory.join(RESPONSE_FILE), response).unwrap();

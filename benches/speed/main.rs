@@ -13,6 +13,7 @@
     reason = "a bench prints, and fails by panicking"
 )]
 
+mod certificate;
 mod distant;
 mod drift;
 mod durable;

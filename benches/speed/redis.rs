@@ -6,6 +6,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
+use super::certificate::self_signed;
 use super::hsms::{directory, session};
 use super::process::{Background, is_installed, run, wait_for};
 
@@ -27,7 +28,7 @@ impl Redis {
             return None;
         }
         let directory = directory();
-        let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+        let generated = self_signed("127.0.0.1");
         fs::write(directory.path().join("redis.crt"), generated.cert.pem()).unwrap();
         fs::write(directory.path().join("redis.key"), generated.signing_key.serialize_pem()).unwrap();
         let server = Background::start(

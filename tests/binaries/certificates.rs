@@ -38,6 +38,19 @@ fn openssl_trusts_the_generated_cluster_by_its_ca_certificate() {
 }
 
 #[test]
+fn all_certificates_of_a_generated_cluster_have_p256_keys() {
+    assert_installed("openssl");
+    let cluster = Cluster::new(1);
+    let files = fs::read_dir(cluster.path("hsm0")).unwrap().map(|entry| entry.unwrap().path());
+    let certificates: Vec<_> = files.filter(|path| path.extension().is_some_and(|it| it == "crt")).collect();
+    assert_eq!(certificates.len(), 5, "{certificates:?}");
+    for certificate in certificates {
+        let text = openssl(&cluster.path(""), &["x509", "-in", utf8(&certificate), "-noout", "-text"]);
+        assert!(text.contains("NIST CURVE: P-256") && text.contains("ecdsa-with-SHA256"), "{text}");
+    }
+}
+
+#[test]
 fn a_certificate_of_either_version_from_the_owners_rsa_ca_is_accepted() {
     assert_installed("openssl");
     // The guide's command makes version 1 up to OpenSSL 3.1, and then version 3 with these extensions.

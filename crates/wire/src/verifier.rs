@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{Resumption, WantsClientCert};
+use rustls::client::{PostQuantumAndClassical, Resumption, WantsClientCert};
+use rustls::crypto::aws_lc_rs::{cipher_suite, kx_group};
 use rustls::crypto::{
     CryptoProvider, WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls13_signature_with_raw_key,
 };
@@ -69,8 +70,23 @@ fn certified_key(TlsIdentity { chain, key }: &TlsIdentity) -> Result<CertifiedKe
     }
 }
 
+/// Returns the TLS algorithms of clients and HSMs, in order of preference. They are listed here because they
+/// determine the cost of a connection, and the defaults of rustls change between its releases.
+#[must_use]
+pub fn crypto_provider() -> Arc<CryptoProvider> {
+    Arc::new(CryptoProvider {
+        cipher_suites: vec![
+            cipher_suite::TLS13_AES_256_GCM_SHA384,
+            cipher_suite::TLS13_AES_128_GCM_SHA256,
+            cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
+        ],
+        kx_groups: vec![kx_group::X25519MLKEM768, kx_group::SECP384R1, kx_group::X25519, kx_group::SECP256R1],
+        ..aws_lc_rs::default_provider()
+    })
+}
+
 fn config_builder(trust: Trust) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, Error> {
-    let provider = Arc::new(aws_lc_rs::default_provider());
+    let provider = crypto_provider();
     let verifier = Arc::new(Verifier { trust, provider: Arc::clone(&provider) });
     let config = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[&TLS13])?;
     Ok(config.dangerous().with_custom_certificate_verifier(verifier))
@@ -82,6 +98,7 @@ fn finish_config(mut config: ClientConfig) -> ClientConfig {
     config.resumption = Resumption::disabled();
     // The server name is a placeholder, and a cluster's certificate names no host.
     config.enable_sni = false;
+    config.kx_selector = &PostQuantumAndClassical;
     config
 }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use rustls::ServerConfig;
-use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
@@ -15,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
 use super::fault::Fault;
+use crate::provisioning::pki;
 use protocol::Reply;
 use protocol::message::{Reservation, Response, Terms};
 use wire::frame::{self, Frames};
@@ -119,7 +119,7 @@ pub(crate) async fn send_ssh_banner(mut tcp: TcpStream) {
 /// Returns a TLS acceptor with a self-signed certificate.
 pub(crate) fn untrusted_tls() -> Result<TlsAcceptor, rustls::Error> {
     let failed = |error: rcgen::Error| rustls::Error::General(error.to_string());
-    let key = rcgen::KeyPair::generate().map_err(failed)?;
+    let key = pki::generate_key().map_err(failed)?;
     let certificate = rcgen::CertificateParams::default().self_signed(&key).map_err(failed)?;
     acceptor(vec![certificate.der().clone()], PrivateKeyDer::Pkcs8(key.serialize_der().into()))
 }
@@ -128,7 +128,7 @@ pub(super) fn acceptor(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 ) -> Result<TlsAcceptor, rustls::Error> {
-    let provider = Arc::new(aws_lc_rs::default_provider());
+    let provider = wire::verifier::crypto_provider();
     let certified = CertifiedKey::new(chain, provider.key_provider.load_private_key(key)?);
     let config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&TLS13])?

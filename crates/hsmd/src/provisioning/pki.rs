@@ -9,8 +9,8 @@
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXUPPER;
 use rcgen::{
-    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, Error, IsCa, KeyPair,
-    KeyUsagePurpose, PKCS_RSA_SHA256, RsaKeySize,
+    BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, Error, IsCa,
+    KeyIdMethod, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PKCS_RSA_SHA256, RsaKeySize,
 };
 use time::{Duration, OffsetDateTime};
 
@@ -98,7 +98,7 @@ impl ManufacturerPki {
         let hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
         let root =
             ca_params(&format!("hsmd manufacturer root of {hsm_id}"), BasicConstraints::Constrained(1))?;
-        let root = CertifiedIssuer::self_signed(root, KeyPair::generate()?)?;
+        let root = CertifiedIssuer::self_signed(root, generate_key()?)?;
         let hardware = hsms.iter().map(|hsm| Hardware::generate(hsm, hsm_id, cluster_key, &root));
         Ok(Self { hardware: hardware.collect::<Result<_, _>>()?, root: root.pem() })
     }
@@ -119,7 +119,7 @@ impl Hardware {
         let mut hardware =
             ca_params(&format!("hsmd hardware {}", hsm.serial_number), BasicConstraints::Constrained(0))?;
         hardware.use_authority_key_identifier_extension = true;
-        let hardware = CertifiedIssuer::signed_by(hardware, KeyPair::generate()?, root)?;
+        let hardware = CertifiedIssuer::signed_by(hardware, generate_key()?, root)?;
         let mut cluster = params(cluster_name(&unit(hsm_id)))?;
         cluster.use_authority_key_identifier_extension = true;
         let cluster = cluster.signed_by(cluster_key, &hardware)?;
@@ -133,7 +133,7 @@ impl OwnerPki {
         match vouching {
             CaChoice::MadeHere => {
                 let ca = ca_params(&format!("customerCA of {hsm_id}"), BasicConstraints::Unconstrained)?;
-                let ca = CertifiedIssuer::self_signed(ca, KeyPair::generate()?)?;
+                let ca = CertifiedIssuer::self_signed(ca, generate_key()?)?;
                 Ok(Self::Ca {
                     ca: ca.pem(),
                     ca_key: ca.key().serialize_pem(),
@@ -151,11 +151,16 @@ pub(super) fn request(cluster_key: &str, unit: &str) -> Result<String, Error> {
     params(cluster_name(unit))?.serialize_request(&key)?.pem()
 }
 
-/// Generates the cluster's key. P-256 is fast to generate and to sign with, but a CSR uses RSA-2048, as at
-/// AWS.
+/// Generates a key for a certificate. The curve is P-256, because a test cluster with P-384 starts a third
+/// slower.
+pub(crate) fn generate_key() -> Result<KeyPair, Error> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
+}
+
+/// Generates the cluster's key. A CSR uses RSA-2048, as at AWS.
 fn cluster_key(vouching: CaChoice) -> Result<KeyPair, Error> {
     match vouching {
-        CaChoice::MadeHere => KeyPair::generate(),
+        CaChoice::MadeHere => generate_key(),
         CaChoice::SignsCsr => KeyPair::generate_rsa_for(&PKCS_RSA_SHA256, RsaKeySize::_2048),
     }
 }
@@ -196,6 +201,7 @@ fn ca_params(common_name: &str, constraints: BasicConstraints) -> Result<Certifi
 fn params(name: DistinguishedName) -> Result<CertificateParams, Error> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name = name;
+    params.key_identifier_method = KeyIdMethod::Sha256;
     // Backdate by a day, for clients whose clock is behind.
     params.not_before = OffsetDateTime::now_utc() - Duration::DAY;
     params.not_after = params.not_before + VALIDITY;

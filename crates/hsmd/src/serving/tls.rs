@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rustls::crypto::{CryptoProvider, aws_lc_rs};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
@@ -20,7 +20,7 @@ use protocol::certificate::Certificate;
 use wire::anchor::Anchor;
 use wire::certificate::{self, TrustError};
 use wire::pem_file::{self, PemError};
-use wire::verifier::ClientsAndMembers;
+use wire::verifier::{ClientsAndMembers, crypto_provider};
 
 /// An error from configuring TLS.
 #[derive(Debug, thiserror::Error)]
@@ -74,7 +74,7 @@ impl Tls {
         certificates: &Certificates,
         client_ca: Option<&Path>,
     ) -> Result<Self, TlsError> {
-        let provider = Arc::new(aws_lc_rs::default_provider());
+        let provider = crypto_provider();
         let chain = chain(directory, certificates)?;
         if !chain.first().is_some_and(|leaf| certificate::matches_private_key(leaf, key)) {
             let leaf = if certificates.owner.is_some() { CERTIFICATE } else { HARDWARE_SIGNED };

@@ -11,6 +11,9 @@ use protocol::Secret;
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::BadCost;
 
+/// The length of a new hash, in bytes.
+const HASH_LENGTH: usize = 32;
+
 /// Hashes and verifies passwords.
 #[derive(Clone)]
 pub struct Hasher(Params);
@@ -34,7 +37,9 @@ impl Hasher {
     /// Fails if Argon2 does not accept the parameters.
     pub fn new(cost: HashCost) -> Result<Self, HashCostError> {
         let HashCost { memory_kib, iterations, parallelism } = cost;
-        Params::new(memory_kib, iterations, parallelism, None).map(Self).map_err(|_| HashCostError)
+        Params::new(memory_kib, iterations, parallelism, Some(HASH_LENGTH))
+            .map(Self)
+            .map_err(|_| HashCostError)
     }
 
     /// Hashes a password. Returns `None` if there is not enough memory.

@@ -22,7 +22,7 @@ mod unsynced;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use redb::{Database, ReadTransaction, ReadableDatabase, WriteTransaction};
+use redb::{Database, Durability, ReadTransaction, ReadableDatabase, WriteTransaction};
 
 use files::os_error_text;
 use hsm::{EVENTS, Event, Hsm};
@@ -179,6 +179,7 @@ impl Store {
 /// phases, which cost a second sync, it knows that the commit had finished, and reports the corruption.
 fn begin_two_phase(database: &Database) -> Result<WriteTransaction, StoreError> {
     let mut transaction = database.begin_write().map_err(failed)?;
+    transaction.set_durability(Durability::Immediate).map_err(failed)?;
     transaction.set_two_phase_commit(true);
     Ok(transaction)
 }

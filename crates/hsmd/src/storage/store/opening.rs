@@ -230,6 +230,8 @@ fn sync(path: &Path) -> Result<(), StoreError> {
 fn builder() -> Builder {
     let mut builder = Builder::new();
     builder.set_cache_size(CACHE_SIZE);
+    // The check reads the whole file, and writes to it. After a crash, redb runs it anyway.
+    builder.set_check_integrity_on_open(false);
     builder
 }
 
