@@ -10,7 +10,7 @@ use hsmd::storage::settings::HashCost;
 use protocol::user::UserType;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::Process;
-use testutils::raw_client::{LONG_TIMEOUTS, connect, connect_as_co, dial, login, raise_file_limit, send};
+use testutils::raw_client::{LONG_TIMEOUTS, connect, dial, login, raise_file_limit, send};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -31,13 +31,14 @@ async fn logins_leave_little_memory_behind() {
     let daemon = cluster.run();
     let dial = dial(&cluster, 0);
     let before = resident_kb(&daemon);
-    let mut logins = JoinSet::new();
+    // The HSM gives each handshake five seconds, which 400 simultaneous ones can exceed on a busy machine.
+    let mut links = Vec::new();
     for _ in 0..400 {
-        let dial = dial.clone();
-        logins.spawn(async move { connect_as_co(&dial, &LONG_TIMEOUTS).await });
+        links.push(connect(&dial, &LONG_TIMEOUTS).await.unwrap());
     }
-    let sessions: Vec<_> = logins.join_all().await;
-    assert!(sessions.iter().all(Option::is_some));
+    let logins = links.into_iter().map(|link| send(link, login(UserType::Co, "admin", CO_PASSWORD)));
+    let sessions = logins.collect::<JoinSet<_>>().join_all().await;
+    assert!(sessions.iter().all(|session| matches!(session, Some((_, Ok(_))))));
     let after = resident_kb(&daemon);
     println!("resident: {before} kB at the start, {after} kB with 400 sessions");
     assert!(after <= MEMORY_KB, "{after} kB, {before} kB at the start");
