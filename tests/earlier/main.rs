@@ -23,7 +23,7 @@ use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, ut
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 18] = [
+const RELEASES: [&str; 20] = [
     "590d861",
     "2e34779",
     "55f2ab8",
@@ -42,6 +42,9 @@ const RELEASES: [&str; 18] = [
     "c224223-killed",
     "9bece5c",
     "9bece5c-killed",
+    // The certificates of this release have P-384 keys.
+    "b0d915c",
+    "b0d915c-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

@@ -80,6 +80,11 @@ fn the_manual_of_9bece5c_works() {
 }
 
 #[test]
+fn the_manual_of_b0d915c_works() {
+    play_changed("b0d915c", 4);
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);
