@@ -32,6 +32,7 @@ mod process;
 mod program;
 mod redis;
 mod rounds;
+mod setup;
 mod signing;
 mod soft_hsm;
 mod subject;
@@ -59,6 +60,7 @@ const COMPARISONS: &[Named] = &[
     ("objects", objects::compare),
     ("test_suite", test_suite::compare),
     ("transcripts", transcripts::compare),
+    ("setup", setup::compare),
 ];
 
 fn main() {

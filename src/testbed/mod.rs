@@ -13,6 +13,7 @@ mod piped;
 mod programs;
 mod session;
 mod setup;
+mod setup_session;
 mod sign;
 mod start;
 

@@ -1,17 +1,15 @@
 //! Set-ups: commands of the three tools that must succeed, and whose output is not compared.
 //!
-//! Each line runs in a session of its own, in whichever tool accepts it, after the set-up's last login.
+//! Each line runs in a session of its own, in whichever tool accepts it, after the set-up's last login. Only
+//! consecutive lines that generate token keys share one, because connecting would take most of their time.
 
 use std::path::Path;
-use std::{io, thread};
 
-use super::session::Sites;
-use super::{Environment, PinUse, SessionOptions, Testbed, TestbedError, directive};
-use crate::cmu::Caution;
-use crate::console::{self, EchoedBy, Script};
-use crate::outcome::{Account, CommandResult, Effect};
-use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool, masked};
-use files::Protection;
+use super::setup_session::SetupSession;
+use super::{Directive, Testbed, TestbedError, directive};
+use crate::outcome::{Account, Effect};
+use crate::shell::{Tool, masked};
+use crate::{console, sanitize};
 use hsm::{FIRST_PASSWORD, Hsm};
 use protocol::Secret;
 use protocol::user::UserType;
@@ -89,15 +87,27 @@ impl Testbed {
     ///
     /// If a line fails. The error names the first one.
     pub fn set_up(&self, text: &str) -> Result<(), TestbedError> {
-        for (number, line) in (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim)) {
-            let done = match directive(line) {
-                Some(directive) => self.run_directive(directive),
-                None if line.is_empty() || line.starts_with('#') => Ok(()),
-                None => self.set_up_line(line),
-            };
-            done.map_err(|error| error.at(format!("line {number}")))?;
-        }
+        let mut open = None;
+        let mut lines = (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim));
+        let done = lines.try_for_each(|(number, line)| {
+            self.run_file_line(line, &mut open).map_err(|error| error.at(format!("line {number}")))
+        });
+        done.and(self.finish(&mut open))?;
         self.activate()
+    }
+
+    fn run_file_line(&self, line: &str, open: &mut Option<SetupSession>) -> Result<(), TestbedError> {
+        let Some(directive) = directive(line) else {
+            return if line.is_empty() || line.starts_with('#') {
+                Ok(())
+            } else {
+                self.run_command(line, open)
+            };
+        };
+        if !matches!(Directive::parse(directive), Ok(Directive::Next(_))) {
+            self.finish(open)?;
+        }
+        self.run_directive(directive)
     }
 
     /// Runs a `#! setup-file` directive. Like `#! cluster`, it describes a development cluster, and so does nothing on
@@ -156,9 +166,16 @@ impl Testbed {
         self.set_up_line(&format!("cluster activate --password {DEFAULT_PASSWORD}"))
     }
 
-    /// Runs one command in a session of its own. The cluster is activated first, unless the command is part of that.
-    /// Answers and `quit` are ignored, so that a script can serve as a set-up.
+    /// Runs one command in a session of its own.
     pub(super) fn set_up_line(&self, line: &str) -> Result<(), TestbedError> {
+        let mut open = None;
+        self.run_command(line, &mut open)?;
+        self.finish(&mut open)
+    }
+
+    /// Runs one command, and leaves its session open if the next may share it. Answers and `quit` are ignored, so that
+    /// a script can serve as a set-up.
+    fn run_command(&self, line: &str, open: &mut Option<SetupSession>) -> Result<(), TestbedError> {
         self.require_directives()?;
         if self.environment.cancellation.is_raised() {
             return Err(TestbedError::Interrupted);
@@ -172,6 +189,20 @@ impl Testbed {
         if tool.command(line) == Some("server") {
             return Err(TestbedError::ServerMode);
         }
+        let may_share = self.may_share_session(line);
+        if !may_share {
+            self.finish(open)?;
+        }
+        let session = match open {
+            Some(session) => session,
+            None => open.insert(self.start_session(tool, line)?),
+        };
+        session.send(line);
+        if may_share && session.awaits_more() { Ok(()) } else { self.finish(open) }
+    }
+
+    /// Starts the session for a line. The cluster is activated first, unless the line is part of that.
+    fn start_session(&self, tool: Tool, line: &str) -> Result<SetupSession, TestbedError> {
         let words: Vec<&str> = line.split_whitespace().collect();
         let is_activation = words.starts_with(&["cluster", "activate"])
             || matches!(words.as_slice(), [_, kind, ..] if UserType::parse(kind) == UserType::PreCo)
@@ -184,7 +215,7 @@ impl Testbed {
         if !is_activation && !also_activates {
             self.activate()?;
         }
-        let mut accounts = self.accounts.borrow_mut();
+        let accounts = self.accounts.borrow();
         let is_login = tool.command(line) == Some("loginHSM") || words.first() == Some(&"login");
         // The line's own session begins with the set-up's last login, unless it activates or logs in by itself.
         let login = match &accounts.login {
@@ -192,62 +223,33 @@ impl Testbed {
             Some(account) if !is_login => login_lines(account, tool),
             Some(_) | None => None,
         };
-        let script = format!("{}{line}\n", login.unwrap_or_default());
-        self.run_script(tool, script, &mut accounts)?;
+        Ok(SetupSession::start(self, tool, login.unwrap_or_default()))
+    }
+
+    /// Ends the open session, if there is one. Fails if its last line has failed.
+    fn finish(&self, open: &mut Option<SetupSession>) -> Result<(), TestbedError> {
+        let Some(session) = open.take() else { return Ok(()) };
+        session.finish(|effect| self.accounts.borrow_mut().note(effect))?;
         if self.tool.get().is_none() {
             self.end_session();
         }
         Ok(())
     }
 
-    fn run_script(&self, tool: Tool, script: String, accounts: &mut Accounts) -> Result<(), TestbedError> {
-        let sites = Sites { original: self.dials.clone(), clone: None, environment: Environment::default() };
-        let protection = self.protection.apply(Protection::current);
-        let origins = self.origins.clone();
-        let work = move || {
-            let tracer = origins.tracer();
-            let mut effects = Vec::new();
-            let observe = |result: CommandResult| {
-                tracer.trace(&result);
-                effects.extend(result.effects);
-            };
-            let ran = console::capture_reports(|| protection.apply(|| run(sites, tool, &script, observe)));
-            (ran, effects)
-        };
-        // Use a thread: the directive may arrive while a command waits for the servers, inside another runtime.
-        let ((ran, reports), effects) =
-            thread::spawn(work).join().map_err(|_| io::Error::other("the set-up crashed"))?;
-        reports.lines().for_each(console::report);
-        effects.into_iter().for_each(|effect| accounts.note(effect));
-        ran
+    /// Returns whether a line can share its session, because it has the same result in any: it generates token keys,
+    /// and meets no fault that counts connections or requests.
+    fn may_share_session(&self, line: &str) -> bool {
+        let words: Vec<&str> = line.split_whitespace().take(2).collect();
+        let generates = matches!(words[..], ["key", "generate-symmetric" | "generate-asymmetric-pair"]);
+        let is_for_session =
+            |word: &String| word == "--session" || word.to_lowercase().ends_with("token=false");
+        // A backslash may continue the line, and an error cannot be found below a line that is echoed with escapes.
+        let is_plain = !line.ends_with('\\') && sanitize::printed(line) == line;
+        generates
+            && is_plain
+            && self.injected.borrow().is_empty()
+            && shlex::split(line).is_some_and(|words| !words.iter().any(is_for_session))
     }
-}
-
-/// Runs a script, and passes each command's result to `on_result`.
-fn run(
-    sites: Sites,
-    tool: Tool,
-    script: &str,
-    mut on_result: impl FnMut(CommandResult),
-) -> Result<(), TestbedError> {
-    let mut printed = Vec::new();
-    let mut console = Script::new(script.as_bytes(), &mut printed, tool.redact(), EchoedBy::Console);
-    let options = SessionOptions { caution: Caution::Taken, ..SessionOptions::default() };
-    let observe = |event| match event {
-        Event::Ran(result) => on_result(result),
-        Event::Ending => {}
-    };
-    let work =
-        |shell: Option<&mut dyn Shell>| shell.map(|shell| shell::run_observed(shell, OnError::Stop, observe));
-    if sites.session((tool, None), &mut console, options, PinUse::Ignored, work)?
-        == Some(SessionStatus::AllDone)
-    {
-        return Ok(());
-    }
-    let printed = String::from_utf8_lossy(&printed);
-    let command = tool.redact()(script.lines().last().unwrap_or_default());
-    let failure = printed.rfind(&command).and_then(|start| printed.get(start..)).unwrap_or(&printed);
-    Err(TestbedError::SetupFailed(failure.trim_end().to_owned()))
 }
 
 impl Accounts {

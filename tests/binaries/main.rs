@@ -48,6 +48,7 @@ mod rejected_keys;
 mod replication;
 mod request_counts;
 mod script;
+mod setup_sessions;
 mod sign_directive;
 mod signatures;
 mod single_fault;

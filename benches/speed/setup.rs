@@ -1,0 +1,33 @@
+//! Times a long set-up, such as the one that examples/stand_in.py writes.
+
+use std::fs::{self, File};
+
+use super::hsms::directory;
+use super::process::run;
+use super::rounds::{Comparison, Row, time_each};
+use super::subject;
+
+const KEYS: u32 = 3000;
+
+pub(crate) fn compare() -> Vec<Row> {
+    let user = "createUser CU alice alicepw1";
+    let login = "login --username alice --role crypto-user --password alicepw1";
+    let key = |number| {
+        format!(
+            "#! next key {}\nkey generate-symmetric aes --label {number} --key-length-bytes 32\n",
+            100 + number
+        )
+    };
+    let keys: String = (0..KEYS).map(key).collect();
+    let home = directory();
+    let setup = home.path().join("setup.txt");
+    let script = home.path().join("script.txt");
+    fs::write(&setup, format!("{user}\n{login}\n{keys}")).unwrap();
+    fs::write(&script, format!("#! setup {user}\n{login}\n{keys}")).unwrap();
+    let cli = || subject::program("cloudhsm-cli");
+    let ours = || run(cli().args(["--dev", "2", "--setup"]).arg(&setup).args(["user", "list"]));
+    let theirs = || run(cli().args(["--dev", "2", "interactive"]).stdin(File::open(&script).unwrap()));
+    let what = "a setup of 3,000 AES keys with chosen handles, start to exit";
+    let comparison = Comparison { what, peer: "the same lines in one session", budget: Some(1.5), rounds: 5 };
+    vec![comparison.run(|| time_each(1, ours), || time_each(1, theirs))]
+}
