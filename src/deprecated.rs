@@ -310,7 +310,7 @@ impl DevCluster {
     ) -> Result<Self, DevError> {
         match directory {
             Some(directory) => Self::start_kept(kind, nodes, directory),
-            None => Self::start_throwaway(kind, nodes, &temporary_directory()?.path().join("cluster")),
+            None => Self::start_throwaway(kind, nodes, None, &temporary_directory()?.path().join("cluster")),
         }
     }
 

@@ -1,7 +1,8 @@
 //! A development cluster: HSMs that run inside another program, on ephemeral loopback ports.
 //!
 //! The HSMs always have the names, addresses and ids that `hsmd cluster init` assigns, so that two sessions print the
-//! same output. Only the sockets differ, so that several clusters can run at once.
+//! same output. Only the sockets differ, so that several clusters can run at once. The exception is `hsmd exec --net`,
+//! whose HSMs listen on the addresses that name them.
 //!
 //! Several programs can share a cluster that is stored in a directory. The first one runs the HSMs, and exits last.
 
@@ -63,6 +64,8 @@ enum Role {
 struct Hsms {
     runtime: Runtime,
     running: Vec<RunningHsm>,
+    /// The address that precedes those of the HSMs. `None` if they are on ephemeral ports.
+    net: Option<Ipv4Addr>,
 }
 
 impl Hsms {
@@ -102,7 +105,7 @@ impl DevCluster {
         }
         // The directory is removed at once. The HSMs keep their files open, and nothing is left behind if the program
         // is killed.
-        Self::start_throwaway(kind, nodes, &temporary_directory()?.path().join("cluster"))
+        Self::start_throwaway(kind, nodes, None, &temporary_directory()?.path().join("cluster"))
     }
 
     /// Starts or joins the cluster in a directory, which must be of this type if it exists.
@@ -125,7 +128,7 @@ impl DevCluster {
         nodes: Option<u32>,
         cluster_type: Option<ClusterType>,
     ) -> Result<Self, DevError> {
-        match init_if_absent(directory, nodes, cluster_type, Durability::Durable) {
+        match init_if_absent(directory, nodes, NET, cluster_type, Durability::Durable) {
             // Another program has just created the cluster.
             Err(_) if !is_absent_or_empty(directory) => {}
             created => created?,
@@ -143,7 +146,7 @@ impl DevCluster {
         let numbering = Numbering::in_directory(directory);
         numbering.update_if_used(ChosenNumbers::clear_waiting).map_err(failed)?;
         // Reuse the previous ports if they are free, so that the clients of a killed program can reconnect.
-        let mut dev = Self::run(directory, nodes, &sockets, Durability::Durable)?;
+        let mut dev = Self::run(directory, nodes, None, &sockets, Durability::Durable)?;
         dev.set_numbering(&numbering);
         dev.announce(directory)?;
         if let Role::Host(_, shared) = &mut dev.role {
@@ -195,7 +198,7 @@ impl DevCluster {
     /// Returns one injector for each HSM.
     pub(crate) fn injectors(&self) -> Vec<Injector> {
         match &self.role {
-            Role::Host(Hsms { runtime, running }, _) => {
+            Role::Host(Hsms { runtime, running, .. }, _) => {
                 running.iter().map(|hsm| Injector::of(hsm, runtime.handle())).collect()
             }
             Role::Client(_, injectors) => injectors.clone(),
@@ -237,7 +240,7 @@ impl DevCluster {
 
     /// Stops all HSMs that this program runs. Every acknowledged change is stored.
     pub fn stop(self) {
-        let Role::Host(Hsms { runtime, running }, directory) = self.role else { return };
+        let Role::Host(Hsms { runtime, running, .. }, directory) = self.role else { return };
         runtime.block_on(async {
             for hsm in running {
                 hsm.stop().await;
@@ -249,10 +252,12 @@ impl DevCluster {
         }
     }
 
-    /// Runs the HSMs of a directory, on the given sockets where those are free.
+    /// Runs the HSMs of a directory, on the given sockets where those are free. With the `net` of that directory, they
+    /// listen where their settings say, or not at all.
     fn run(
         directory: &Path,
         nodes: Option<u32>,
+        net: Option<Ipv4Addr>,
         sockets: &[SocketAddr],
         durability: Durability,
     ) -> Result<Self, DevError> {
@@ -260,10 +265,10 @@ impl DevCluster {
         check_size(directory, nodes, hsms.len())?;
         let config = Config::load(&directory.join(CONFIG))?;
         let runtime = Runtime::new().map_err(DevError::Threads)?;
-        let mut started = Hsms { runtime, running: Vec::new() };
+        let mut started = Hsms { runtime, running: Vec::new(), net };
         let mut dials = Vec::new();
         for (number, (hsm, server)) in hsms.iter().zip(config.servers()).enumerate() {
-            let listen = Some(free_address(sockets.get(number)));
+            let listen = if net.is_some() { None } else { Some(free_address(sockets.get(number))) };
             let running = match durability {
                 Durability::Durable => started.block_on(RunningHsm::start(hsm, listen)),
                 Durability::Temporary => started.block_on(RunningHsm::start_temporary(hsm, listen)),
@@ -325,6 +330,7 @@ fn dial(socket: SocketAddr, server: &ServerConfig) -> Result<Dial, DevError> {
 fn init_if_absent(
     directory: &Path,
     nodes: Option<u32>,
+    net: Ipv4Addr,
     cluster_type: Option<ClusterType>,
     durability: Durability,
 ) -> Result<(), InitError> {
@@ -334,7 +340,7 @@ fn init_if_absent(
     let mut options = init::Options::default();
     options.cluster_type = cluster_type;
     options.durability = durability;
-    init::cluster_with(directory, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), NET, durability), &options)
+    init::cluster_with(directory, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), net, durability), &options)
         .map(drop)
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use super::{DevCluster, DevError, Role, TypeArguments, init_if_absent, new_cluster, sharing, socket};
+use super::{DevCluster, DevError, NET, Role, TypeArguments, init_if_absent, new_cluster, sharing, socket};
 use hsm::Hsm;
 use hsmd::engine::Violations;
 use hsmd::provisioning::backup::Backup;
@@ -45,20 +45,35 @@ pub(crate) fn temporary_sockets(directory: &Path) -> Option<Vec<SocketAddr>> {
 }
 
 impl DevCluster {
-    /// Starts a new cluster. It syncs nothing, and uses the cheapest password hash.
+    /// Starts a new cluster. It syncs nothing, and uses the cheapest password hash. With a `net`, its HSMs listen on the
+    /// addresses that follow it.
     pub(crate) fn start_throwaway(
         kind: TypeArguments,
         nodes: Option<u32>,
+        net: Option<Ipv4Addr>,
         directory: &Path,
     ) -> Result<Self, DevError> {
-        init_if_absent(directory, nodes, kind.chosen()?, Durability::Temporary)?;
-        Self::run(directory, nodes, &[], Durability::Temporary)
+        init_if_absent(directory, nodes, net.unwrap_or(NET), kind.chosen()?, Durability::Temporary)?;
+        Self::run(directory, nodes, net, &[], Durability::Temporary)
     }
 
-    /// Starts a clone.
-    pub(crate) fn start_clone(backup: &Backup, nodes: u32, directory: &Path) -> Result<Self, DevError> {
-        clone_temporarily(directory, &new_cluster(nodes, CLONE_NET, Durability::Temporary), backup)?;
-        Self::run(directory, Some(nodes), &[], Durability::Temporary)
+    /// Starts a clone. With a `net`, its HSMs listen on the addresses that follow it.
+    pub(crate) fn start_clone(
+        backup: &Backup,
+        nodes: u32,
+        net: Option<Ipv4Addr>,
+        directory: &Path,
+    ) -> Result<Self, DevError> {
+        let new = new_cluster(nodes, net.unwrap_or(CLONE_NET), Durability::Temporary);
+        clone_temporarily(directory, &new, backup)?;
+        Self::run(directory, Some(nodes), net, &[], Durability::Temporary)
+    }
+
+    /// Returns the `net` for a clone, if this cluster has one: the address of its last HSM.
+    pub(crate) fn next_net(&self) -> Option<Ipv4Addr> {
+        let Role::Host(hsms, _) = &self.role else { return None };
+        let count = u32::try_from(hsms.running.len()).ok()?;
+        Some(u32::from(hsms.net?).saturating_add(count).into())
     }
 
     /// Returns a backup of the first HSM of this cluster, whose directory is given.

@@ -146,7 +146,7 @@ fn apply(update: &Update, files: &Files) -> Result<(), String> {
         && let Some(sockets) = temporary_sockets(cluster)
     {
         commit(files.copy_cluster(cluster, &sockets).map_err(text)?)?;
-        console::warn(PROGRAM, &[super::ONLY_FOR_THIS_RUN]);
+        console::warn(PROGRAM, &[super::only_for_this_run(&sockets)]);
         return Ok(());
     }
     let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;

@@ -18,7 +18,9 @@ mod options;
 mod sessions;
 
 use std::alloc::System;
+use std::net::SocketAddr;
 
+use protocol::message::PORT;
 use zeroizing_alloc::ZeroAlloc;
 
 /// Returns the end of a program's `--help`: its own text, and where to find its page of the manual.
@@ -26,9 +28,14 @@ fn with_manual(text: &str, page: &str) -> String {
     format!("{text}\n\nManual: docs/{page}, which the packages install in share/doc/cloudhsm-mgmt-util")
 }
 
-/// The warning of the programs that write configuration files for a cluster of `hsmd exec`.
-const ONLY_FOR_THIS_RUN: &str = "warning: these files work only on this host, and only until this run of `hsmd exec` \
-    ends; the next run has other ports and another CA";
+/// Returns the warning of the programs that write configuration files for a cluster of `hsmd exec`.
+fn only_for_this_run(sockets: &[SocketAddr]) -> &'static str {
+    if sockets.iter().all(|socket| socket.port() == PORT) {
+        return "warning: these files work only until this run of `hsmd exec` ends; the next run has another CA";
+    }
+    "warning: these files work only on this host, and only until this run of `hsmd exec` ends; the next run has other \
+     ports and another CA"
+}
 
 /// The type of [`ALLOCATOR`].
 pub type Allocator = ZeroAlloc<System>;

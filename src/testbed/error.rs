@@ -1,10 +1,13 @@
 //! Errors from preparing a test cluster.
 
 use std::io;
+use std::net::Ipv4Addr;
 
 use crate::dev::DevError;
 use hsm::ChoiceError;
 use hsmd::faults::InjectError;
+use hsmd::provisioning::init::InitError;
+use hsmd::serving::run::RunError;
 
 /// An error from preparing a test cluster or running a directive.
 #[derive(Debug, thiserror::Error)]
@@ -58,9 +61,20 @@ pub enum TestbedError {
     Interrupted,
     #[error("{0}: {1}")]
     In(String, Box<Self>),
+    #[error("--net: {0}\nThe host must have this address, and no other program may listen on it.")]
+    Address(RunError),
 }
 
 impl TestbedError {
+    /// Converts an error from starting HSMs, and names `--net` if that option chose the addresses at fault.
+    pub(super) fn of_start(error: DevError, net: Option<Ipv4Addr>) -> Self {
+        match (error, net) {
+            (DevError::Run(_, error @ RunError::Listen(..)), Some(_)) => Self::Address(error),
+            (error @ DevError::Init(InitError::Net(_)), Some(_)) => Self::Dev(error).at("--net"),
+            (error, _) => Self::Dev(error),
+        }
+    }
+
     /// Adds the option, file or line that failed.
     pub(super) fn at(self, place: impl Into<String>) -> Self {
         Self::In(place.into(), Box::new(self))

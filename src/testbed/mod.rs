@@ -198,8 +198,10 @@ impl Testbed {
         let temporary = temporary_directory()?;
         // Child processes look for the clone beside the original's HSMs. Otherwise its files are removed once it runs.
         let parent = self.directory.as_deref().filter(|_| self.home.is_some()).unwrap_or(temporary.path());
+        let net = self.dev.as_ref().and_then(DevCluster::next_net);
         let clone = self
-            .with_backup(|backup| DevCluster::start_clone(backup, nodes, &parent.join(CLONE_DIRECTORY)))??;
+            .with_backup(|backup| DevCluster::start_clone(backup, nodes, net, &parent.join(CLONE_DIRECTORY)))?
+            .map_err(|error| TestbedError::of_start(error, net))?;
         if let Some(violations) = &self.violations {
             clone.serve_programs(violations);
             clone.announce(&parent.join(CLONE_DIRECTORY))?;

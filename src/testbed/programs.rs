@@ -10,6 +10,7 @@ use crate::dev::DevCluster;
 use hsmd::faults::CLUSTER_VARIABLE;
 use hsmd::provisioning::client_files::configs;
 use hsmd::storage::directory::PKCS11_CONFIG;
+use protocol::device::Member;
 
 impl Testbed {
     /// Writes the clients' configurations, with the ports that the system chose, and returns the variables that name them.
@@ -20,7 +21,7 @@ impl Testbed {
     /// If this testbed is not [for programs](Self::for_programs), or a file cannot be written.
     pub fn environment(&self) -> Result<[(&'static str, PathBuf); 3], TestbedError> {
         let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
-        let members: Vec<_> = self.dev.iter().chain(self.clone.get()).flat_map(DevCluster::members).collect();
+        let members = self.members();
         let applications = self.cli_config(None)?;
         // The file that the cluster was created with has the HSMs' names, at which they do not listen.
         fs::copy(&applications, directory.join(PKCS11_CONFIG))?;
@@ -29,6 +30,11 @@ impl Testbed {
             ("CLOUDHSM_CONFIG_FILENAME", applications),
             (CLUSTER_VARIABLE, directory),
         ])
+    }
+
+    /// Returns the HSMs with the addresses on which they listen, the clone's last.
+    pub(crate) fn members(&self) -> Vec<Member> {
+        self.dev.iter().chain(self.clone.get()).flat_map(DevCluster::members).collect()
     }
 
     /// Writes the configuration of `cloudhsm-cli` and the PKCS #11 library, for one cluster or for both.

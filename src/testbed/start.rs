@@ -1,6 +1,7 @@
 //! Startup and preparation of a test cluster, shared by all programs.
 
 use std::env;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -129,11 +130,22 @@ impl Testbed {
         setup: Option<&Setup>,
         preparation: &Preparation,
     ) -> Result<Self, TestbedError> {
+        Self::start_at(None, plan, setup, preparation)
+    }
+
+    /// Works like [`start_with`](Self::start_with). With a `net`, the HSMs of a throw-away cluster and then those of its
+    /// clone listen on the addresses that follow it.
+    pub(crate) fn start_at(
+        net: Option<Ipv4Addr>,
+        plan: ClusterPlan,
+        setup: Option<&Setup>,
+        preparation: &Preparation,
+    ) -> Result<Self, TestbedError> {
         let plan = match setup {
             Some(setup) if plan.nodes.is_none() => plan.as_stated_in(setup.text()),
             Some(_) | None => plan,
         };
-        let testbed = Self::run(plan)?;
+        let testbed = Self::run(plan, net)?;
         if let Some(setup) = setup {
             setup.run(&testbed)?;
             testbed.setup_file.set(FileState::Replaced);
@@ -152,7 +164,7 @@ impl Testbed {
         nodes: u32,
         violations: Arc<Violations>,
     ) -> Result<Self, TestbedError> {
-        Self::run(ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(violations) })
+        Self::run(ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(violations) }, None)
     }
 
     /// Returns the testbed for the HSMs of a configuration file. They support directives only if the file is in the
@@ -189,7 +201,10 @@ impl Testbed {
         Ok(())
     }
 
-    fn run(ClusterPlan { nodes, kind, storage }: ClusterPlan) -> Result<Self, TestbedError> {
+    fn run(
+        ClusterPlan { nodes, kind, storage }: ClusterPlan,
+        net: Option<Ipv4Addr>,
+    ) -> Result<Self, TestbedError> {
         let home = match storage {
             Storage::None | Storage::ForPrograms(_) => Some(temporary_directory()?),
             Storage::Kept(_) => None,
@@ -201,7 +216,8 @@ impl Testbed {
             }
         };
         let dev = match home {
-            Some(_) => DevCluster::start_throwaway(kind, nodes, &directory)?,
+            Some(_) => DevCluster::start_throwaway(kind, nodes, net, &directory)
+                .map_err(|error| TestbedError::of_start(error, net))?,
             None => DevCluster::start_kept(kind, nodes, &directory)?,
         };
         let mut testbed = Self::existing(dev.dials.clone());

@@ -22,6 +22,7 @@ mod dev;
 mod direction;
 mod drills;
 mod exec;
+mod exec_net;
 mod exit_code;
 mod faults;
 mod generate;

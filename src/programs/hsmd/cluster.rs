@@ -17,7 +17,7 @@ use crate::console::report;
 use super::next::{self, Users};
 use super::{ignore_signals, print, read_backup, text};
 use crate::dev::{TypeArguments, temporary_sockets};
-use crate::programs::ONLY_FOR_THIS_RUN;
+use crate::programs::only_for_this_run;
 
 #[derive(Subcommand)]
 pub(super) enum Command {
@@ -171,8 +171,8 @@ fn bundle(dir: &Path, out: &Path, other: OtherBundle) -> Result<(), String> {
         }
         written => written.map_err(text)?,
     }
-    if sockets.is_some() {
-        report(&format!("hsmd: {ONLY_FOR_THIS_RUN}"));
+    if let Some(sockets) = &sockets {
+        report(&format!("hsmd: {}", only_for_this_run(sockets)));
     }
     print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
 }

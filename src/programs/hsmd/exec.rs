@@ -1,6 +1,7 @@
 //! `hsmd exec`: runs a program, such as a test suite, against a temporary cluster.
 
 use std::env::consts::DLL_SUFFIX;
+use std::net::Ipv4Addr;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command};
@@ -40,6 +41,10 @@ pub(super) struct Exec {
     /// Number of HSMs
     #[arg(long, default_value_t = 2)]
     nodes: u32,
+    /// Base address; the HSMs, and then a clone's, listen on port 2225 of the addresses that follow it [default: free
+    /// ports of 127.0.0.1]
+    #[arg(long)]
+    net: Option<Ipv4Addr>,
     #[command(flatten)]
     kind: TypeArguments,
     /// Rules by which a cluster without a type reports what AWS would have rejected
@@ -53,14 +58,17 @@ pub(super) struct Exec {
 }
 
 /// Runs a program, and exits with its exit code.
-pub(super) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Exec) -> Result<(), String> {
+pub(super) fn exec(
+    Exec { nodes, net, kind, report: scope, preparation, command }: Exec,
+) -> Result<(), String> {
     let (program, arguments) = command.split_first().ok_or("a program is missing")?;
     let setup = preparation.read_setup().map_err(text)?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
     let mut supervisor = Supervisor::start().map_err(text)?;
     let violations = Arc::default();
     let plan =
         ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
-    let testbed = Testbed::start_with(plan, Some(&setup), &preparation).map_err(text)?;
+    let testbed = Testbed::start_at(net, plan, Some(&setup), &preparation).map_err(text)?;
+    warn_if_exposed(&testbed);
 
     let mut child = Command::new(program);
     let environment @ [.., (_, directory)] = &testbed.environment().map_err(text)?;
@@ -91,6 +99,18 @@ pub(super) fn exec(Exec { nodes, kind, report: scope, preparation, command }: Ex
     match exit_code? {
         0 => Ok(()),
         code => process::exit(code),
+    }
+}
+
+/// Warns of HSMs that listen outside the loopback.
+fn warn_if_exposed(testbed: &Testbed) {
+    let mut hosts: Vec<_> = testbed.members().into_iter().map(|member| member.hostname).collect();
+    hosts.retain(|host| !host.parse().is_ok_and(|address: Ipv4Addr| address.is_loopback()));
+    if !hosts.is_empty() {
+        report(&format!(
+            "hsmd: warning: --net: other hosts may reach {}, and anyone knows a test cluster's default password",
+            hosts.join(", ")
+        ));
     }
 }
 
