@@ -25,7 +25,8 @@ fn outcomes(rule: Rule) -> &'static [&'static str] {
         Rule::SinglePartAfterUpdate => &["0x90"],
         Rule::RedundantParameter => &["0x71"],
         Rule::KdfFieldWidth => &["0x71"; 4],
-        Rule::FlagOfOtherClass | Rule::CipherUsageOfImportedEcKey => &["0xd1"],
+        Rule::FlagOfOtherClass => &["0xd1"; 5],
+        Rule::CipherUsageOfImportedEcKey => &["0xd1"],
         Rule::UnlistedAttribute => &["0x12"],
     }
 }

@@ -134,6 +134,11 @@ for widths in (8, 32), (24, 32), (32, 24), (32, 56):
         derive(*widths)
 with violating("FlagOfOtherClass"):
     pair(M.EC_KEY_PAIR_GEN, {**P384, A.SIGN: False}, {})
+for flag in A.EXTRACTABLE, A.SENSITIVE:
+    for value in True, False:
+        with violating("FlagOfOtherClass"):
+            _, half = pair(M.EC_KEY_PAIR_GEN, {**P384, flag: value}, {A.EXTRACTABLE: not value})
+            assert read(half, A.EXTRACTABLE) + read(half, A.SENSITIVE) == bytes([not value, True])
 with violating("CipherUsageOfImportedEcKey"):
     point = {A.CLASS: ObjectClass.PUBLIC_KEY, A.KEY_TYPE: KeyType.EC, **P384, A.EC_POINT: read(verifier, A.EC_POINT)}
     make("CreateObject", *template({**point, A.ENCRYPT: True}))

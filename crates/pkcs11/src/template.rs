@@ -133,7 +133,11 @@ impl<'a> Template<'a> {
         for (kind, value) in self.values.iter().filter(|(kind, _)| !consumed.contains(kind)) {
             apply(&mut new, key, *kind, value).map_err(|error| error.at(*kind))?;
         }
-        if let Some(kind) = self.kinds().find(|kind| attributes::is_of_other_class(*kind, key.0)) {
+        let is_misplaced = |kind: &CK_ATTRIBUTE_TYPE| match *kind {
+            CKA_SENSITIVE | CKA_EXTRACTABLE => key.0 == KeyClass::Public,
+            kind => attributes::is_of_other_class(kind, key.0),
+        };
+        if let Some(kind) = self.kinds().find(is_misplaced) {
             restrictions.enforce(Rule::FlagOfOtherClass).map_err(|_| Error::TemplateInconsistent.at(kind))?;
         }
         Ok(new)
@@ -181,8 +185,10 @@ fn apply(
         // `Template::properties` turns it into a property of the key.
         CKA_MODIFIABLE => _ = flag(value)?,
         CKA_TRUSTED => ensure(!flag(value)?, Error::Trusted)?,
-        CKA_SENSITIVE if key.0 != KeyClass::Public => ensure(flag(value)?, Error::NotSensitive)?,
-        CKA_EXTRACTABLE if key.0 != KeyClass::Public => new.extractable = flag(value)?,
+        // A public key has no secret to protect, but programs pass these for both keys of a pair.
+        CKA_SENSITIVE | CKA_EXTRACTABLE if key.0 == KeyClass::Public => _ = flag(value)?,
+        CKA_SENSITIVE => ensure(flag(value)?, Error::NotSensitive)?,
+        CKA_EXTRACTABLE => new.extractable = flag(value)?,
         CKA_LOCAL
         | CKA_ALWAYS_SENSITIVE
         | CKA_NEVER_EXTRACTABLE
