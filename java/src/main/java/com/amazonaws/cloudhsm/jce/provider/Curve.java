@@ -5,9 +5,11 @@ import java.math.BigInteger;
 import java.security.AlgorithmParameters;
 import java.security.GeneralSecurityException;
 import java.security.spec.AlgorithmParameterSpec;
+import java.security.spec.ECFieldFp;
 import java.security.spec.ECGenParameterSpec;
 import java.security.spec.ECParameterSpec;
 import java.security.spec.ECPoint;
+import java.security.spec.EllipticCurve;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Optional;
@@ -69,6 +71,19 @@ enum Curve {
   /** Returns the length of a coordinate, in bytes. */
   int coordinateLength() {
     return (bits() + 7) / Byte.SIZE;
+  }
+
+  /** Returns whether a point has coordinates in the field that satisfy the curve's equation. */
+  boolean contains(ECPoint point) {
+    if (point.equals(ECPoint.POINT_INFINITY)) {
+      return false;
+    }
+    EllipticCurve curve = parameters.getCurve();
+    BigInteger p = ((ECFieldFp) curve.getField()).getP();
+    BigInteger x = point.getAffineX();
+    BigInteger y = point.getAffineY();
+    BigInteger right = x.pow(3).add(curve.getA().multiply(x)).add(curve.getB());
+    return x.mod(p).equals(x) && y.mod(p).equals(y) && y.pow(2).mod(p).equals(right.mod(p));
   }
 
   /** Parses an uncompressed point. */

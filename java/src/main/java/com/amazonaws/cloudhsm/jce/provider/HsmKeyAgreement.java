@@ -14,6 +14,7 @@ import java.security.PrivateKey;
 import java.security.SecureRandom;
 import java.security.interfaces.ECPublicKey;
 import java.security.spec.AlgorithmParameterSpec;
+import java.security.spec.ECPoint;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
@@ -74,7 +75,11 @@ final class HsmKeyAgreement extends KeyAgreementSpi {
     if (!(peer instanceof ECPublicKey ec) || !Curve.of(ec.getParams()).equals(Optional.of(curve))) {
       throw new InvalidKeyException("Expected an EC public key on the curve of the private key");
     }
-    peerPoint = curve.encode(ec.getW());
+    ECPoint point = ec.getW();
+    if (!curve.contains(point)) {
+      throw new InvalidKeyException("The point of the public key is not on its curve");
+    }
+    peerPoint = curve.encode(point);
     return null;
   }
 

@@ -17,6 +17,7 @@ import com.amazonaws.cloudhsm.jce.jni.exception.KeyUsageException;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttribute;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyPairAttributesMap;
 import com.amazonaws.cloudhsm.jce.provider.spec.EcdhWithX963KdfParamSpec;
+import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.AlgorithmParameters;
@@ -27,7 +28,11 @@ import java.security.KeyPairGenerator;
 import java.security.NoSuchAlgorithmException;
 import java.security.Provider;
 import java.security.Security;
+import java.security.interfaces.ECPublicKey;
+import java.security.spec.ECFieldFp;
 import java.security.spec.ECGenParameterSpec;
+import java.security.spec.ECParameterSpec;
+import java.security.spec.ECPoint;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -130,6 +135,31 @@ class KeyAgreementTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"secp224r1", "secp256r1", "secp384r1", "secp521r1"})
+  void aPointOffTheCurveIsRefusedInDoPhase(String curve) throws Exception {
+    KeyPair ours = pair(provider, curve, KeyAttribute.DERIVE, true);
+    ECPublicKey valid = (ECPublicKey) ours.getPublic();
+    BigInteger p = ((ECFieldFp) valid.getParams().getCurve().getField()).getP();
+    BigInteger x = valid.getW().getAffineX();
+    BigInteger y = valid.getW().getAffineY();
+    for (String algorithm : List.of("ECDH", "ECDHwithX963SHA256KDF")) {
+      KeyAgreement agreement = KeyAgreement.getInstance(algorithm, provider);
+      agreement.init(ours.getPrivate());
+      for (ECPoint point :
+          List.of(
+              new ECPoint(x, y.add(BigInteger.ONE)),
+              new ECPoint(x.add(p), y),
+              new ECPoint(x, y.negate()),
+              new ECPoint(BigInteger.ZERO, BigInteger.ZERO),
+              ECPoint.POINT_INFINITY)) {
+        Peer peer = new Peer(point, valid.getParams());
+        assertThrows(InvalidKeyException.class, () -> agreement.doPhase(peer, true));
+      }
+      agreement.doPhase(new Peer(new ECPoint(x, p.subtract(y)), valid.getParams()), true);
+    }
+  }
+
   @Test
   void noKeyIsLeftInTheHsm() throws Exception {
     Provider single = configured("FIPS_CONFIG_FILENAME", "");
@@ -170,6 +200,24 @@ class KeyAgreementTest {
     } finally {
       Security.removeProvider("CloudHSM");
       Security.addProvider(HSM);
+    }
+  }
+
+  /** A public key that no key factory has validated. */
+  private record Peer(ECPoint getW, ECParameterSpec getParams) implements ECPublicKey {
+    @Override
+    public String getAlgorithm() {
+      return "EC";
+    }
+
+    @Override
+    public String getFormat() {
+      return null;
+    }
+
+    @Override
+    public byte[] getEncoded() {
+      return null;
     }
   }
 
