@@ -59,19 +59,15 @@ fn family<'a>(help: &'a str, kind: &'a str) -> Family<'a> {
     let kind = kind.strip_prefix(&format!("# TYPE {name} ")).expect(kind);
     assert!(is_name(name) && name.starts_with("hsmd_"), "{help}");
     assert!(text.ends_with('.') && !text.contains('\\'), "{help}");
-    assert!(["counter", "gauge", "info"].contains(&kind), "{name} {kind}");
-    assert!(!["_total", "_info"].iter().any(|suffix| name.ends_with(suffix)), "{help}");
+    assert!(["counter", "gauge"].contains(&kind), "{name} {kind}");
+    assert!(!name.ends_with("_total"), "{help}");
     Family { name, kind }
 }
 
 fn sample<'a>(line: &'a str, family: &Family<'_>) -> (&'a str, u64) {
     let (sample, value) = line.rsplit_once(' ').expect(line);
     let (name, labels) = sample.split_once('{').expect(line);
-    let suffix = match family.kind {
-        "counter" => "_total",
-        "info" => "_info",
-        _ => "",
-    };
+    let suffix = if family.kind == "counter" { "_total" } else { "" };
     assert_eq!(name, format!("{}{suffix}", family.name), "{line}");
     let mut names = BTreeSet::new();
     for label in labels.strip_suffix('}').expect(line).split(',') {
@@ -81,7 +77,7 @@ fn sample<'a>(line: &'a str, family: &Family<'_>) -> (&'a str, u64) {
         assert!(value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte)), "{line}");
     }
     let value = value.parse().expect(line);
-    assert!(family.kind != "info" || value == 1, "{line}");
+    assert!(!name.ends_with("_info") || value == 1, "{line}");
     (sample, value)
 }
 

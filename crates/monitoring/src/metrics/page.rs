@@ -151,9 +151,9 @@ struct Page(Vec<ProbeReport>);
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        encoder
-            .encode_descriptor("build", "The program.", None, MetricType::Info)?
-            .encode_info(&[("version", env!("CARGO_PKG_VERSION"))])?;
+        // A gauge, because Prometheus's own text format, which promtool reads, lacks the type `info`.
+        let mut build = encoder.encode_descriptor("build_info", "The program.", None, MetricType::Gauge)?;
+        ConstGauge::new(1_u64).encode(build.encode_family(&[("version", env!("CARGO_PKG_VERSION"))])?)?;
         for definition in &METRICS {
             self.definition(definition, &mut encoder)?;
         }
