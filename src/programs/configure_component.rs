@@ -96,7 +96,8 @@ struct Arguments {
     #[arg(long, conflicts_with = "enable_sdk3_token", hide_short_help = true)]
     disable_sdk3_token: bool,
 
-    /// Present the token of Client SDK 3: label cavium, slot 1
+    /// Present the token of Client SDK 3: label cavium, slot 1. Unlike there, an object handle lasts for one login, so
+    /// search for keys by label or ID
     #[arg(long, hide_short_help = true)]
     enable_sdk3_token: bool,
 
