@@ -14,3 +14,9 @@ install_programs() {
         ln "$2/hsmd" "$2/$program"
     done
 }
+
+# install_templates DIRECTORY
+# The programs' configuration templates. Other files in config/ are for use in the checkout.
+install_templates() {
+    install --mode 644 config/{cloudhsm-cli,cloudhsm-pkcs11,cloudhsm_client,cloudhsm_mgmt_util}.cfg "$1/"
+}
