@@ -2,6 +2,8 @@
 %global __os_install_post %{nil}
 %global debug_package %{nil}
 %global _build_id_links none
+# The package works without the interpreters of the example scripts.
+%global __requires_exclude_from ^/usr/share/doc/
 %global _build_name_fmt %%{NAME}-%%{VERSION}-%%{RELEASE}.%%{ARCH}.rpm
 # rpm 6 may default to a format that Amazon Linux and RHEL cannot read.
 %global _rpmformat 4
@@ -35,13 +37,13 @@ chmod 755 "%{buildroot}"/opt/cloudhsm/lib/*
 
 %preun
 if [ "$1" -eq 0 ] && [ -d /run/systemd/system ]; then
-    systemctl --no-reload disable --now hsmd.service hsmd-aws.service || :
+    systemctl --no-reload disable --now cloudhsm-client.service hsmd.service hsmd-aws.service || :
 fi
 
 %postun
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
-    [ "$1" -eq 0 ] || systemctl try-restart hsmd.service hsmd-aws.service || :
+    [ "$1" -eq 0 ] || systemctl try-restart cloudhsm-client.service hsmd.service hsmd-aws.service || :
 fi
 
 %files
