@@ -3,6 +3,8 @@
 # Set these under Settings > Secrets and variables > Actions > Variables:
 #   CLOUDHSM_GIT_URL  the Git address of cloudhsm_mgmt_util, such as that of your fork
 #   CLOUDHSM_GIT_REF  optional: a branch, a tag or a full commit hash; by default, the default branch
+# For a private copy of the tools, make CLOUDHSM_GIT_URL a secret instead, with a token that may read that repository:
+# https://x-access-token:TOKEN@HOST/OWNER/REPOSITORY. Then write secrets.CLOUDHSM_GIT_URL for GIT_URL below.
 # The first run for each commit of the tools compiles them, which takes some minutes. Later runs use the cache.
 name: pytest
 on: push
@@ -28,7 +30,7 @@ jobs:
           git checkout --quiet FETCH_HEAD
           echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
           echo "$PWD/target/debug" >> "$GITHUB_PATH"
-      - uses: actions/cache@v5
+      - uses: actions/cache/restore@v5
         id: cache
         with:
           key: cloudhsm-tools-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.commit }}
@@ -43,6 +45,17 @@ jobs:
         run: |
           cd "$RUNNER_TEMP/cloudhsm"
           cargo build --locked
+      # Saved here, because the end of the job would save it only after a success.
+      - uses: actions/cache/save@v5
+        if: steps.cache.outputs.cache-hit != 'true'
+        with:
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+          path: |
+            ${{ runner.temp }}/cloudhsm/target/debug/cloudhsm*
+            ${{ runner.temp }}/cloudhsm/target/debug/configure*
+            ${{ runner.temp }}/cloudhsm/target/debug/hsmd
+            ${{ runner.temp }}/cloudhsm/target/debug/key_mgmt_util
+            ${{ runner.temp }}/cloudhsm/target/debug/*.so
       - name: Install the Python packages
         run: pip install pytest python-pkcs11
       - name: Run the tests

@@ -3,6 +3,8 @@
 # Set these under Settings > Secrets and variables > Actions > Variables:
 #   CLOUDHSM_GIT_URL  the Git address of cloudhsm_mgmt_util, such as that of your fork
 #   CLOUDHSM_GIT_REF  optional: a branch, a tag or a full commit hash; by default, the default branch
+# For a private copy of the tools, make CLOUDHSM_GIT_URL a secret instead, with a token that may read that repository:
+# https://x-access-token:TOKEN@HOST/OWNER/REPOSITORY. Then write secrets.CLOUDHSM_GIT_URL for GIT_URL below.
 # The first run for each commit of the tools compiles them, which takes some minutes. Later runs use the cache.
 name: runbooks
 on: push
@@ -25,7 +27,7 @@ jobs:
           git checkout --quiet FETCH_HEAD
           echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
           echo "$PWD/target/debug" >> "$GITHUB_PATH"
-      - uses: actions/cache@v5
+      - uses: actions/cache/restore@v5
         id: cache
         with:
           key: cloudhsm-console-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.commit }}
@@ -36,12 +38,18 @@ jobs:
         run: |
           cd "$RUNNER_TEMP/cloudhsm"
           cargo build --locked --no-default-features --bin cloudhsm_mgmt_util
+      # Saved here, because the end of the job would save it only after a success.
+      - uses: actions/cache/save@v5
+        if: steps.cache.outputs.cache-hit != 'true'
+        with:
+          key: ${{ steps.cache.outputs.cache-primary-key }}
+          path: |
+            ${{ runner.temp }}/cloudhsm/target/debug/cloudhsm_mgmt_util
       - name: Check the runbooks
-        env:
-          # Values for the placeholders of Markdown pages. <admin password> is that of a test cluster that is set up.
-          CLOUDHSM_VAR_ADMIN_PASSWORD: password1
-          # <first password> comes from a secret of the repository. No report shows it.
-          CLOUDHSM_VAR_FIRST_PASSWORD: ${{ secrets.FIRST_PASSWORD }}
+        # To give the placeholder <first password> a secret of the repository, uncomment these lines. No report shows the
+        # value. It overrides a page's `#! var`.
+        # env:
+        #   CLOUDHSM_VAR_FIRST_PASSWORD: ${{ secrets.FIRST_PASSWORD }}
         run: cloudhsm_mgmt_util check --dev 2 --junit runbooks.xml runbooks
       - uses: actions/upload-artifact@v6
         if: always()

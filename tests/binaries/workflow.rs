@@ -1,7 +1,7 @@
 //! Runs the shell steps of the example CI workflows as a runner does after a cache hit, with a local Git address.
 
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -11,20 +11,26 @@ use testutils::process::{Exited, program_path, run, utf8};
 
 const PAGE: &str = "\
 <!-- #! cluster 2 -->
-<!-- #! setup loginHSM CO admin password1 -->
+<!-- #! setup createUser CO carol her-own-1 -->
+<!-- #! var admin password=her-own-1 -->
+<!-- #! var first password=at-the-desk -->
 
-    aws-cloudhsm> loginHSM CO admin <admin password>
+    aws-cloudhsm> loginHSM CO carol <admin password>
     aws-cloudhsm> createUser CU bob <first password>
 ";
 
 const SECRET: &str = "from-the-vault";
 
 #[test]
-fn the_first_workflow_checks_runbooks_with_a_secret() {
-    let job = Job::new("github.yml");
+fn the_first_workflow_checks_runbooks_with_their_own_values_or_a_secret() {
+    let mut job = Job::new("github.yml");
     job.copy("examples/runbook.transcript", "runbooks/runbook.transcript");
     fs::write(job.path("work/runbooks/joiner.md"), PAGE).unwrap();
     job.fetch("v1");
+    job.step("Check the runbooks", &[("secrets.FIRST_PASSWORD", "")]).with_code(0);
+
+    job.workflow = job.workflow.replace("# env:", "env:").replace("#   CLOUDHSM_VAR_", "  CLOUDHSM_VAR_");
+    fs::write(job.path("work/runbooks/joiner.md"), PAGE.replace("var first password", "var unused")).unwrap();
     job.step("Check the runbooks", &[("secrets.FIRST_PASSWORD", SECRET)]).with_code(0);
     let report = fs::read_to_string(job.path("work/runbooks.xml")).unwrap();
     assert!(report.contains("runbook.transcript") && report.contains("joiner.md"), "{report}");
@@ -48,26 +54,122 @@ fn the_second_workflow_runs_pytest() {
 }
 
 #[test]
+fn the_third_workflow_runs_an_old_script() {
+    needs!("ip", "jq", "unshare");
+    let mut job = Job::new("github-script.yml");
+    job.copy("examples/old_script/script.sh", "script.sh");
+    job.copy("examples/old_script/setup.txt", "setup.txt");
+    job.fetch("");
+    job.isolate();
+    job.step(INSTALL, &[]).with_code(0);
+    let ran = job.step(RUN_SCRIPT, &[]).with_code(0);
+    for line in
+        ["shareKey success on server 1(10.0.2.10)", "Connected to server '10.0.2.11'", "syncKey success"]
+    {
+        assert!(ran.stdout.contains(line), "{line}: {}", ran.stdout);
+    }
+    assert!(ran.stderr.contains("may reach 10.0.2.9, 10.0.2.10, 10.0.2.11,"), "{}", ran.stderr);
+    assert!(fs::read_to_string(job.path("unit.log")).unwrap().contains("server 1(10.0.2.10)"));
+
+    // A runner that is kept has the files of the last run. The script's own settings count, and so does its failure.
+    job.step(INSTALL, &[]).with_code(0);
+    fs::write(job.path("work/script.sh"), OWN_SETTINGS).unwrap();
+    let ran = job.step(RUN_SCRIPT, &[]).with_code(7);
+    assert!(ran.stdout.contains("Connected to server '10.0.2.10'"), "{}", ran.stdout);
+}
+
+const OWN_SETTINGS: &str = r#"#!/bin/sh -e
+[ -z "$CLOUDHSM_CONFIG_FILENAME$CLOUDHSM_PIN$CLOUDHSM_ROLE" ]
+[ -e "$PKCS11_MODULE_PATH" ]
+sudo /opt/cloudhsm/bin/configure -a 10.0.2.10
+sudo /opt/cloudhsm/bin/configure -m
+cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c listUsers
+sudo /opt/cloudhsm/bin/configure-cli -a 10.0.2.10
+CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=billing:billing123 cloudhsm-cli key list | grep 0x0000000000040021
+exit 7
+"#;
+
+#[test]
+fn the_manual_has_the_recipe_of_the_third_workflow() {
+    let page = fs::read_to_string("docs/scripts.md").unwrap();
+    for name in [INSTALL, RUN_SCRIPT] {
+        let text = Job::new("github-script.yml").text_of(name);
+        let (_, script) = text.split_once("        run: |\n").unwrap();
+        let block: String = script.lines().map(|line| format!("{}\n", &line[6..])).collect();
+        assert!(page.contains(&format!("\n\n{block}\n")), "{block}");
+    }
+}
+
+#[test]
+fn a_build_is_saved_before_a_later_step_can_fail() {
+    for name in WORKFLOWS {
+        let job = Job::new(name);
+        let steps: Vec<_> = job.workflow.split("\n      - ").collect();
+        let build = steps.iter().position(|step| step.contains("cargo build")).unwrap();
+        // The cache finds an entry only by the same list of paths.
+        let [restored, saved] = [(build - 1, "restore"), (build + 1, "save")].map(|(step, action)| {
+            assert!(steps[step].starts_with(&format!("uses: actions/cache/{action}@")), "{name}");
+            steps[step].split_once("path:").unwrap().1
+        });
+        assert_eq!(restored, saved, "{name}");
+    }
+}
+
+#[test]
 fn a_missing_git_address_is_named() {
-    for workflow in ["github.yml", "github-pytest.yml"] {
+    for workflow in WORKFLOWS {
         let unset = [("vars.CLOUDHSM_GIT_URL", ""), ("vars.CLOUDHSM_GIT_REF", "")];
         let failed = Job::new(workflow).step(FETCH, &unset).with_code(1);
         assert!(failed.stderr.contains("set the repository variable CLOUDHSM_GIT_URL"), "{}", failed.stderr);
     }
 }
 
+const WORKFLOWS: [&str; 3] = ["github.yml", "github-pytest.yml", "github-script.yml"];
+
 const FETCH: &str = "Fetch the source of the tools";
+const INSTALL: &str = "Install the tools where AWS's are";
+const RUN_SCRIPT: &str = "Run the script";
+
+/// Runs a step as root of its own namespaces, with the job's directories for `/opt` and `/etc/systemd`.
+const ISOLATED: &str = r#"
+mount --bind "$RUNNER_TEMP/../opt" /opt
+mount --bind "$RUNNER_TEMP/../systemd" /etc/systemd
+PATH=$PATH:/usr/sbin
+ip link set lo up
+trap 'service cloudhsm-client stop' EXIT
+bash -ec "$0"
+"#;
+
+/// The namespaces have one user, so `sudo` only has to clear the environment.
+const SUDO: &str = r#"#!/bin/sh
+exec env -i PATH="$PATH" "$@"
+"#;
+
+/// Without systemd, `service` runs the command of the installed unit. packaging/try-installed tests the unit under
+/// systemd.
+const SERVICE: &str = r#"#!/bin/sh -e
+cd "$(dirname "$0")/.."
+command=$(sed -n 's/^ExecStart=//p' "/etc/systemd/system/$1.service")
+[ ! -e unit.pid ] || { kill "$(cat unit.pid)"; rm unit.pid; }
+[ "$2" = start ] || exit 0
+: > unit.log
+$command >> unit.log 2>&1 &
+echo $! > unit.pid
+until grep -q 'Ready !' unit.log && grep -q 'server 1' unit.log; do kill -0 $!; sleep 0.1; done
+"#;
 
 /// A workflow, and a runner's directories: `work` is the user's checkout, and `temp` is `RUNNER_TEMP`.
 struct Job {
     workflow: String,
     home: TempDir,
+    /// The command to which a step's script is appended.
+    shell: Vec<&'static str>,
 }
 
 impl Job {
     fn new(name: &str) -> Self {
         let workflow = fs::read_to_string(Path::new("examples/ci").join(name)).unwrap();
-        let job = Self { workflow, home: tempfile::tempdir().unwrap() };
+        let job = Self { workflow, home: tempfile::tempdir().unwrap(), shell: vec!["bash", "-ec"] };
         fs::create_dir(job.path("work")).unwrap();
         fs::write(job.path("path"), "").unwrap();
         job
@@ -83,10 +185,10 @@ impl Job {
         fs::copy(example, copy).unwrap();
     }
 
-    /// Fetches a repository that has the pytest plugin, and puts the programs under test where the cache would.
+    /// Fetches a repository that has `packaging`, and puts the programs under test where the cache would.
     fn fetch(&self, revision: &str) {
         let origin = self.path("origin");
-        let publish = "git init --quiet \"$1\" && cp -r --parents packaging/python \"$1\" && cd \"$1\" && git add . &&
+        let publish = "git init --quiet \"$1\" && cp -r --parents packaging \"$1\" && cd \"$1\" && git add . &&
             git -c user.name=test -c user.email=test@example.com commit --quiet --no-gpg-sign -m Tools && git tag v1 &&
             git rev-parse HEAD";
         let commit =
@@ -95,23 +197,54 @@ impl Job {
         self.step(FETCH, &[("vars.CLOUDHSM_GIT_URL", &url), ("vars.CLOUDHSM_GIT_REF", revision)])
             .with_code(0);
         assert_eq!(fs::read_to_string(self.path("output")).unwrap(), format!("commit={commit}"));
-        fs::create_dir(self.path("temp/cloudhsm/target")).unwrap();
-        symlink(program_path("hsmd").parent().unwrap(), self.path("temp/cloudhsm/target/debug")).unwrap();
+        let cache = self.path("temp/cloudhsm/target/debug");
+        fs::create_dir_all(&cache).unwrap();
+        // Unlike `cargo build`, `cargo test` leaves the library in deps.
+        let library = program_path("hsmd").with_file_name("deps/libcloudhsm_pkcs11.so");
+        let programs = ["cloudhsm-cli", "cloudhsm_mgmt_util", "hsmd", "key_mgmt_util"].map(program_path);
+        for file in programs.iter().chain([&library]) {
+            symlink(file, cache.join(file.file_name().unwrap())).unwrap();
+        }
+    }
+
+    /// Keeps the following steps from the machine's files and network.
+    fn isolate(&mut self) {
+        for directory in ["bin", "opt", "systemd"] {
+            fs::create_dir(self.path(directory)).unwrap();
+        }
+        for (name, script) in [("bin/sudo", SUDO), ("bin/service", SERVICE)] {
+            fs::write(self.path(name), script).unwrap();
+            fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        fs::write(self.path("path"), format!("{}\n", self.path("bin").display())).unwrap();
+        self.shell = vec!["unshare", "--map-root-user", "--mount", "--net", "bash", "-ec", ISOLATED];
+    }
+
+    /// Returns the lines of a step below its name, without comments.
+    fn text_of(&self, name: &str) -> String {
+        let (_, rest) = self.workflow.split_once(&format!("      - name: {name}\n")).unwrap();
+        let lines = rest.split("\n      - ").next().unwrap().lines();
+        lines.filter(|line| !line.trim_start().starts_with('#')).map(|line| format!("{line}\n")).collect()
     }
 
     /// Runs the step of this name, with these values for its expressions.
     fn step(&self, name: &str, values: &[(&str, &str)]) -> Exited {
-        let (_, rest) = self.workflow.split_once(&format!("      - name: {name}\n")).unwrap();
-        let mut text = rest.split("\n      - ").next().unwrap().to_owned();
+        let mut text = self.text_of(name);
         let temp = self.path("temp");
         for (expression, value) in values.iter().chain(&[("runner.temp", utf8(&temp))]) {
             text = text.replace(&format!("${{{{ {expression} }}}}"), value);
         }
         assert!(!text.contains("${{"), "{text}");
         let (settings, script) = text.split_once("        run: ").unwrap();
-        let mut shell = Command::new("bash");
-        shell.args(["-ec", script.trim_start_matches('|')]).current_dir(self.path("work"));
+        let mut shell = Command::new(self.shell[0]);
+        shell
+            .args(&self.shell[1..])
+            .arg(script.replace("\n          ", "\n").trim_start_matches('|'))
+            .current_dir(self.path("work"));
         for line in settings.lines() {
+            if let Some(directory) = line.strip_prefix("        working-directory: ") {
+                shell.current_dir(directory);
+            }
             if let Some((variable, value)) =
                 line.strip_prefix("          ").and_then(|line| line.split_once(": "))
             {
