@@ -198,6 +198,27 @@ fn the_history_recalls_lines() {
 }
 
 #[test]
+fn ctrl_c_in_a_search_is_shown_behind_the_text() {
+    let mut session = Session::at_prompt();
+    let long = format!("# {}", "a".repeat(70));
+    for line in ["listUsers", &long] {
+        session.send(&format!("{line}\r"));
+        session.wait_for(PROMPT);
+    }
+    for (keys, shown) in [
+        ("\x12list", "(reverse-i-search)`list': listUsers".to_owned()),
+        ("\x12listz", "(failed reverse-i-search)`listz': listUsers".to_owned()),
+        ("\x12aaa", format!("(reverse-i-search)`aaa': {long}")),
+        // The suggested arguments reach into the next row.
+        ("createUser \x12", "(reverse-i-search)`': createUser ".to_owned()),
+        ("\x12list\x05", format!("{PROMPT}listUsers")),
+    ] {
+        session.send(&format!("\x0c{keys}\x03"));
+        session.wait_until(|_| session.screen().trim_end() == format!("{shown}^C\n{PROMPT}"));
+    }
+}
+
+#[test]
 fn a_line_typed_after_an_editing_key_is_not_lost() {
     let mut session = Session::at_prompt();
     session.send(&format!("listUers{LEFT}{LEFT}{LEFT}s\r\n{LOGIN}\r"));

@@ -135,8 +135,9 @@ impl LineEditor {
         // The line is now in the row above. The editor has removed the hint only from a line that it returns, and it has
         // not marked one that was abandoned, which a copy of the session must show.
         let label_column = label.take_column();
-        if let (Input::Interrupted, Some(column)) = (&input, self.end_column()) {
-            tty.write(&format!("\x1b[A\x1b[{column}C\x1b[J^C\n"));
+        if let (Input::Interrupted, Some((rows, column))) = (&input, self.way_to_end()) {
+            let up = "\x1b[A".repeat(rows);
+            tty.write(&format!("{up}\x1b[{column}C\x1b[J^C\n"));
         } else if let Some(column) = label_column {
             tty.write(&format!("\x1b[A\x1b[{column}C\x1b[J\n"));
         }
@@ -148,8 +149,8 @@ impl LineEditor {
         self.rustyline.helper_mut().map_or(Ok(()), change)
     }
 
-    fn end_column(&self) -> Option<usize> {
-        self.rustyline.helper().and_then(EditorHelper::end_column)
+    fn way_to_end(&self) -> Option<(usize, usize)> {
+        self.rustyline.helper().and_then(EditorHelper::way_to_end)
     }
 
     /// Takes the secrets of the last line. If there were any, the editor is replaced, because Ctrl-Y must not paste

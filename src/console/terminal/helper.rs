@@ -34,10 +34,10 @@ pub(super) struct EditorHelper {
     /// The descriptor that is about to replace the terminal as descriptor 0.
     redirect: RefCell<Option<OwnedFd>>,
     position: Option<LinePosition>,
-    /// The column after the line, where its hint begins.
-    end_column: Cell<Option<usize>>,
-    /// Set while a search has replaced the prompt.
-    is_searching: Cell<bool>,
+    /// The widths of the line and of its hint.
+    widths: Cell<Option<(usize, usize)>>,
+    /// The width of a search's prompt, while that has replaced the usual one.
+    search_width: Cell<Option<usize>>,
 }
 
 /// The position of the line on the screen.
@@ -57,8 +57,8 @@ impl EditorHelper {
             has_seen_secret: Arc::default(),
             redirect,
             position: None,
-            end_column: Cell::default(),
-            is_searching: Cell::default(),
+            widths: Cell::default(),
+            search_width: Cell::default(),
         }
     }
 
@@ -73,7 +73,7 @@ impl EditorHelper {
         self.redirect = RefCell::new(Some(input.try_clone_to_owned()?));
         self.position =
             Some(LinePosition { tty: Arc::clone(tty), prompt: prompt.to_owned(), label: label.clone() });
-        self.end_column.take();
+        self.widths.take();
         Ok(())
     }
 
@@ -88,9 +88,16 @@ impl EditorHelper {
         self.secrets.take()
     }
 
-    /// Returns the column after the line, in its last row.
-    pub(super) fn end_column(&self) -> Option<usize> {
-        self.end_column.get()
+    /// Returns the end of the line, as rows up from the row below its hint, and a column.
+    pub(super) fn way_to_end(&self) -> Option<(usize, usize)> {
+        let LinePosition { tty, prompt, .. } = self.position.as_ref()?;
+        let (line, hint) = self.widths.get()?;
+        let end = self.search_width.get().unwrap_or(prompt.width()).saturating_add(line);
+        let columns = tty.screen().columns;
+        let column = end.checked_rem(columns)?;
+        // The longer prompt of a search can push the hint into the next row.
+        let hint_rows = column.saturating_add(hint).checked_div(columns)?;
+        Some((hint_rows.saturating_add(1), column))
     }
 
     /// Returns the redacted line, which is as wide as the original.
@@ -170,7 +177,7 @@ impl Hinter for EditorHelper {
             let _ = dup2_stdin(input);
         }
         let hint = self.fitted_hint(line).filter(|_| pos == line.len());
-        self.end_column.set(self.layout(line).and_then(|(_, end, columns)| end.checked_rem(columns)));
+        self.widths.set(Some((line.width(), hint.as_deref().map_or(0, str::width))));
         hint.map(ArgumentHint)
     }
 }
@@ -216,13 +223,13 @@ impl Highlighter for EditorHelper {
     fn highlight<'l>(&self, line: &'l str, _pos: usize) -> Cow<'l, str> {
         let label = self.layout(line).map(|(label, end, columns)| {
             // A search needs the whole row.
-            label.draw(end, if self.is_searching.get() { 0 } else { columns })
+            label.draw(end, if self.search_width.get().is_some() { 0 } else { columns })
         });
         Cow::Owned(self.shown(line) + &label.unwrap_or_default())
     }
 
     fn highlight_prompt<'b, 's: 'b, 'p: 'b>(&'s self, prompt: &'p str, default: bool) -> Cow<'b, str> {
-        self.is_searching.set(!default);
+        self.search_width.set((!default).then(|| prompt.width()));
         Cow::Borrowed(prompt)
     }
 
