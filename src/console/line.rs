@@ -23,7 +23,7 @@ pub(super) fn starts_with_hash(line: &str) -> bool {
 ///
 /// That is so if the line contains [`PROMPTED`], possibly misspelled, and its command takes a password. The latter is
 /// detected by appending a word and checking whether it is redacted.
-pub(super) fn expects_password_line(line: &str, redact: Redact) -> bool {
+pub(crate) fn expects_password_line(line: &str, redact: Redact) -> bool {
     let is_prompted =
         |word: &str| word.starts_with('-') && strsim::damerau_levenshtein(word, PROMPTED) <= MAX_TYPOS;
     line.split_ascii_whitespace().any(is_prompted) && redact(&format!("{line} x")).ends_with('*')

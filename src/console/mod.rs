@@ -31,6 +31,7 @@ pub(crate) use diagnostics::capture_reports;
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
+pub(crate) use line::expects_password_line;
 pub(crate) use redaction::{PASSWORD_WORDS, entered, is_password_flag, known_words};
 use script::Format;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};

@@ -4,6 +4,7 @@
 
 mod canary;
 mod mode;
+mod process_list;
 
 use std::fs;
 

@@ -9,6 +9,7 @@ use clap::{ArgGroup, Parser, Subcommand};
 use super::check::CheckArguments;
 use super::commands::CommandsArguments;
 use super::record::RecordArguments;
+use super::secrets::secret;
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
@@ -138,7 +139,7 @@ impl Arguments {
 
 /// Parses the program's arguments. If they are invalid and contain a console command, explains how to run it.
 pub(super) fn parse() -> Arguments {
-    match Arguments::try_parse_from(with_bare_dev(arguments(value))) {
+    match Arguments::try_parse_from(with_bare_dev(arguments(secret))) {
         Ok(arguments) => {
             let missing = arguments.config.iter().filter(|path| !path.exists());
             let Some(hint) = missing.filter_map(|path| path.to_str()).find_map(hint) else {
@@ -171,13 +172,6 @@ pub(super) fn parse() -> Arguments {
         }
         Err(error) => console::exit_with_usage(super::PROGRAM, &error),
     }
-}
-
-/// Returns the value in an argument of `check --var NAME=VALUE`, which may be a password.
-fn value(before: &[String], word: &str) -> Option<String> {
-    let assignment =
-        word.strip_prefix("--var=").or(before.last().filter(|it| *it == "--var").map(|_| word))?;
-    Some(assignment.split_once('=')?.1.to_owned())
 }
 
 fn hint(word: &str) -> Option<String> {

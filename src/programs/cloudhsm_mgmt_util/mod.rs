@@ -8,6 +8,7 @@ mod config;
 mod dev;
 mod hsms;
 mod record;
+mod secrets;
 mod sign;
 pub(super) mod startup_failure;
 mod text_file;

@@ -1,0 +1,71 @@
+//! Finds the passwords in the console's command-line arguments, which the process list must not show.
+
+use crate::cmu::is_answer;
+use crate::console::{entered, expects_password_line};
+use crate::shell::{Tool, masked};
+
+/// Returns the end of an argument from its first password on, given the arguments before it.
+pub(super) fn secret(before: &[String], word: &str) -> Option<String> {
+    let previous = before.last().map_or("", String::as_str);
+    variable(previous, word).or_else(|| in_command(before, command(previous, word)?)).map(str::to_owned)
+}
+
+/// Returns the value in an argument of `check --var NAME=VALUE`, which may be a password.
+fn variable<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
+    let assignment = word.strip_prefix("--var=").or((previous == "--var").then_some(word))?;
+    Some(assignment.split_once('=')?.1)
+}
+
+/// Returns the value of `-c` in an argument, however the option is written.
+fn command<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
+    // `-y` is the only flag that can stand before `c` in the same argument.
+    fn after_short_option(word: &str) -> Option<&str> {
+        word.strip_prefix('-')?.trim_start_matches('y').strip_prefix('c')
+    }
+    if previous == "--command" || after_short_option(previous) == Some("") {
+        return Some(word);
+    }
+    let attached = after_short_option(word).map(|value| value.strip_prefix('=').unwrap_or(value));
+    attached.or(word.strip_prefix("--command=")).filter(|value| !value.is_empty())
+}
+
+/// Returns the value of a `-c`, which may have several lines, from its first password on.
+fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
+    let commands =
+        before.iter().zip(before.get(1..)?).rev().filter_map(|(previous, word)| command(previous, word));
+    let mut earlier = commands.flat_map(|value| value.lines().rev()).filter(|line| !line.is_empty());
+    let mut last = earlier.next();
+    let mut last_but_one = earlier.next();
+    let mut rest = value;
+    for piece in value.split_inclusive('\n') {
+        let line = piece.trim_end_matches(['\r', '\n']);
+        // A password may look like a command. A new one is given twice.
+        let is_prompted =
+            last.is_some_and(prompts) || (last == Some(line) && last_but_one.is_some_and(prompts));
+        if !line.is_empty() {
+            if let Some(start) = if is_prompted { Some(0) } else { start_of_secret(line) } {
+                return rest.get(start..);
+            }
+            last_but_one = last.replace(line);
+        }
+        rest = rest.strip_prefix(piece)?;
+    }
+    None
+}
+
+fn prompts(line: &str) -> bool {
+    [Tool::Console, Tool::Keys].into_iter().any(|tool| expects_password_line(line, tool.redact()))
+}
+
+/// Returns the position of the first word that may be a password. After `#! tool`, the line is another tool's.
+fn start_of_secret(line: &str) -> Option<usize> {
+    let shown = match Tool::intended(line) {
+        _ if is_answer(line) => return None,
+        Some(tool) => entered(tool.redact(), line),
+        None if line.starts_with("#! ") => masked(line),
+        // What is no command may be the answer to a password prompt.
+        None => return Some(0),
+    };
+    let ((at, _), _) = line.char_indices().zip(shown.chars()).find(|((_, typed), shown)| typed != shown)?;
+    Some(line.get(..at)?.trim_end_matches(|it: char| !it.is_whitespace()).len())
+}
