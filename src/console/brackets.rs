@@ -71,6 +71,10 @@ impl PasteFilter {
         self.unmarked
     }
 
+    pub(super) fn limit_unmarked(&mut self, count: usize) {
+        self.unmarked = self.unmarked.min(count);
+    }
+
     /// Stops expecting the end of a paste.
     pub(super) fn close(&mut self) {
         self.is_open = false;

@@ -70,6 +70,10 @@ pub trait Console {
     /// Sets the state of the session, which a terminal with line editing shows beside the next command prompt.
     fn show_state(&mut self, _state: String) {}
 
+    /// Prepares a terminal for an interactive session, in which lines may be pasted. Call it once the mode is set, and
+    /// before any output. If `is_command` accepts the next pasted line, it waits for the answer to a prompt.
+    fn expect_pastes(&mut self, _is_command: fn(&str) -> bool) {}
+
     /// Discards the rest of a paste after one of its lines has failed. Only a terminal with line editing does this.
     fn drop_paste(&mut self) {}
 

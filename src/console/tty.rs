@@ -99,11 +99,11 @@ impl Tty {
         tcgetattr(&self.input).map(|modes| self.saved.get_or_init(|| modes).clone())
     }
 
-    /// Makes the terminal mark pastes from now on, except while another program uses it.
+    /// Makes the terminal mark pastes whenever this program holds it.
     pub(super) fn enable_brackets(&self) {
         let phase = self.lock();
         self.wants_brackets.store(true, Ordering::SeqCst);
-        self.set_brackets(*phase != TtyPhase::Closed);
+        self.set_brackets(self.is_held() && *phase != TtyPhase::Closed);
     }
 
     fn set_brackets(&self, are_on: bool) {
@@ -125,6 +125,11 @@ impl Tty {
     /// Returns how many bytes have been read since the last marked paste.
     pub(super) fn unmarked_bytes(&self) -> usize {
         self.filter().unmarked()
+    }
+
+    /// Counts no more than the last `count` bytes as read since the last marked paste.
+    pub(super) fn limit_unmarked_bytes(&self, count: usize) {
+        self.filter().limit_unmarked(count);
     }
 
     pub(super) fn phase(&self) -> TtyPhase {

@@ -123,6 +123,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let mut console = open(&arguments, &interrupt).map_err(usage_error)?;
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
+    console.expect_pastes(Tool::Cli.is_command());
     let mut testbed = testbed(&arguments)?;
     testbed.environment.cluster_id = arguments.cluster_id;
     let program = Program {

@@ -169,6 +169,9 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     let mut console = console.map_err(usage_error)?;
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
     let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
+    if is_typed {
+        console.expect_pastes(Tool::Keys.is_command());
+    }
     let Target { testbed, minimum_nodes, listed } = open(arguments, config)?;
     session.minimum_nodes.get_or_insert(minimum_nodes);
     let program = Program {

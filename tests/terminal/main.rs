@@ -30,6 +30,7 @@ mod officers;
 mod operator;
 mod pager;
 mod paste;
+mod paste_marks;
 mod pasted_input;
 mod quorum_hints;
 mod recovery;
@@ -41,6 +42,7 @@ mod state;
 mod tools;
 mod trigger_words;
 mod typing_detection;
+mod waiting_paste;
 
 use std::fs;
 use std::process::Command;

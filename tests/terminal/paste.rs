@@ -1,4 +1,4 @@
-//! With line editing, a paste stops after a failure, and at any prompt but a confirmation that it answers.
+//! With line editing, a paste stops after a failure, and at a prompt that it can neither answer nor wait for.
 
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
@@ -6,10 +6,10 @@ use testutils::terminal::{Session, console};
 use crate::interactive::person;
 use crate::tools::{CONSOLE, KEYS, TOOLS, Tool};
 
-const STOPS: &str = "The paste stops here: ";
+pub(crate) const STOPS: &str = "The paste stops here: ";
 
 /// The ways in which pasted lines arrive.
-const PASTES: [fn(&mut Session, &[&str]); 5] = [
+pub(crate) const PASTES: [fn(&mut Session, &[&str]); 5] = [
     |session, lines| session.paste(&(lines.join("\r") + "\r")),
     |session, lines| session.paste(&(lines.join("\n") + "\n")),
     |session, lines| session.send(&(lines.join("\r") + "\r")),
@@ -20,7 +20,7 @@ const PASTES: [fn(&mut Session, &[&str]); 5] = [
 
 /// Waits until the paste has stopped, and asserts the report and that no pasted line is left for the next prompt.
 #[track_caller]
-fn assert_stops(session: &mut Session, report: &str, prompt: &str) -> String {
+pub(crate) fn assert_stops(session: &mut Session, report: &str, prompt: &str) -> String {
     let before = session.wait_for(STOPS);
     assert_eq!(session.wait_for(" dropped.\r\n"), report, "{before}");
     session.wait_for(prompt);
@@ -30,7 +30,7 @@ fn assert_stops(session: &mut Session, report: &str, prompt: &str) -> String {
     before
 }
 
-fn logged_in() -> Session {
+pub(crate) fn logged_in() -> Session {
     let mut session = CONSOLE.start_as_job("full");
     CONSOLE.enter(&mut session, CONSOLE.login);
     session
@@ -130,7 +130,7 @@ fn any_other_prompt_drops_the_rest() {
     let mut session = logged_in();
     for paste in PASTES {
         for (lines, prompt) in [
-            (&["createUser CU bob password1", "listUsers", "y"][..], "(y/n)?"),
+            (&["createUser CU bob password1", "yes please", "y"][..], "(y/n)?"),
             (&["createUser CU alice password1", "y", "I", "listUsers"], "(R/I/A):"),
         ] {
             paste(&mut session, lines);
@@ -170,6 +170,9 @@ fn a_program_may_send_its_password_without_waiting() {
         let mut session = tool.start("full");
         session.send(&format!("{}\rpassword1\r", tool.prompted_login));
         session.wait_for("password:");
+        session.wait_for(tool.prompt);
+        // An editing key shows the state.
+        session.send("x\x7f");
         session.wait_until(|output| output.contains("[admin(CO)]") || output.contains("[alice("));
     }
 }

@@ -1,8 +1,8 @@
 //! The screens in the manual are those of a real terminal.
 //!
 //! A screen is an indented block. One that starts with `$ ` starts the console, and later ones continue that session.
-//! Text after a prompt is typed, and `…` stands for omitted rows. A comment `<!-- paste: LINE | LINE -->` before a screen
-//! has the lines that are pasted instead.
+//! Text after a prompt is pasted, and `…` stands for omitted rows. A comment `<!-- paste: LINE | LINE -->` before a screen
+//! has lines that are pasted at once instead.
 
 use std::fs;
 
@@ -10,8 +10,10 @@ use cloudhsm::cmu::COMMANDS;
 use testutils::process::{poll, program_path, utf8};
 use testutils::terminal::Session;
 
-const PROMPTS: [&str; 5] =
-    ["aws-cloudhsm>", "server0>", "server2>", "server3>", "Do you want to continue(y/n)?"];
+use crate::tools::AS_JOB;
+
+const PROMPTS: [&str; 6] =
+    ["aws-cloudhsm>", "server0>", "server1>", "server2>", "server3>", "Do you want to continue(y/n)?"];
 
 #[test]
 fn the_manual_shows_real_screens() {
@@ -57,7 +59,7 @@ fn start(options: &str) -> Session {
     let options = options.replace("examples/", concat!(env!("CARGO_MANIFEST_DIR"), "/examples/"));
     let program = program_path("cloudhsm_mgmt_util");
     let arguments: Vec<_> =
-        [utf8(&program)].into_iter().chain(options.split(' ')).map(str::to_owned).collect();
+        AS_JOB.into_iter().chain([utf8(&program)]).chain(options.split(' ')).map(str::to_owned).collect();
     let mut session = Session::start(&arguments, "xterm");
     session.wait_for(PROMPTS[0]);
     session
@@ -74,7 +76,7 @@ impl Screen<'_> {
             let is_typed = !typed.is_empty() && !typed.starts_with(' ');
             if is_typed && self.paste.is_none() {
                 session.skip();
-                session.send(&format!("{typed}\r"));
+                session.paste(&format!("{typed}\r"));
                 session.wait_for("\n");
                 session.wait_for_any(&PROMPTS);
             }

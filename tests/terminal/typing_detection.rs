@@ -6,6 +6,8 @@ use testutils::needs;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
 
+use crate::paste_marks::{MARKS_OFF, MARKS_ON};
+
 /// The device status report that the console requests, and a terminal's reply.
 const STATUS_QUERY: &str = "\x1b[5n";
 const STATUS_REPLY: &str = "\x1b[0n";
@@ -67,6 +69,7 @@ fn a_real_expect_script_in_a_shell_is_a_program_at_any_typing_speed() {
             command.args(["-f", script, speed]).args(console()).env("TERM", "xterm").output().unwrap();
         let transcript = String::from_utf8_lossy(&output.stdout);
         assert!(output.status.success(), "{speed}: {transcript}");
-        assert!(!transcript.contains('\x1b'), "{speed}: {transcript:?}");
+        let rest = transcript.replacen(MARKS_ON, "", 1).replacen(MARKS_OFF, "", 1);
+        assert!(!rest.contains('\x1b'), "{speed}: {transcript:?}");
     }
 }

@@ -39,6 +39,8 @@ pub(super) struct Keyboard {
     is_pasting: bool,
     /// Set if only the terminal's marks make a paste. A program that has created the terminal sends its lines as fast.
     needs_marks: bool,
+    /// The rest of a paste, which is set aside while a person answers a command's prompts.
+    waiting: Zeroizing<String>,
 }
 
 impl Keyboard {
@@ -50,6 +52,7 @@ impl Keyboard {
             after_return: false,
             is_pasting: false,
             needs_marks: !is_job_of_a_shell(),
+            waiting: Zeroizing::default(),
         }
     }
 
@@ -73,9 +76,9 @@ impl Keyboard {
         self.ahead.is_empty() && !self.tty.has_input(timeout)
     }
 
-    /// Returns whether anything has been typed ahead.
+    /// Returns whether anything has been typed or pasted ahead.
     pub(super) fn has_keys(&self) -> bool {
-        !self.ahead.is_empty() || self.tty.has_input(Duration::ZERO)
+        !self.ahead.is_empty() || !self.waiting.is_empty() || self.tty.has_input(Duration::ZERO)
     }
 
     /// Waits for the terminal's reply to a query, and removes it from the typed input. Returns whether it arrived in
@@ -144,6 +147,35 @@ impl Keyboard {
         for _ in 0..self.pasted_bytes() {
             pop_and_zeroize(&mut self.ahead);
         }
+    }
+
+    /// Sets the rest of a paste aside, so that no prompt reads it.
+    pub(super) fn hold_paste(&mut self) {
+        let rest = Zeroizing::new(self.rest_of_paste().to_owned());
+        self.waiting.push_str(&rest);
+        self.discard_paste();
+    }
+
+    /// Returns the text that has been set aside.
+    pub(super) fn waiting(&self) -> &str {
+        &self.waiting
+    }
+
+    /// Makes the text that has been set aside the next input, as a paste.
+    pub(super) fn resume_paste(&mut self) {
+        if self.waiting.is_empty() {
+            return;
+        }
+        // The LF of the last answer must not end an unfinished last line of the paste.
+        if mem::take(&mut self.after_return) && self.ahead.front() == Some(&b'\n') {
+            self.ahead.pop_front();
+        }
+        // The answers were read after the paste, but do not follow it in the buffer.
+        self.tty.limit_unmarked_bytes(self.ahead.len());
+        for byte in mem::take(&mut self.waiting).bytes().rev() {
+            self.ahead.push_front(byte);
+        }
+        self.is_pasting = true;
     }
 
     fn pasted_bytes(&self) -> usize {

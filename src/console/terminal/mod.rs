@@ -8,10 +8,10 @@
 //! Only a person presses an arrow key, Tab or Backspace. The first such key in a line hands the line over to rustyline,
 //! which repaints it in place. Answers to prompts, including passwords, are never handed over.
 //!
-//! After such a key, or after human-like typing (see `detector`), the user counts as a person for the rest of the
-//! session. Lines are then saved in the history, a pause in typing shows a hint, wide tables are narrowed, long lists
-//! go through a pager, and a slow command shows which servers it is waiting for. The session's state stands beside
-//! the prompt, and a paste stops after a failure. A [`TerminalMode`] overrides the detection.
+//! After such a key, a marked paste or human-like typing (see `detector`), the user counts as a person for the rest of
+//! the session. Lines are then saved in the history, a pause in typing shows a hint, wide tables are narrowed, long
+//! lists go through a pager, and a slow command shows which servers it is waiting for. The session's state stands
+//! beside the prompt, and a paste stops after a failure. A [`TerminalMode`] overrides the detection.
 
 mod command_line;
 mod detector;
@@ -45,7 +45,7 @@ use self::detector::HumanDetector;
 use self::directives::{Directives, completing};
 use self::editor::LineEditor;
 use self::keyboard::Keyboard;
-use self::paste::without_prompt;
+use self::paste::{PastedCommands, without_prompt};
 use self::state_label::StateLabel;
 use self::typed_line::Echo;
 use super::fold::{fit, rows, truncate};
@@ -71,6 +71,7 @@ pub struct Terminal {
     state: String,
     label: StateLabel,
     directives: Directives,
+    pasted_commands: PastedCommands,
     /// Set once a hint has named the servers that the current command is waiting for.
     has_reported_wait: bool,
     ended: bool,
@@ -124,6 +125,7 @@ impl Terminal {
             label: StateLabel::default(),
             has_reported_wait: false,
             directives: Directives::default(),
+            pasted_commands: PastedCommands::default(),
             ended: false,
         };
         terminal.set_mode(mode);
@@ -202,6 +204,8 @@ impl Terminal {
 
 impl Console for Terminal {
     fn line(&mut self, prompt: &str) -> Input<String> {
+        prompt.clone_into(&mut self.pasted_commands.prompt);
+        self.keyboard.resume_paste();
         let input = match self.prompting(|terminal| terminal.read_command(prompt)) {
             // A pasted prompt is still there if it was echoed already, or inserted before other text.
             Input::Given(mut line) if self.has_screen() => {
@@ -211,7 +215,7 @@ impl Console for Terminal {
             other => other,
         };
         if let (Input::Given(line), Some(editor)) = (&input, &mut self.editor) {
-            if self.mode == TerminalMode::Full {
+            if self.reader == Audience::Person {
                 editor.open_history();
             }
             editor.add_to_history(line);
@@ -226,19 +230,19 @@ impl Console for Terminal {
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        if !self.paste_confirms(prompt, is_answer) {
-            self.stop_paste();
-        }
-        let input = self.read_past_directives(prompt);
-        // A paste that began at this prompt has failed, and its next line must not answer the repeated prompt.
-        if matches!(&input, Input::Given(line) if !is_answer(line)) {
-            self.stop_paste();
-        }
-        Some(input)
+        Some(self.read_choice(prompt, is_answer))
     }
 
     fn show_state(&mut self, state: String) {
         self.state = state;
+    }
+
+    fn expect_pastes(&mut self, is_command: fn(&str) -> bool) {
+        self.pasted_commands.is_command = Some(is_command);
+        // A program that types into a shell has to put up with this sequence already, because bash sends it too.
+        if self.can_edit() && is_job_of_a_shell() {
+            self.tty.enable_brackets();
+        }
     }
 
     fn drop_paste(&mut self) {
@@ -267,7 +271,7 @@ impl Console for Terminal {
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        self.stop_paste();
+        self.hold_paste();
         match self.prompting(|terminal| terminal.read_answer(prompt, Echo::Nothing)) {
             Input::Given(secret) => Input::Given(Secret::new(secret)),
             Input::Interrupted => Input::Interrupted,

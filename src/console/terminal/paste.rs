@@ -1,26 +1,52 @@
 //! The rules for pasted lines, which apply only with line editing.
 //!
 //! Whoever pastes several lines expects each to find the state that the earlier ones were meant to leave. So the rest of
-//! a paste is dropped after a failure, and at any prompt whose answer cannot have been known in advance.
+//! a paste is dropped after a failure, and at any prompt whose answer cannot have been known in advance. But a password
+//! or a confirmation is no surprise: the commands that follow wait until the person has answered.
 
 use rustyline::{
     Cmd, ConditionalEventHandler, Event, EventContext, EventHandler, KeyEvent, Movement, RepeatCount,
 };
+use zeroize::Zeroizing;
 
-use super::Terminal;
-use crate::console::Console;
+use super::{Audience, Terminal};
 use crate::console::tty_modes::TtyPhase;
+use crate::console::{Console, Input, PROMPTED};
 
 /// The text by which a confirmation is told from other prompts.
 const CONFIRMATION: &str = "(y/n)";
 
+/// Tells a pasted command from a line that could be a password.
+#[derive(Default)]
+pub(super) struct PastedCommands {
+    /// `None` outside an interactive session, where no command follows.
+    pub(super) is_command: Option<fn(&str) -> bool>,
+    /// The last command prompt, with which a pasted line may start.
+    pub(super) prompt: String,
+}
+
+impl PastedCommands {
+    fn contains(&self, line: &str) -> bool {
+        let Some(is_command) = self.is_command else { return false };
+        let line = without_prompt(line, &self.prompt);
+        // A person may leave out the password, and is then prompted for it.
+        is_command(line) || is_command(&format!("{line} {PROMPTED}"))
+    }
+}
+
 impl Terminal {
-    /// Discards the rest of a paste, and says how many lines it had. Their text is not shown, because it may be a
-    /// password.
+    /// Takes a marked paste for a person's, because only a real terminal marks one.
+    pub(super) fn notice_marked_paste(&mut self) {
+        if self.can_edit() && self.tty.has_marked_a_paste() {
+            self.reader = Audience::Person;
+        }
+    }
+
+    /// Discards the rest of a paste, also if it waits, and says how many lines it had. Their text is not shown, because
+    /// it may be a password.
     pub(super) fn stop_paste(&mut self) {
-        let has_text = |line: &&str| line.contains(|it: char| !it.is_whitespace() && !it.is_control());
-        let count = self.pasted_lines(|lines| lines.filter(has_text).count());
-        let Some(count) = count else { return };
+        self.keyboard.resume_paste();
+        let Some(count) = self.rest_of_paste().map(|rest| lines_with_text(rest).count()) else { return };
         self.keyboard.discard_paste();
         match count {
             0 => {}
@@ -29,22 +55,69 @@ impl Terminal {
         }
     }
 
-    /// Returns whether the prompt is a confirmation, and the next pasted line answers it.
-    pub(super) fn paste_confirms(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> bool {
-        let answers = |line: &str| is_answer(without_prompt(line, prompt));
-        prompt.contains(CONFIRMATION)
-            && self.pasted_lines(|lines| lines.next().is_some_and(answers)) == Some(true)
+    /// Keeps the rest of a paste from the prompt that follows. It waits for the end of the command if it goes on with
+    /// another command, and is dropped otherwise.
+    pub(super) fn hold_paste(&mut self) {
+        let Some(next) = self.next_pasted_line() else { return };
+        if !self.pasted_commands.contains(&next) || self.keyboard.rest_of_paste().contains(CTRL_C) {
+            return self.stop_paste();
+        }
+        self.keyboard.hold_paste();
+        let count = lines_with_text(self.keyboard.waiting()).count();
+        let lines = if count == 1 { "line" } else { "lines" };
+        self.print(&format!("The paste waits here: {count} {lines} will run if this command succeeds.\n"));
     }
 
-    /// Passes the remaining lines of a paste to `inspect`, once all have arrived. Returns `None` outside a paste.
-    fn pasted_lines<T>(&mut self, inspect: impl FnOnce(&mut dyn Iterator<Item = &str>) -> T) -> Option<T> {
+    /// Reads the answer to a prompt with fixed answers. Only a confirmation takes it from a paste, or lets one wait.
+    pub(super) fn read_choice(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
+        let answers = |rest: &str| {
+            rest.split(LINE_ENDS).next().is_some_and(|line| is_answer(without_prompt(line, prompt)))
+        };
+        if !prompt.contains(CONFIRMATION) {
+            self.stop_paste();
+        } else if !self.rest_of_paste().is_some_and(answers) {
+            self.hold_paste();
+        }
+        let input = self.read_past_directives(prompt);
+        let Input::Given(line) = &input else { return input };
+        let stops = if is_answer(line) {
+            // A declined command has not failed, but the lines that wait were pasted on the assumption that it runs.
+            line.trim_start().starts_with(['n', 'N']) && !self.keyboard.waiting().is_empty()
+        } else {
+            // A paste that began at this prompt has failed, and its next line must not answer the repeated prompt.
+            self.next_pasted_line().is_some()
+        };
+        if stops {
+            self.stop_paste();
+        }
+        input
+    }
+
+    /// Returns the next line of a paste that is not blank. A paste that has none left is discarded.
+    fn next_pasted_line(&mut self) -> Option<Zeroizing<String>> {
+        let next = lines_with_text(self.rest_of_paste()?).next().map(|line| Zeroizing::new(line.to_owned()));
+        if next.is_none() {
+            self.keyboard.discard_paste();
+        }
+        next
+    }
+
+    /// Returns the rest of a paste, once all of it has arrived, or `None` outside a paste.
+    fn rest_of_paste(&mut self) -> Option<&str> {
         if !self.keyboard.is_pasting() {
             return None;
         }
         // In these modes, Ctrl-C is a key, and ends the wait.
         self.tty.enter(TtyPhase::Prompting);
-        Some(inspect(&mut self.keyboard.rest_of_paste().split(['\r', '\n'])))
+        Some(self.keyboard.rest_of_paste())
     }
+}
+
+const CTRL_C: char = '\x03';
+const LINE_ENDS: [char; 2] = ['\r', '\n'];
+
+fn lines_with_text(text: &str) -> impl Iterator<Item = &str> {
+    text.split(LINE_ENDS).filter(|line| line.contains(|it: char| !it.is_whitespace() && !it.is_control()))
 }
 
 /// Takes a pasted prompt out of the editor's line as soon as its last character arrives, so that it is not shown twice.

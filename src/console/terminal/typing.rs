@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use unicode_width::UnicodeWidthStr;
 
+use super::Terminal;
 use super::keyboard::Keystroke;
 use super::typed_line::{Echo, TypedLine};
-use super::{Audience, Terminal};
 use crate::console::Input;
 
 /// The reason why plain typing ended.
@@ -61,10 +61,7 @@ impl Terminal {
                 return TypingEnd::Pause;
             }
             let key = self.keyboard.next();
-            // Only a real terminal marks a paste.
-            if self.can_edit() && self.tty.has_marked_a_paste() {
-                self.reader = Audience::Person;
-            }
+            self.notice_marked_paste();
             match key {
                 Keystroke::Text(character) => {
                     self.detector.key_pressed();

@@ -163,10 +163,7 @@ pub(super) fn parse() -> Arguments {
                 console::report(&hint);
             }
             if env::args_os().len() == 1 {
-                console::report(&format!(
-                    "\nTo try it on two built-in HSMs:\n  {} --dev 2 --terminal full",
-                    super::PROGRAM
-                ));
+                console::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
             }
             process::exit(error.exit_code())
         }
