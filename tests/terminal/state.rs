@@ -1,6 +1,7 @@
 //! With line editing, the login and the servers that are down stand beside the prompt until the line ends.
 
 use testutils::process::PROMPT;
+use testutils::terminal::without_status;
 
 use crate::LEFT;
 use crate::tools::{CLI, CONSOLE, KEYS, TOOLS};
@@ -12,7 +13,7 @@ fn every_tool_shows_the_login_and_an_outage() {
         (KEYS, "alice(CU)", "node 1 down"),
         (CLI, "alice(crypto-user)", "server 1 down"),
     ] {
-        let mut session = tool.start("full");
+        let mut session = tool.start_as_job("full");
         session.wait_for_state(tool.prompt.trim_end(), "");
         for (lines, state) in [
             (&[tool.login][..], user),
@@ -31,7 +32,7 @@ fn every_tool_shows_the_login_and_an_outage() {
 #[test]
 fn nothing_follows_the_prompt() {
     for tool in TOOLS {
-        let mut session = tool.start("full");
+        let mut session = tool.start_as_job("full");
         let before = tool.enter(&mut session, tool.login);
         assert!(before.contains("[admin(CO)]") || before.contains("[alice("), "{before:?}");
         session.wait_until(|output| output.ends_with(&format!("\r\n{}", tool.prompt)));
@@ -51,7 +52,7 @@ fn a_login_on_some_servers_names_them() {
 
 #[test]
 fn the_state_yields_to_the_line_and_never_stays_behind() {
-    let mut session = CONSOLE.start("full");
+    let mut session = CONSOLE.start_as_job("full");
     CONSOLE.enter(&mut session, CONSOLE.login);
     let long = "#".repeat(60);
     let row = |line: &str| format!("{PROMPT}{line}");
@@ -90,5 +91,31 @@ fn a_program_sees_no_state() {
         session.send("\x04");
         session.wait_for_end();
         assert!(!session.everything().contains('\x1b'), "{:?}", session.everything());
+    }
+}
+
+/// A script for `--terminal full` may expect the prompt right after the output, however slowly it types.
+#[test]
+fn outside_a_shell_the_state_needs_an_editing_key_or_a_marked_paste() {
+    for tool in TOOLS {
+        // After a pause, the line editor has the line already.
+        for (typed, keys) in
+            [("", "x\x7f"), ("", "\x1b[200~#\x1b[201~"), ("#", LEFT), ("#", "\x1b[200~#\x1b[201~")]
+        {
+            let mut session = tool.start("full");
+            tool.enter(&mut session, tool.login);
+            session.send("# slowly");
+            session.wait_for("\x1b[K");
+            tool.enter(&mut session, "");
+            let listed = without_status(&tool.enter(&mut session, tool.list));
+            assert!(!listed.contains('\x1b'), "{listed:?}");
+            assert!(!["[admin(", "[alice("].iter().any(|state| session.everything().contains(state)));
+            session.send(typed);
+            if !typed.is_empty() {
+                session.wait_for("\x1b[K");
+            }
+            let before = tool.enter(&mut session, keys);
+            assert!(before.contains("[admin(CO)]") || before.contains("[alice("), "{keys:?}: {before:?}");
+        }
     }
 }

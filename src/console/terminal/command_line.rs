@@ -51,6 +51,7 @@ impl Terminal {
 
     /// Writes a command prompt, and the state beside it unless the line is already complete.
     fn write_prompt(&mut self, prompt: &str) {
+        self.notice_marked_paste();
         let columns = self.tty.screen().columns;
         self.label.set(&mem::take(&mut self.state), prompt.width(), columns);
         let has_label = self.has_screen() && !self.keyboard.has_complete_line();
@@ -78,6 +79,7 @@ impl Terminal {
         let mut keys = self.keyboard.take();
         if let Some(key) = key {
             keys.push_front(key);
+            self.label.reveal();
         }
         let (input, unread) = editor.edit(prompt, line, keys, &self.tty, &self.label).ok()?;
         self.keyboard.put_back(unread);

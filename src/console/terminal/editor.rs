@@ -10,11 +10,11 @@ use rustix::stdio::dup2_stdin;
 use rustyline::config::Configurer;
 use rustyline::error::ReadlineError;
 use rustyline::history::{History, MemHistory};
-use rustyline::{Cmd, ColorMode, CompletionType, Config, Editor, EventHandler, KeyEvent};
+use rustyline::{Cmd, ColorMode, CompletionType, Config, Editor, Event, EventHandler, KeyEvent};
 use signal_hook::consts::SIGINT;
 use unicode_width::UnicodeWidthChar;
 
-use super::helper::{EditorHelper, LabelEraser, YankGuard};
+use super::helper::{EditorHelper, LabelEraser, LabelRevealer, YankGuard};
 use super::history::{HistoryFile, MAX_ENTRIES};
 use super::paste::PromptEraser;
 use super::secrets::Secrets;
@@ -119,6 +119,8 @@ impl LineEditor {
         self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty, label))?;
         let eraser = LabelEraser(label.clone(), Arc::clone(tty));
         self.rustyline.bind_sequence(KeyEvent::from('\t'), EventHandler::Conditional(Box::new(eraser)));
+        let revealer = LabelRevealer(label.clone());
+        self.rustyline.bind_sequence(Event::Any, EventHandler::Conditional(Box::new(revealer)));
         if let Some((key, eraser)) = PromptEraser::binding(prompt) {
             self.rustyline.bind_sequence(key, eraser);
         }

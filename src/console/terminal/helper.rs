@@ -13,7 +13,8 @@ use rustyline::highlight::{CmdKind, Highlighter};
 use rustyline::hint::{Hint, Hinter};
 use rustyline::validate::Validator;
 use rustyline::{
-    Cmd, ConditionalEventHandler, Context, Event, EventContext, EventHandler, Helper, RepeatCount,
+    Cmd, ConditionalEventHandler, Context, Event, EventContext, EventHandler, Helper, KeyCode, KeyEvent,
+    Modifiers, RepeatCount,
 };
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
@@ -250,7 +251,22 @@ pub(super) struct LabelEraser(pub(super) StateLabel, pub(super) Arc<Tty>);
 
 impl ConditionalEventHandler for LabelEraser {
     fn handle(&self, _: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
+        self.0.reveal();
         self.1.write(&self.0.erase());
+        None
+    }
+}
+
+/// Reveals the state at an editing key. A pause in typing opens the editor too, and a program may pause.
+pub(super) struct LabelRevealer(pub(super) StateLabel);
+
+impl ConditionalEventHandler for LabelRevealer {
+    fn handle(&self, event: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
+        match event.get(0)? {
+            KeyEvent(KeyCode::Char(_) | KeyCode::Enter, Modifiers::NONE)
+            | KeyEvent(KeyCode::Char('C' | 'D' | 'J'), Modifiers::CTRL) => {}
+            _ => self.0.reveal(),
+        }
         None
     }
 }

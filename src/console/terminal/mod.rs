@@ -122,7 +122,7 @@ impl Terminal {
             detector: HumanDetector::new(),
             status: String::new(),
             state: String::new(),
-            label: StateLabel::default(),
+            label: StateLabel::new(),
             has_reported_wait: false,
             directives: Directives::default(),
             pasted_commands: PastedCommands::default(),

@@ -39,6 +39,7 @@ impl Terminal {
     pub(super) fn notice_marked_paste(&mut self) {
         if self.can_edit() && self.tty.has_marked_a_paste() {
             self.reader = Audience::Person;
+            self.label.reveal();
         }
     }
 

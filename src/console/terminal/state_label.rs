@@ -7,11 +7,12 @@ use std::{env, mem};
 
 use unicode_width::UnicodeWidthStr;
 
+use super::is_job_of_a_shell;
 use crate::console::fold::truncate;
 use crate::sanitize::shown;
 
 /// The label of the current prompt. Clones share it, because plain typing and the line editor both draw the row.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(super) struct StateLabel(Arc<Mutex<Label>>);
 
 #[derive(Default)]
@@ -19,6 +20,8 @@ struct Label {
     text: String,
     /// The column at which the label is on the screen, if it is.
     column: Option<usize>,
+    /// Set while the reader may be a program that expects the prompt right after the output, even in mode `full`.
+    is_withheld: bool,
 }
 
 /// The number of blank columns between the line and the label.
@@ -28,18 +31,31 @@ const GAP: usize = 2;
 const MIN_WIDTH: usize = 10;
 
 impl StateLabel {
+    /// Creates an empty label. Outside a job of a shell, it is not drawn before [`reveal`](Self::reveal).
+    pub(super) fn new() -> Self {
+        Self(Arc::new(Mutex::new(Label { is_withheld: !is_job_of_a_shell(), ..Label::default() })))
+    }
+
+    /// Lets the label be drawn from now on, because an editing key or a marked paste has shown a person.
+    pub(super) fn reveal(&self) {
+        self.lock().is_withheld = false;
+    }
+
     /// Sets the state for a prompt that ends at this column. An empty state is not shown.
     pub(super) fn set(&self, state: &str, prompt_end: usize, columns: usize) {
         // The brackets take two columns, and the last one stays free.
         let available = columns.saturating_sub(prompt_end.saturating_add(GAP + 3));
         let is_shown = !state.is_empty() && available >= MIN_WIDTH.min(state.width());
         let text = if is_shown { format!("[{}]", truncate(&shown(state), available)) } else { String::new() };
-        *self.lock() = Label { text, column: None };
+        let mut label = self.lock();
+        label.text = text;
+        label.column = None;
     }
 
     /// Returns the last column that text may reach, if the label fits after a line that ends at `end`.
     pub(super) fn margin(&self, end: usize, columns: usize) -> Option<usize> {
-        let width = self.lock().text.width();
+        let label = self.lock();
+        let width = if label.is_withheld { 0 } else { label.text.width() };
         // A character in the last column would leave the cursor waiting to wrap.
         let margin = columns.checked_sub(width.saturating_add(GAP + 1))?;
         (width > 0 && end <= margin).then_some(margin)
