@@ -8,7 +8,7 @@ use super::advice::show_advice;
 pub(super) use super::change_wording::{AlreadyDone, Change};
 use super::members::warn_of_new_members;
 use super::read::success;
-use super::repair::{approvals, repair};
+use super::repair::{approvals, hint_at_outage, repair};
 use super::session::NOTHING_CHANGED;
 use super::steps::{login_line, suitable_user};
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
@@ -177,6 +177,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         } else if !unknown.is_empty() || !(done.is_empty() || missing.is_empty()) {
             let text = self.summary::<O>(done, &missing, unknown);
             self.session.console.print(&text);
+            for number in missing.iter().chain(unknown) {
+                hint_at_outage(self.session, *number);
+            }
         } else if self.prompt_state.has_failed && done.is_empty() {
             return Err(Stop::Unchanged);
         }

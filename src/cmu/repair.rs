@@ -1,7 +1,8 @@
 //! Builds the instructions that repair a server which has missed a change.
 
-use super::Session;
 use super::steps::{Steps, login_line, suitable_user};
+use super::{Row, Session};
+use client::cluster::ServerError;
 use protocol::quorum::Service;
 
 /// Returns the lines, ready to paste, that make a change on the server `lacking`. `command` runs in the server mode of
@@ -14,6 +15,18 @@ pub(super) fn repair(session: &Session<'_>, lacking: usize, entered: usize, comm
     }
     let lines = steps.in_mode(Some(entered), command).lines();
     format!("To repair server {lacking}, enter these lines, one at a time:\n{}\n", lines.join("\n"))
+}
+
+/// Says that the lines of a repair have to wait, if the server did not respond to the command.
+pub(super) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
+    let Some(Row::Failed(failure)) = session.tally.row(number) else { return };
+    let outage = match failure {
+        ServerError::NotReached(_) => format!("Server {number} is down, so"),
+        // Perhaps only the response was lost.
+        ServerError::NoAnswer(_) | ServerError::Interrupted => format!("If server {number} is down,"),
+        ServerError::Refused(_) | ServerError::Limited => return,
+    };
+    session.console.hint(&format!("{outage} its lines are for when it is back."));
 }
 
 /// Returns a reminder that the repair may need approvals. Only the HSM knows whether it does, except that activation

@@ -5,7 +5,7 @@
 
 use super::caution::confirmed;
 use super::failure::{default_context, failure_lines};
-use super::repair::repair;
+use super::repair::{hint_at_outage, repair};
 use super::session::no_such_server;
 use super::user_ref::UserRef;
 use super::{Session, Stop};
@@ -157,6 +157,7 @@ impl CopyRoute {
             if let (CopyPhase::Insert, ServerError::NoAnswer(_)) = (phase, &failure) {
                 let text = self.unknown_outcome(session, command);
                 session.console.print(&text);
+                hint_at_outage(session, self.destination);
             }
             Stop::Servers
         })

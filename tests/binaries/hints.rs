@@ -105,3 +105,21 @@ fn a_shell_reads_the_paths_in_suggested_commands_as_they_are() {
     let stderr = run(&mut console(&[utf8(&config)]), "").stderr;
     assert!(stderr.contains(&format!(" --cmu-config \"{}\"`", config.display())), "{stderr}");
 }
+
+#[test]
+fn the_repair_of_a_server_that_is_down_is_for_when_it_is_back() {
+    for (fault, hint) in [
+        ("is down", Some("Server 1 is down, so its lines are for when it is back.")),
+        ("dies after 1", Some("If server 1 is down, its lines are for when it is back.")),
+        ("lacks CU alice", None),
+    ] {
+        let script = format!(
+            "#! setup createUser CU alice crypto123\nloginHSM CO admin password1\n\
+             #! server 1 {fault}\nchangePswd CU alice crypto456\ny\nI\n"
+        );
+        let output = run(&mut console(&["--dev", "2"]), &script);
+        assert!(output.stdout.contains("To repair server 1"), "{}", output.stdout);
+        assert!(!output.stdout.contains("when it is back"), "{}", output.stdout);
+        assert_eq!(output.stderr.lines().find(|line| line.contains("when it is back")), hint);
+    }
+}
