@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use testutils::cluster::{Cluster, edit_servers};
-use testutils::process::{PROMPT, Process, configure, hsmd, kmu, run, utf8};
+use testutils::process::{PROMPT, Process, configure, console, hsmd, kmu, run, utf8};
 
 #[test]
 fn unlisted_hsms_are_reported_on_standard_error_with_the_remedy() {
@@ -64,6 +64,32 @@ fn configure_is_not_suggested_for_a_file_with_two_clusters() {
     };
     let clusters = "The servers form 2 clusters: server 0; server 1\n".to_owned();
     assert_eq!(cluster.play("quit\n").with_code(0).stderr, clusters + &warning(&cluster) + &warning(&clone));
+}
+
+#[test]
+fn the_advice_for_a_lost_hsm_leads_to_a_console_that_starts() {
+    let cluster = Cluster::new(2);
+    let _daemon = cluster.run_hsm(0);
+    // `remove-member` rewrites only the file in the cluster's directory.
+    let config = cluster.path("copy.cfg");
+    fs::copy(cluster.config(), &config).unwrap();
+    let start = || run(&mut console(&[utf8(&config)]), "quit\n");
+    let advice = start().with_code(3).stderr;
+    let commands: Vec<_> = advice.split('`').skip(1).step_by(2).collect();
+    let [removal, update] = commands[..] else { panic!("{advice}") };
+    let arguments = |command: &'_ str| command.split(' ').skip(1).map(str::to_owned).collect::<Vec<_>>();
+    run(hsmd(&[]).args(arguments(removal)).args(["--dir", utf8(&cluster.path("")), "hsm1"]), "").with_code(0);
+    run(configure(&[]).args(arguments(update)), "").with_code(0);
+    assert_eq!(start().with_code(0).stderr, "");
+}
+
+#[test]
+fn two_entries_with_one_name_are_to_be_renamed() {
+    let cluster = Cluster::new(2);
+    let _daemon = cluster.run();
+    cluster.configure("name", "twin");
+    let warning = cluster.play("quit\n").with_code(0).stderr;
+    assert!(warning.ends_with(" have the same name, twin; give each its own name\n"), "{warning}");
 }
 
 #[test]

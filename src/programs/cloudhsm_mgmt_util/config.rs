@@ -73,7 +73,7 @@ impl ConfigFiles {
             let is_named = [first, server].iter().any(|server| server.name() != server.dial().hostname);
             (first.number() < server.number() && is_named).then(|| {
                 format!(
-                    "servers {} and {} of {} have the same name, {}; check their hostnames",
+                    "servers {} and {} of {} have the same name, {}; give each its own name",
                     first.number(),
                     server.number(),
                     paths.join(" and "),

@@ -44,7 +44,9 @@ fn advice(reached: Option<&Server>, missing: usize, config: Option<&Path>) -> Op
     let Some(path) = config else { return Some(skip_advice) };
     let dial = reached.dial();
     let command = update_command(path, &dial.hostname, Some(dial.port));
+    // `configure` writes every member of the cluster, also one that is lost.
     Some(format!(
-        "{skip_advice}; if {are} gone permanently, `{command}` replaces the file's servers with the HSMs of that one cluster"
+        "{skip_advice}; if {are} gone for good, first remove {them} from the cluster (`hsmd cluster remove-member`); then \
+         `{command}` replaces the file's servers with the HSMs of that one cluster"
     ))
 }
