@@ -1,5 +1,6 @@
 //! Errors on standard error name the next step.
 
+use std::fs;
 use std::process::Command;
 
 use testutils::cluster::{Cluster, unused_net};
@@ -101,7 +102,7 @@ fn a_shell_reads_the_paths_in_suggested_commands_as_they_are() {
     }
     let cluster = Cluster::new(1);
     let config = cluster.path("bob's; copy.cfg");
-    std::fs::copy(cluster.config(), &config).unwrap();
+    fs::copy(cluster.config(), &config).unwrap();
     let stderr = run(&mut console(&[utf8(&config)]), "").stderr;
     assert!(stderr.contains(&format!(" --cmu-config \"{}\"`", config.display())), "{stderr}");
 }
@@ -122,4 +123,23 @@ fn the_repair_of_a_server_that_is_down_is_for_when_it_is_back() {
         assert!(!output.stdout.contains("when it is back"), "{}", output.stdout);
         assert_eq!(output.stderr.lines().find(|line| line.contains("when it is back")), hint);
     }
+}
+
+#[test]
+fn a_session_with_a_replaced_hint_passes_where_its_successor_is_given() {
+    let saved = fs::read_to_string("tests/earlier/b0d915c3-hints.transcript").unwrap();
+    let home = tempfile::tempdir().unwrap();
+    let check = |text: &str| {
+        let path = home.path().join("copied.transcript");
+        fs::write(&path, text).unwrap();
+        run(&mut console(&["check", utf8(&path)]), "")
+    };
+    check(&saved).with_code(0);
+    let (before, end) = saved.rsplit_once("aws-cloudhsm>compareHSM 1").unwrap();
+    let hint = &before[before.find("There is more on").unwrap()..];
+    check(&saved.replace(hint, &hint.repeat(2))).with_code(1);
+    check(&saved.replace("a removal", "a copy")).with_code(1);
+    // No server has more than server 1.
+    let moved = end.replace("aws-cloudhsm>quit", &format!("{hint}aws-cloudhsm>quit"));
+    check(&saved.replace(hint, "").replace(end, &moved)).with_code(1);
 }

@@ -1,13 +1,13 @@
 //! Advice after `compareHSM`. No step changes the source, whose state is the one to survive.
 //!
-//! Removals are only ever advice: jobs run the plan unattended. They are offered only for other clusters, because the HSMs of
-//! one cluster replicate deleted keys and revoked shares, which could reach the source.
+//! Removals are only ever advice: jobs run the plan unattended. Those in the source's own cluster need more care, because
+//! its HSMs replicate deleted keys and revoked shares; see [`own_cluster`](super::own_cluster).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cmu::Session;
 use crate::cmu::compare::others::OtherDifference;
-use crate::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, SkipReason, servers};
+use crate::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, servers};
 use crate::cmu::steps::{Steps, on_each};
 use crate::plural::counted;
 use protocol::key::KeyHandle;
@@ -17,7 +17,7 @@ pub(in crate::cmu) const NO_SOURCE: &str =
     "You must choose the source, the server whose users and keys are right: compareHSM <source-server>";
 
 /// The advice for users who cannot be deleted yet.
-const KEYS_FIRST: &str = "Keys must go before their owner. List them first, with listKeys, since others may use them. If \
+pub(super) const KEYS_FIRST: &str = "Keys must go before their owner. List them first, with listKeys, since others may use them. If \
     the owner has left, a CO can take over the account on those servers with changePswd.";
 
 /// The number of users and keys whose removal is spelled out on a screen.
@@ -32,23 +32,27 @@ pub(in crate::cmu) struct Comparison<'a> {
     pub(in crate::cmu) labels: &'a Labels,
     /// Whether the advice has to fit a screen.
     pub(in crate::cmu) is_brief: bool,
-    /// Whether the commands that copy are on the screen already.
-    pub(in crate::cmu) is_plan_shown: bool,
+    /// Whether the plan on the screen is `syncHSM all` already.
+    pub(in crate::cmu) is_plan_condensed: bool,
 }
 
-/// The users and keys of another cluster that no server of the source's cluster has. A different key under one of the
+/// The users and keys that some servers have, and the source or its whole cluster lacks. A different key under one of the
 /// source's handles is left out: with the wrong configuration file, its removal would delete the source's key.
 #[derive(Default)]
-struct Surplus<'a> {
+pub(super) struct Surplus<'a> {
     /// The servers that have each user.
-    users: BTreeMap<&'a Name, Vec<usize>>,
+    pub(super) users: BTreeMap<&'a Name, Vec<usize>>,
     /// The keys of each owner.
-    keys: BTreeMap<&'a Name, BTreeSet<KeyHandle>>,
+    pub(super) keys: BTreeMap<&'a Name, BTreeSet<KeyHandle>>,
 }
 
 impl Surplus<'_> {
-    fn has_user_with_keys(&self) -> bool {
+    pub(super) fn has_user_with_keys(&self) -> bool {
         self.keys.keys().any(|owner| self.users.contains_key(owner))
+    }
+
+    fn key_count(&self) -> usize {
+        self.keys.values().map(BTreeSet::len).sum()
     }
 }
 
@@ -59,7 +63,7 @@ impl Comparison<'_> {
         let source = self.source;
         let mut hints = Vec::new();
         let can_copy = self.inventories.missing.is_empty() && !self.plans.iter().all(CopyPlan::is_empty);
-        if can_copy && !self.is_plan_shown {
+        if can_copy && !self.is_plan_condensed {
             let steps = Steps::new(session).in_mode(Some(source), "syncHSM all").text();
             hints.push(format!("To make the others match server {source}: {steps}"));
         }
@@ -67,7 +71,7 @@ impl Comparison<'_> {
         let (own, foreign): (Vec<_>, Vec<_>) =
             session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
         let own = own.concat();
-        hints.extend(self.within_cluster(&own));
+        hints.extend(self.within_cluster(session, &own));
         let surpluses: Vec<_> = foreign.iter().map(|cluster| self.surplus(&own, cluster)).collect();
         let mut removals = Vec::new();
         for (cluster, surplus) in foreign.iter().zip(&surpluses) {
@@ -79,7 +83,7 @@ impl Comparison<'_> {
                 "What only another cluster has was deleted on server {source}, or never was there. Keep what is still needed."
             ));
         }
-        if surpluses.iter().any(Surplus::has_user_with_keys) {
+        if surpluses.iter().any(Surplus::has_user_with_keys) && !hints.iter().any(|hint| hint == KEYS_FIRST) {
             hints.push(KEYS_FIRST.to_owned());
         }
         hints.extend(removals);
@@ -121,43 +125,63 @@ impl Comparison<'_> {
         to.users.keys().filter(stays_locked).collect()
     }
 
-    /// Explains why there are no commands for what other servers of the source's own cluster have.
-    fn within_cluster(&self, own: &[usize]) -> Option<String> {
-        let source = self.source;
-        let has_more = |plan: &&CopyPlan| {
-            plan.skipped.iter().any(|skipped| skipped.reason == SkipReason::OnlyOnDestination)
-        };
-        let numbers = self.plans.iter().filter(has_more).map(|plan| plan.destination);
-        let numbers: Vec<_> = numbers.filter(|number| own.contains(number)).collect();
-        (!numbers.is_empty()).then(|| {
-            format!(
-                "There is more on {}, in the same cluster as server {source}, which a removal could change.\n\
-                 If a deletion was missed there, repeat it. If server {source} has missed a creation, choose another source.",
-                servers(&numbers)
-            )
-        })
+    /// Returns whether there is room to spell out the removal of a surplus.
+    pub(super) fn fits(&self, surplus: &Surplus<'_>) -> bool {
+        !self.is_brief || surplus.users.len().saturating_add(surplus.key_count()) <= MAX_ON_SCREEN
     }
 
     fn removals(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
-        let users = surplus.users.len();
-        let keys: usize = surplus.keys.values().map(BTreeSet::len).sum();
-        let mut hints = Vec::new();
-        if self.is_brief && users.saturating_add(keys) > MAX_ON_SCREEN {
-            hints.push(format!(
+        if !self.fits(surplus) {
+            return vec![format!(
                 "For the commands that remove {} and {} from {}: compareHSM full {}",
-                counted(users, "user"),
-                counted(keys, "key"),
+                counted(surplus.users.len(), "user"),
+                counted(surplus.key_count(), "key"),
                 servers(cluster),
                 self.source
-            ));
-        } else {
-            hints.extend(self.key_removals(session, surplus, cluster));
-            hints.extend(user_removals(session, surplus));
+            )];
         }
+        let mut hints = Vec::new();
+        let mut copied = BTreeMap::new();
+        for owner in surplus.keys.keys() {
+            if let Some((hint, destinations)) = self.owner_copy(session, owner, cluster) {
+                hints.push(hint);
+                copied.insert(*owner, destinations);
+            }
+        }
+        hints.extend(self.key_removals(session, surplus, cluster));
+        hints.extend(user_removals(session, &surplus.users));
+        hints.extend(user_removals(session, &copied));
         hints
     }
 
-    fn surplus(&self, own: &[usize], cluster: &[usize]) -> Surplus<'_> {
+    /// Returns the hint that copies a key's owner to the servers of a cluster that lack the user, and those servers.
+    /// `key_mgmt_util` has to log in on all of them. An owner whom the source has is copied by the plan.
+    fn owner_copy(
+        &self,
+        session: &Session<'_>,
+        owner: &Name,
+        cluster: &[usize],
+    ) -> Option<(String, Vec<usize>)> {
+        let has_owner = |number: usize| Some(self.inventories.of(number)?.users.contains_key(owner));
+        let donor = cluster.iter().copied().find(|number| has_owner(*number) == Some(true))?;
+        let lacking: Vec<_> =
+            cluster.iter().copied().filter(|number| has_owner(*number) == Some(false)).collect();
+        if lacking.is_empty() || has_owner(self.source)? {
+            return None;
+        }
+        let copy = |steps: Steps, number| steps.in_mode(Some(donor), format!("syncUser {owner} {number}"));
+        let steps = lacking.iter().fold(Steps::new(session), copy).text();
+        Some((
+            format!(
+                "To delete keys, their owner {owner} must first be on {} too: {steps}",
+                servers(&lacking)
+            ),
+            lacking,
+        ))
+    }
+
+    /// Returns what the servers `cluster` have, and the servers `own` do not.
+    pub(super) fn surplus(&self, own: &[usize], cluster: &[usize]) -> Surplus<'_> {
         let own: Vec<&Inventory> = own.iter().filter_map(|number| self.inventories.of(*number)).collect();
         let handles: BTreeSet<_> =
             own.iter().flat_map(|inventory| inventory.keys.iter()).map(|key| key.handle).collect();
@@ -196,14 +220,13 @@ impl Comparison<'_> {
 }
 
 /// Deletes users in server mode, with one hint for those that are on the same servers.
-fn user_removals(session: &Session<'_>, surplus: &Surplus<'_>) -> Vec<String> {
+fn user_removals(session: &Session<'_>, users: &BTreeMap<&Name, Vec<usize>>) -> Vec<String> {
     let mut groups = BTreeMap::<&[usize], Vec<Name>>::new();
-    for (name, numbers) in &surplus.users {
+    for (name, numbers) in users {
         groups.entry(numbers).or_default().push(Name::clone(name));
     }
     let removal = |(numbers, names): (&[usize], Vec<Name>)| {
-        let lines: Vec<_> =
-            names.iter().map(|name| format!("deleteUser {} {}", name.user_type, name.word())).collect();
+        let lines: Vec<_> = names.iter().map(deletion).collect();
         format!(
             "To remove {} from {}: {}",
             Items::Users(names).text(),
@@ -212,4 +235,8 @@ fn user_removals(session: &Session<'_>, surplus: &Surplus<'_>) -> Vec<String> {
         )
     };
     groups.into_iter().map(removal).collect()
+}
+
+pub(super) fn deletion(name: &Name) -> String {
+    format!("deleteUser {} {}", name.user_type, name.word())
 }

@@ -12,6 +12,7 @@ mod comparison;
 mod copying;
 mod failed_command;
 mod login;
+mod own_cluster;
 mod owner;
 mod remedy;
 mod sharing;

@@ -88,12 +88,14 @@ impl Action for CompareHsm {
         if let Some(source) = source {
             let plans = plans(session, &inventories, source)?;
             session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
-            let is_plan_shown = self.file.is_none() && session.console.screen().is_some();
-            let text = match (self.file, screen) {
+            let whole = plan_text(source, &plans, "");
+            let is_plan_condensed = self.file.is_none()
+                && screen.is_some_and(|screen| rows(&whole, screen.columns) > screen.rows);
+            let text = match self.file {
                 // The file is meant to be run, so its remarks become comments.
-                (Some(file), _) => file.write(&plan_text(source, &plans, "# "))?,
-                (None, Some(screen)) => format!("\n{}", brief_plan(source, &plans, screen)),
-                (None, None) => format!("\n{}", plan_text(source, &plans, "")),
+                Some(file) => file.write(&plan_text(source, &plans, "# "))?,
+                None if is_plan_condensed => format!("\n{}", condensed_plan(source, &plans)),
+                None => format!("\n{whole}"),
             };
             session.console.list(&text);
             let comparison = Comparison {
@@ -103,7 +105,7 @@ impl Action for CompareHsm {
                 others: &certificates,
                 labels: &labels,
                 is_brief: screen.is_some(),
-                is_plan_shown,
+                is_plan_condensed,
             };
             hints.extend(comparison.advice(session));
         } else if matches!(result, Err(Stop::Different)) {
@@ -225,12 +227,8 @@ fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Res
     Ok(planned.collect())
 }
 
-/// Like [`plan_text`], but suggests `syncHSM all` if the full plan does not fit the screen.
-fn brief_plan(source: usize, plans: &[CopyPlan], screen: Screen) -> String {
-    let text = plan_text(source, plans, "");
-    if rows(&text, screen.columns) <= screen.rows {
-        return text;
-    }
+/// Like [`plan_text`], but with `syncHSM all` in place of the copies, for a screen that is too small for them.
+fn condensed_plan(source: usize, plans: &[CopyPlan]) -> String {
     let skipped = skipped_lines(plans, "", Items::brief);
     format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{skipped}")
 }

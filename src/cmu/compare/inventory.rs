@@ -59,7 +59,7 @@ impl KeyPages {
         self.0.iter().flatten()
     }
 
-    pub(super) fn get(&self, handle: KeyHandle) -> Option<&KeyFingerprint> {
+    pub(in crate::cmu) fn get(&self, handle: KeyHandle) -> Option<&KeyFingerprint> {
         self.0.iter().find_map(|page| page.get(page.binary_search_by_key(&handle, |key| key.handle).ok()?))
     }
 
@@ -120,7 +120,7 @@ impl Inventory {
     }
 
     /// Returns the users that a key is shared with, sorted by name.
-    pub(super) fn shared_with(&self, key: &KeyFingerprint) -> Vec<&Name> {
+    pub(in crate::cmu) fn shared_with(&self, key: &KeyFingerprint) -> Vec<&Name> {
         let mut shared_with: Vec<_> = key.shared_with.iter().filter_map(|id| self.name(*id)).collect();
         shared_with.sort();
         shared_with

@@ -7,8 +7,19 @@ use super::addresses::readdressed;
 use crate::transcript::compare::part::words;
 use crate::transcript::compare::whole::Change;
 
-/// Returns the expected text with blank lines in place of the hints that this run has given, each at most once. A hint
-/// may be wrapped at any word, and have its commands on lines of their own. `hsms` may have other addresses there.
+/// The beginning of a hint, and the earlier hint that it has replaced. Add an entry before you reword one.
+const REPLACED: [(&str, &str); 1] = [(
+    "Unlike server ",
+    "There is more on [..] [..] in the same cluster as server [..] which a removal could change.\n\
+     If a deletion was missed there, repeat it. If server [..] has missed a creation, choose another source.",
+)];
+
+/// Stands for one word of an earlier hint.
+const ANY_WORD: &str = "[..]";
+
+/// Returns the expected text with blank lines in place of the hints that this run has given, or of those that they have
+/// replaced, each at most once. A hint may be wrapped at any word, and have its commands on lines of their own. `hsms`
+/// may have other addresses there.
 pub(crate) fn blanked<'e>(
     expected: &'e str,
     printed: &str,
@@ -20,7 +31,9 @@ pub(crate) fn blanked<'e>(
     }
     let mut lines: Vec<&str> = expected.lines().collect();
     let mut texts: Vec<String> = lines.iter().map(|line| wording(line)).collect();
-    for sentence in hints.iter().flat_map(|hint| hint.lines()) {
+    let replaced = REPLACED.iter().filter(|(start, _)| hints.iter().any(|hint| hint.starts_with(start)));
+    let accepted = hints.iter().map(String::as_str).chain(replaced.map(|(_, earlier)| *earlier));
+    for sentence in accepted.flat_map(str::lines) {
         // A line that was printed, too, is compared as output.
         if printed.lines().any(|line| words(line) == words(sentence)) {
             continue;
@@ -51,8 +64,10 @@ fn find(lines: &[String], sentence: &str, hsms: &[String]) -> Option<(usize, usi
             if shown.len() < count {
                 continue;
             }
+            let is_same = shown.len() == count
+                && sentence.split(' ').zip(&shown).all(|(word, shown)| word == *shown || word == ANY_WORD);
             let shown = shown.join(" ");
-            if shown == sentence || readdressed(sentence, &shown, hsms).is_some_and(|it| it == shown) {
+            if is_same || readdressed(sentence, &shown, hsms).is_some_and(|it| it == shown) {
                 return Some((start, length));
             }
             break;
