@@ -53,6 +53,7 @@ mod setup_sessions;
 mod sign_directive;
 mod signatures;
 mod single_fault;
+mod stand_in;
 mod startup;
 mod storage_failures;
 mod sync_hsm;
