@@ -32,6 +32,7 @@ mod pager;
 mod paste;
 mod paste_marks;
 mod pasted_input;
+mod pasted_repairs;
 mod quorum_hints;
 mod recovery;
 mod retry;
