@@ -109,14 +109,15 @@ fn a_surplus_in_the_sources_own_cluster_is_named_with_both_ways_out() {
     assert_eq!(family.state(0), before);
 }
 
-/// Server 1 has missed a deletion and a share. If its version of the key changed too, replication would drop the share.
+/// Server 1 has missed a share, and then a deletion. If its version of the key changed too, replication would drop the share.
 #[test]
 fn a_repeated_deletion_does_not_replicate_to_the_source() {
     let mut family = Family::start();
     family.play("createUser CU carol crypto123").with_code(0);
     key_tool(&family.config_of(0), "bob", "deleteKey -k 7").with_code(0);
     key_tool(&family.config_of(1), "bob", "deleteKey -k 7").with_code(0);
-    family.play("server 0\ndeleteUser CU bob\nloginHSM CU alice crypto123\nshareKey 6 carol 1").with_code(0);
+    family.play("server 0\nloginHSM CU alice crypto123\nshareKey 6 carol 1").with_code(0);
+    family.play("server 0\ndeleteUser CU bob").with_code(0);
     let before = family.contents(0);
     let advice = family.play("compareHSM 0").stderr;
     let hint = advice.lines().find(|line| line.contains("missed a deletion")).expect(&advice);
