@@ -1,6 +1,6 @@
 //! Keeps passwords out of the echo, the history and error messages.
 
-use super::grammar;
+use super::{Quoting, grammar};
 use crate::console::{entered, is_password_flag, known_words};
 
 /// The words that name a command with a password, here or in the older tools.
@@ -101,19 +101,11 @@ pub(super) fn words(line: &str) -> Vec<Word<'_>> {
     let mut words = Vec::new();
     let mut rest = line;
     while !rest.is_empty() {
-        let mut quote = None;
-        let mut is_escaped = false;
+        let mut quoting = Quoting::default();
         let is_end = |character: char| {
-            if std::mem::take(&mut is_escaped) {
-                return false;
-            }
-            match (quote, character) {
-                (Some(open), _) if open == character => quote = None,
-                (None, '"' | '\'') => quote = Some(character),
-                (None | Some('"'), '\\') => is_escaped = true,
-                _ => {}
-            }
-            quote.is_none() && character.is_ascii_whitespace()
+            let is_bare = quoting == Quoting::default();
+            quoting = quoting.after(character);
+            is_bare && character.is_ascii_whitespace()
         };
         let (text, after) = rest.split_at(rest.find(is_end).unwrap_or(rest.len()));
         let next = after.find(|character: char| !character.is_ascii_whitespace()).unwrap_or(after.len());

@@ -86,6 +86,24 @@ impl<'a> Directive<'a> {
         matches!(self, Self::Tool(..) | Self::Clone(_) | Self::Options(_))
     }
 
+    /// Returns the directive's name in messages, if it prepares or breaks the cluster, and so is for test clusters only.
+    pub(crate) fn only_for_tests(&self) -> Option<&'static str> {
+        match self {
+            Self::Setup(_) => Some("`#! setup`"),
+            Self::Next(_) => Some("`#! next`"),
+            Self::Clone(_) => Some("`#! clone`"),
+            Self::Sign(_) => Some("`#! sign`"),
+            Self::Fault(_) => Some("a fault"),
+            // The first two describe a development cluster, and do nothing on another.
+            Self::Cluster(..)
+            | Self::SetupFile(_)
+            | Self::Options(_)
+            | Self::File(_)
+            | Self::Tool(..)
+            | Self::Help => None,
+        }
+    }
+
     /// Returns whether a line is `#! file`, the only directive that has output.
     pub(crate) fn is_file(line: &str) -> bool {
         matches!(Directive::in_line(line), Some(Directive::File(_)))

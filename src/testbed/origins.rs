@@ -113,7 +113,9 @@ impl State {
         let is_stable = inputs.peek().is_some()
             && inputs.all(|origin| self.is_stable(origin))
             && accesses.read.iter().all(|path| self.files.get(path) != Some(&false));
-        self.has_used_stream = self.has_used_stream || accesses.has_stream;
+        if accesses.has_stream {
+            self.has_used_stream = true;
+        }
         self.files.extend(accesses.written.into_iter().map(|path| (path, is_stable)));
         for handle in result.new_keys() {
             // A clone may have given the handle to another key.

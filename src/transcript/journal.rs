@@ -7,6 +7,7 @@ use std::rc::Rc;
 use protocol::Secret;
 use protocol::user::UserType;
 
+use super::banner;
 use super::failure::{UnplayedLine, UnplayedReason};
 use super::finding::{Finding, FindingKind};
 use super::line::{directive, redacted};
@@ -21,12 +22,16 @@ use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused, directive_h
 #[derive(Clone, Default)]
 pub struct Journal(Rc<RefCell<Log>>);
 
+/// A place in the pending output.
+#[derive(Clone, Copy)]
+pub(crate) struct Mark(usize);
+
 #[derive(Default)]
 pub(crate) struct Log {
     pub(super) entries: Vec<Entry>,
     pub(super) commands: Vec<Command>,
     /// The output since the last entry.
-    pub(super) printed: String,
+    printed: String,
     /// The advice since the last entry, which only a person would have seen.
     pub(super) hints: Vec<String>,
     pub(super) unplayed: Vec<UnplayedLine>,
@@ -132,6 +137,52 @@ impl Journal {
         log.session.borrow_mut().push_str(text);
     }
 
+    /// Returns the end of the pending output.
+    pub(super) fn mark(&self) -> Mark {
+        Mark(self.log().printed.len())
+    }
+
+    pub(super) fn discard_since(&self, Mark(length): Mark) {
+        self.log().printed.truncate(length);
+    }
+
+    /// Drops what a tool has printed since its last, unused prompt, and the blank lines above that.
+    pub(super) fn discard_last_prompt(&self, prompt: Mark) {
+        self.discard_since(prompt);
+        let printed = &mut self.log().printed;
+        while printed == "\n" || printed.ends_with("\n\n") {
+            printed.pop();
+        }
+    }
+
+    /// Trims the banner since the mark to the part that a transcript with this head expects.
+    pub(super) fn trim_banner(&self, Mark(start): Mark, head: &[String], has_started: bool) {
+        let mut log = self.log();
+        if banner::trim(&mut log.printed, start, head, has_started) {
+            log.checks_startup = true;
+        }
+    }
+
+    /// Keeps the pending output out of the entries that `work` records.
+    pub(super) fn defer_output(&self, work: impl FnOnce()) {
+        let printed = self.take_printed();
+        work();
+        self.log().printed.insert_str(0, &printed);
+    }
+
+    /// Returns the pending output as the stage compares it, and the pending hints.
+    pub(super) fn pending(&self, stage: &dyn Stage) -> String {
+        let log = self.log();
+        stage.printed(&log.printed) + &log.hints.join("\n")
+    }
+
+    /// Records the pending output as the stage compares it, with the text that was expected from this line on.
+    pub(super) fn close_output(&self, expected: String, number: usize, stage: &dyn Stage) {
+        let mut log = self.log();
+        log.printed = stage.printed(&log.printed);
+        log.close(expected, number);
+    }
+
     pub(super) fn log(&self) -> RefMut<'_, Log> {
         self.0.borrow_mut()
     }
@@ -183,6 +234,11 @@ impl Command {
             is_declined: false,
             unanswered: None,
         }
+    }
+
+    /// Returns the line that was typed, which is empty for a file comparison.
+    pub(super) fn line(&self) -> &str {
+        self.typed.as_ref().map_or("", |(_, line)| line.expose())
     }
 
     /// Returns whether the HSMs have rejected a login as a user who exists only on an activated cluster.
@@ -269,13 +325,6 @@ impl Log {
                 hints,
                 command: self.current,
             }));
-        }
-    }
-
-    /// Drops the blank lines that a tool prints above its last, unused prompt.
-    pub(super) fn trim_printed(&mut self) {
-        while self.printed == "\n" || self.printed.ends_with("\n\n") {
-            self.printed.pop();
         }
     }
 

@@ -128,7 +128,7 @@ pub(super) fn shell_command(line: &str) -> Option<&str> {
             // The place is a host, perhaps with a directory. Only root has `#`, and never after a blank.
             is_name
                 && place.split_whitespace().count() <= 2
-                && (mark == "$" || user == "root" && !place.ends_with(' '))
+                && (mark == "$" || (user == "root" && !place.ends_with(' ')))
         }
         None => (prompt.starts_with("sh-") || prompt.starts_with("bash-")) && !prompt.contains(' '),
     };

@@ -1,9 +1,8 @@
 //! Passwords in scripts and transcripts.
 
-use super::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, directive, is_password_prompt, is_spaced_comment, tool_of,
-};
+use super::line::{LineKind, is_password_prompt};
 use super::read::turns::sections;
+use super::step::Step;
 use crate::cli;
 use crate::command::PROMPTED;
 use crate::shell::Tool;
@@ -15,17 +14,17 @@ use crate::testbed::PinUse;
 /// Replaying such a line would send a wrong password, and five of those lock the user.
 #[must_use]
 pub fn masked_passwords(transcript: &str) -> Vec<usize> {
-    let lines: Vec<&str> = transcript.lines().collect();
-    let next = |at: usize| lines.get(at.saturating_add(1)).copied().unwrap_or_default();
-    let is_masked = |(at, line): &(usize, &&str)| match (command(line), answer(line)) {
-        (Some((prompt, typed)), _) => has_stars(tool_of(prompt), typed),
+    let steps = Step::of_lines(transcript.lines());
+    let next_prompt = |at: usize| Some(steps.get(at + 1)?.answer()?.0);
+    let is_masked = |(at, step): &(usize, &Step)| match (step.command(), step.answer()) {
+        (Some((tool, typed)), _) => has_stars(tool, typed),
         // After an accidental Enter, the prompt is repeated.
         (None, Some((prompt, typed))) if is_password_prompt(prompt) => {
-            is_masked_answer(typed) && !next(*at).starts_with(prompt)
+            is_masked_answer(typed) && next_prompt(*at) != Some(prompt)
         }
         (None, _) => false,
     };
-    numbers(lines.iter().enumerate().filter(is_masked))
+    numbers(steps.iter().enumerate().filter(is_masked))
 }
 
 /// Returns the numbers of a script's lines that contain a password or read one from the next line, counted from 1.
@@ -36,7 +35,7 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
     for section in sections(&lines) {
         let tool = section.target.0;
         let body = section.body();
-        let pin = pin_use(tool, &body.lines().collect::<Vec<_>>());
+        let pin = pin_use(tool, &Step::of_script(tool, &body));
         let lines = (section.body_offset()..).zip(body.lines());
         let lines = lines.filter(|(_, line)| !(pin == PinUse::ForLogin && cli::is_login_by_pin(line)));
         found.extend(numbers(
@@ -47,36 +46,28 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
 }
 
 /// Returns what `CLOUDHSM_PIN` is for in a session of a script or a transcript. One that types its passwords keeps doing so.
-pub(super) fn pin_use(tool: Tool, lines: &[impl AsRef<str>]) -> PinUse {
-    let lines: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
+pub(super) fn pin_use(tool: Tool, steps: &[Step]) -> PinUse {
     if tool != Tool::Cli {
         return PinUse::Ignored;
     }
-    let begins = |line: &str, name| {
-        command(line).map_or(line, |(_, typed)| typed).split_whitespace().next() == Some(name)
+    let is_named = |step: &Step, name| {
+        step.command().is_some_and(|(_, typed)| typed.split_whitespace().next() == Some(name))
     };
     let is_typed_below = |at: usize| {
-        let mut below = lines.iter().skip(at + 1).filter(|line| !line.starts_with(CONTINUATION_PROMPT));
-        below.next().is_some_and(|next| match lines.get(at).copied().and_then(command) {
-            Some(_) => answer(next).is_some(),
-            None => {
-                !next.trim().is_empty()
-                    && directive(next).is_none()
-                    && !is_spaced_comment(next)
-                    && Tool::intended(next).is_none()
-            }
-        })
+        let next = steps.iter().skip(at + 1).find(|step| step.kind != LineKind::Continuation);
+        next.is_some_and(|next| next.kind == LineKind::Input || next.answer().is_some())
     };
-    let mut logins = lines.iter().enumerate().filter(|(_, line)| begins(line, "login")).peekable();
+    let mut logins = steps.iter().enumerate().filter(|(_, step)| is_named(step, "login")).peekable();
     if logins.peek().is_some() {
-        let types_one = logins.any(|(at, line)| !line.contains("--password") && is_typed_below(at));
+        let types_one = logins.any(|(at, step)| !step.text.contains("--password") && is_typed_below(at));
         return if types_one { PinUse::Ignored } else { PinUse::ForLogin };
     }
-    let shows_no_login = lines
-        .iter()
-        .take_while(|line| !begins(line, "logout"))
-        .any(|line| line.contains("Nobody is logged in"));
-    if shows_no_login { PinUse::Ignored } else { PinUse::AtStart }
+    let mut before_logout = steps.iter().take_while(|step| !is_named(step, "logout"));
+    if before_logout.any(|step| step.text.contains("Nobody is logged in")) {
+        PinUse::Ignored
+    } else {
+        PinUse::AtStart
+    }
 }
 
 /// Returns whether the text after a password prompt is what a terminal shows there: stars or nothing.

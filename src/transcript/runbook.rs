@@ -2,16 +2,17 @@
 
 use super::compare::evaluation::StopRule;
 use super::finding::{Finding, FindingKind};
-use super::line::{LineKind, command};
+
+use super::form::Form;
 use super::markdown::{self, Page, Values};
 use super::password::{has_stars, masked_passwords};
 use super::play::player::Typist;
 use super::play::sessions;
 use super::read::layout::Layout;
 use super::read::turns;
-use super::step::{ClusterKind, Form, Source, Turn};
+use super::step::{ClusterKind, Source, Step, Turn};
 use super::{Playback, Player, Strictness};
-use crate::testbed::{Directive, Testbed};
+use crate::testbed::Testbed;
 
 /// The lines and the turns of a file.
 pub(crate) struct Runbook {
@@ -44,6 +45,19 @@ impl Runbook {
         self.layout.transcript()
     }
 
+    /// Returns whether a page states its cluster. A block may only quote the directive, unless the page has a session.
+    pub(crate) fn is_test(&self) -> bool {
+        self.page.as_ref().is_some_and(|page| {
+            page.has_cluster_comment
+                || (page.has_cluster_in_block && (self.has_sessions() || page.has_prompt))
+        })
+    }
+
+    /// Returns whether a reader might take a page for a test.
+    pub(crate) fn resembles_test(&self) -> bool {
+        self.page.as_ref().is_some_and(|page| page.has_prompt || page.quotes_test)
+    }
+
     pub(crate) fn has_sessions(&self) -> bool {
         !self.turns.is_empty()
     }
@@ -64,10 +78,8 @@ impl Runbook {
         let mut values = Values::default();
         if let Some(page) = &self.page {
             errors.extend(page.errors.iter().cloned());
-            for (number, line) in (1..).zip(&self.layout.lines) {
-                if let (LineKind::Command(tool), Some((_, typed))) = (line.step.kind, command(&line.played))
-                    && has_stars(tool, typed)
-                {
+            for (number, step) in (1..).zip(self.layout.steps()) {
+                if step.command().is_some_and(|(tool, typed)| has_stars(tool, typed)) {
                     errors.push(FindingKind::MaskedInPage.at(number));
                 }
             }
@@ -77,7 +89,7 @@ impl Runbook {
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
         if cluster == ClusterKind::Other {
-            errors.extend(first_test_step(&filled));
+            errors.extend(first_of_test_steps(filled.steps()));
         }
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
@@ -91,19 +103,17 @@ impl Runbook {
     }
 }
 
-/// Reports the first line that only a test cluster runs.
-fn first_test_step(layout: &Layout) -> Option<Finding> {
-    (1..).zip(&layout.lines).find_map(|(number, line)| {
-        // A directive may also be typed at a prompt.
-        let text = markdown::split_prompt(&line.played).map_or(line.played.as_str(), |(_, typed)| typed);
-        let what = match Directive::in_line(text) {
-            _ if line.step.source == Source::Hidden => "a hidden line",
-            Some(Directive::Setup(_)) => "`#! setup`",
-            Some(Directive::Next(_)) => "`#! next`",
-            Some(Directive::Clone(_)) => "`#! clone`",
-            Some(Directive::Sign(_)) => "`#! sign`",
-            Some(Directive::Fault(_)) => "a fault",
-            Some(_) | None => return None,
+/// Reports the first line of a script that only a test cluster runs.
+pub(crate) fn first_test_step(script: &str) -> Option<Finding> {
+    first_of_test_steps(Step::of_lines(script.lines()).iter())
+}
+
+fn first_of_test_steps<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Finding> {
+    (1..).zip(steps).find_map(|(number, step)| {
+        let what = if step.source == Source::Hidden {
+            "a hidden line"
+        } else {
+            step.directive()?.only_for_tests()?
         };
         Some(FindingKind::NeedsTestCluster(what).at(number))
     })
@@ -118,10 +128,9 @@ impl Prepared<'_> {
         stop_rule: StopRule,
     ) -> Result<Playback, Finding> {
         let Runbook { layout, turns, page } = self.runbook;
-        let text = self.filled.transcript();
-        let steps = self.filled.lines.iter().map(|line| line.step.clone()).collect();
-        let form = if page.is_some() { Form::Page } else { Form::of(&text) };
-        let mut player = Player::of_steps(&text, steps, form, Strictness::AsSaved, testbed);
+        let form = if page.is_some() { Form::Page } else { Form::of(&self.filled.transcript()) };
+        let mut player =
+            Player::of_steps(self.filled.steps().cloned().collect(), form, Strictness::AsSaved, testbed);
         player.typist = typist;
         let mut played = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {

@@ -1,14 +1,19 @@
-//! What is known of a file before it runs: the kind of each line, and the turns of its sessions.
+//! What is known of a file before it runs: what each line is, and the turns of its sessions.
 
 use protocol::Secret;
 
-use super::line::{AS_SCRIPT, CONTINUATION_PROMPT, LineKind, is_continued};
+use super::line::{
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_password_prompt, is_spaced_comment,
+    prompt_of,
+};
 use crate::shell::Tool;
-use crate::testbed::Site;
+use crate::testbed::{Directive, Site};
 
-/// What a line is, and what the player needs to know beyond its text.
+/// A line as the player sees it. Questions about input go to its methods, which never answer for a line of output.
 #[derive(Clone)]
 pub(crate) struct Step {
+    /// The line without its margin, and with its prompt. Prose is blank.
+    pub(super) text: String,
     pub(super) kind: LineKind,
     pub(super) source: Source,
     /// For a command of a page, the answer to the password prompts that the page leaves unanswered.
@@ -37,17 +42,6 @@ pub(crate) struct Turn {
     pub(super) shows_banner: bool,
 }
 
-/// The kind of text that is played.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Form {
-    /// A whole session with the prompts of AWS's tool.
-    Session,
-    /// A whole session with the fewer prompts of a script.
-    Script,
-    /// The parts of a session that a Markdown page shows.
-    Page,
-}
-
 /// Whether a cluster may be prepared and broken on purpose.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClusterKind {
@@ -57,8 +51,8 @@ pub(crate) enum ClusterKind {
 }
 
 impl Step {
-    pub(super) fn new(kind: LineKind) -> Self {
-        Self { kind, source: Source::Prompted, password: None }
+    pub(super) fn new(kind: LineKind, text: impl Into<String>) -> Self {
+        Self { text: text.into(), kind, source: Source::Prompted, password: None }
     }
 
     /// Classifies the lines of a transcript.
@@ -68,22 +62,79 @@ impl Step {
         for line in lines {
             let continues = is_due && line.starts_with(CONTINUATION_PROMPT.trim_end());
             let kind = if continues { LineKind::Continuation } else { LineKind::of(line) };
-            is_due = is_continued(kind, line) || is_due && kind.is_lead();
-            steps.push(Self::new(kind));
+            is_due = is_continued(kind, line) || (is_due && kind.is_lead());
+            steps.push(Self::new(kind, line));
         }
         steps
+    }
+
+    /// Classifies the lines of a tool's script, which has neither prompts nor output.
+    pub(super) fn of_script(tool: Tool, script: &str) -> Vec<Self> {
+        let step = |line: &str| match LineKind::of(line) {
+            kind @ (LineKind::Blank | LineKind::Directive) => Self::new(kind, line),
+            _ if is_spaced_comment(line) => Self::new(LineKind::Comment, line),
+            _ if Tool::intended(line).is_none() => Self::new(LineKind::Input, line),
+            _ => Self::new(LineKind::Command(tool), format!("{}{line}", prompt_of(tool))),
+        };
+        script.lines().map(step).collect()
+    }
+
+    /// Returns a command's prompt, and what was typed there.
+    pub(super) fn prompted(&self) -> Option<(&str, &str)> {
+        if matches!(self.kind, LineKind::Command(_)) { command(&self.text) } else { None }
+    }
+
+    /// Returns a command's tool, and what was typed in this line.
+    pub(super) fn command(&self) -> Option<(Tool, &str)> {
+        let LineKind::Command(tool) = self.kind else { return None };
+        Some((tool, self.prompted()?.1))
+    }
+
+    /// Returns a command's tool, and what was typed in this line and in those `below` that continue it.
+    pub(super) fn whole_command<'s>(
+        &self,
+        below: impl IntoIterator<Item = &'s Self>,
+    ) -> Option<(Tool, String)> {
+        let (tool, typed) = self.command()?;
+        let mut whole = typed.trim_end_matches('\\').to_owned();
+        for step in
+            below.into_iter().take_while(|step| step.kind == LineKind::Continuation || step.kind.is_lead())
+        {
+            if step.kind == LineKind::Continuation {
+                whole.push_str(step.text.trim_start_matches('>').trim_end_matches('\\'));
+            }
+        }
+        Some((tool, whole))
+    }
+
+    /// Returns the prompt of a running command, and the text after it.
+    pub(super) fn answer(&self) -> Option<(&'static str, &str)> {
+        if matches!(self.kind, LineKind::Answer | LineKind::Unanswered) { answer(&self.text) } else { None }
+    }
+
+    /// Returns a valid directive, on its own line or typed at a prompt.
+    pub(super) fn directive(&self) -> Option<Directive<'_>> {
+        match self.prompted().or(self.answer()) {
+            Some((_, typed)) => Directive::in_line(typed),
+            None if self.kind == LineKind::Directive => Directive::in_line(&self.text),
+            None => None,
+        }
+    }
+
+    /// Returns whether the line is `#! file`, whose output follows it.
+    pub(super) fn compares_file(&self) -> bool {
+        self.kind == LineKind::Directive && Directive::is_file(&self.text)
+    }
+
+    pub(super) fn leaves_password_open(&self) -> bool {
+        self.kind == LineKind::Unanswered
+            && self.answer().is_some_and(|(prompt, _)| is_password_prompt(prompt))
     }
 }
 
 impl Turn {
     /// Returns whether an open session of this tool ends before the turn.
     pub(super) fn ends(&self, tool: Tool) -> bool {
-        self.ends_sessions || self.shows_banner && self.target.0 == tool
-    }
-}
-
-impl Form {
-    pub(super) fn of(transcript: &str) -> Self {
-        if transcript.lines().any(|line| line.trim() == AS_SCRIPT) { Self::Script } else { Self::Session }
+        self.ends_sessions || (self.shows_banner && self.target.0 == tool)
     }
 }

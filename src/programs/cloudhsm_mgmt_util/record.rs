@@ -14,7 +14,7 @@ use super::text_file::TextFile;
 use crate::console;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionOptions};
-use crate::transcript::{self, Finding, FindingKind, Kind, Playback, SavedText};
+use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText};
 
 /// Run a script of commands and print its session as a transcript, which check can replay
 ///
@@ -132,6 +132,11 @@ impl Recording<'_> {
     /// Plays the script, and returns a transcript that states all that has shaped its output.
     pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
+        if hsms.kind() == ClusterKind::Other
+            && let Some(error) = transcript::first_test_step(script)
+        {
+            return Err(error);
+        }
         let mut played = hsms.run_to_save(self.script, worker, |testbed| {
             for directive in self.directives {
                 let failed =

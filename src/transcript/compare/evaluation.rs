@@ -9,12 +9,13 @@ use super::tolerance::hints;
 use super::whole::{Change, Comparison, differ, unchanged};
 use crate::outcome::ErrorKind;
 use crate::shell::program_named;
-use crate::testbed::Directive;
+
 use crate::transcript::failure::{Failure, FailureKind};
 use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::form::Form;
 use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation};
-use crate::transcript::step::{Form, Source, Step};
+use crate::transcript::step::{Source, Step};
 
 /// What ends a run early, so that later commands cannot do harm.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -48,17 +49,15 @@ pub(crate) struct Evaluation {
 }
 
 impl Evaluation {
-    pub(crate) fn new(text: &str, steps: &[Step], form: Form, strictness: Strictness) -> Self {
-        let has_output = |(line, step): &(&str, &Step)| {
-            matches!(step.kind, LineKind::Command(_))
-                || step.kind == LineKind::Directive && Directive::is_file(line)
-        };
-        let mut after_banner = text.lines().zip(steps).skip_while(|line| !has_output(line));
+    pub(crate) fn new(steps: &[Step], form: Form, strictness: Strictness) -> Self {
+        let mut after_banner =
+            steps.iter().skip_while(|step| step.command().is_none() && !step.compares_file());
+        let text: String = steps.iter().flat_map(|step| [&step.text, "\n"]).collect();
         Self {
             form,
-            comparison: Comparison::new(text, strictness),
+            comparison: Comparison::new(&text, strictness),
             hsms: Vec::new(),
-            expects_output: after_banner.any(|(_, step)| step.kind == LineKind::Output),
+            expects_output: after_banner.any(|step| step.kind == LineKind::Output),
             compared: Vec::new(),
             judged: 0,
             failures: Vec::new(),
@@ -145,9 +144,9 @@ impl Evaluation {
                 compared.push(self.comparison.changes(expected, printed, unstable));
                 continue;
             }
-            let hsms = if self.form == Form::Page { self.hsms.as_slice() } else { &[] };
+            let hsms = if self.form.shows_excerpts() { self.hsms.as_slice() } else { &[] };
             let rest = hints::blanked(expected, printed, advice, hsms);
-            let changes = if self.form != Form::Page {
+            let changes = if !self.form.shows_excerpts() {
                 self.comparison.changes(&rest, printed, unstable)
             } else if shows_nothing(expected)
                 && command.is_some()
@@ -178,12 +177,12 @@ impl Evaluation {
         let expected: String = outputs.iter().map(|output| output.expected.as_str()).collect();
         let printed: String = outputs.iter().map(|output| output.printed.as_str()).collect();
         if is_success {
-            if shows_failure(&expected) && !shows_failure(&printed) {
+            if shows_failure(&expected, command.line()) && !shows_failure(&printed, command.line()) {
                 self.findings.push(FindingKind::NowSucceeds.at(command.number));
             }
             return;
         }
-        let kind = if self.form == Form::Page && is_hidden_failure(command, outputs) {
+        let kind = if self.form.shows_excerpts() && is_hidden_failure(command, outputs) {
             if command.source == Source::Hidden
                 || command.unanswered.is_some()
                 || !differs
@@ -193,7 +192,7 @@ impl Evaluation {
             }
             FailureKind::Regression
         } else if !self.expects_output {
-            if self.form == Form::Page { FailureKind::Expected } else { FailureKind::FirstRun }
+            if self.form.shows_excerpts() { FailureKind::Expected } else { FailureKind::FirstRun }
         } else if differs && is_worse(&expected, &printed) {
             FailureKind::Regression
         } else {
@@ -209,11 +208,12 @@ impl Evaluation {
 /// Returns whether a page presents a failed command as if it had succeeded. It shows a failure by a line or an answer
 /// that says so, or by the command's last output in full.
 fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
-    let is_named = command.is_declined || outputs.iter().any(|output| shows_failure(&output.expected));
+    let is_named =
+        command.is_declined || outputs.iter().any(|output| shows_failure(&output.expected, command.line()));
     let last = outputs.iter().rfind(|output| !output.printed.trim().is_empty());
     let is_whole =
         last.is_some_and(|it| !shows_nothing(&it.expected) && !it.expected.lines().any(is_ellipsis));
-    command.source == Source::Hidden || !(is_named || is_whole && command.unanswered.is_none())
+    command.source == Source::Hidden || !(is_named || (is_whole && command.unanswered.is_none()))
 }
 
 /// Returns whether a page omits this output as a whole.
@@ -227,7 +227,7 @@ fn reason(command: &Command, printed: &str) -> String {
         return problem.to_owned();
     }
     let Some(error) = &command.result.error else {
-        let line = printed.lines().find(|line| shows_failure(line));
+        let line = printed.lines().find(|line| shows_failure(line, command.line()));
         return line.map_or("the command failed", str::trim).to_owned();
     };
     if let Some((tool, line)) = &command.typed

@@ -40,7 +40,7 @@ impl Numbered {
     pub(crate) fn insert(&mut self, name: &str, value: &str) -> bool {
         let Some((kind, _)) = kind(name) else { return true };
         let values = self.0.entry(kind).or_default();
-        values.insert(value.to_owned()) || kind == "kcv" && values.len() > MAX_DISTINCT_CHECK_VALUES
+        values.insert(value.to_owned()) || (kind == "kcv" && values.len() > MAX_DISTINCT_CHECK_VALUES)
     }
 
     pub(crate) fn remove(&mut self, name: &str, value: &str) {

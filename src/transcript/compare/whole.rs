@@ -116,11 +116,11 @@ impl Comparison {
         };
         // Try with the blank lines first, because a wildcard may match one.
         all_match(old.iter().collect(), new.iter().collect())
-            || self.strictness == Strictness::AsSaved
+            || (self.strictness == Strictness::AsSaved
                 && all_match(
                     old.iter().filter(|part| !part.is_optional() && !part.is_notice()).collect(),
                     new.iter().filter(|part| !part.is_optional()).collect(),
-                )
+                ))
     }
 
     /// Returns the shortest diff that can be found in time.

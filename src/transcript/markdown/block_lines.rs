@@ -72,8 +72,8 @@ impl Reader {
         let role = if continues_above { Role::Sequel } else { Role::Session }(block.margin.clone());
         match kind {
             LineKind::Directive => return self.read_directive(index, &text, role),
-            LineKind::Comment => return self.set(index, text, Step::new(kind), role),
-            LineKind::Blank if self.is_inside => return self.set(index, text, Step::new(kind), role),
+            LineKind::Comment => return self.set(index, Step::new(kind, text), role),
+            LineKind::Blank if self.is_inside => return self.set(index, Step::new(kind, text), role),
             LineKind::Blank => return,
             LineKind::Shell => {
                 self.page.left_out.push((index + 1, LeftOut::ShellCommand));
@@ -101,7 +101,7 @@ impl Reader {
         self.continued = is_continued(kind, &text).then_some(Continued::Prompt);
         self.lacks_output = kind != LineKind::Output;
         self.turns.include(index);
-        self.set(index, text, Step::new(kind), role);
+        self.set(index, Step::new(kind, text), role);
     }
 
     /// Returns a line as the player is to see it, and its kind. Pages are laxer with prompts than transcripts.
@@ -163,7 +163,7 @@ impl Reader {
     /// another one is within that output, so there only a banner's first line does.
     fn is_output(&mut self, text: &str, block: &Block<'_>) -> bool {
         let is_sequel = block.mode == Mode::Output && block.is_at_start;
-        let may_begin = !self.is_inside || block.is_at_start && (!is_sequel || banner::is_opening(text));
+        let may_begin = !self.is_inside || (block.is_at_start && (!is_sequel || banner::is_opening(text)));
         if let Some(tool) = banner::tool(text)
             && may_begin
             && !self.turns.is_in_banner
@@ -231,7 +231,7 @@ impl Reader {
         self.is_inside = false;
         self.lacks_output = source == Source::Script;
         self.turns.include(index);
-        self.set(index, played, Step { source, ..Step::new(kind) }, Role::Hidden);
+        self.set(index, Step { source, ..Step::new(kind, played) }, Role::Hidden);
     }
 
     fn continue_for_shell(&mut self, index: usize, line: &str) {
@@ -247,8 +247,10 @@ impl Reader {
     pub(super) fn mark_open_password_prompts(&mut self) {
         let mut below = None;
         for line in self.layout.lines.iter_mut().rev().filter(|line| line.step.kind != LineKind::Blank) {
-            let prompt = answer(&line.played).map(|(prompt, _)| prompt);
-            if line.step.kind == LineKind::Answer && is_open_password_prompt(&line.played) && prompt != below
+            let prompt = line.step.answer().map(|(prompt, _)| prompt);
+            if line.step.kind == LineKind::Answer
+                && is_open_password_prompt(&line.step.text)
+                && prompt != below
             {
                 line.step.kind = LineKind::Unanswered;
             }

@@ -128,7 +128,9 @@ impl<'t> Region<'t> {
                     .rev()
                     .map(|at| stray::without_markers(outer.line(at)))
                     .find(|it| !it.is_empty());
-                block.is_doubtful = block.is_doubtful || block.info.is_none() && above.is_some_and(is_header);
+                if block.info.is_none() && above.is_some_and(is_header) {
+                    block.is_doubtful = true;
+                }
                 elements.push(Element::Code(block));
             }
         }
@@ -269,7 +271,7 @@ impl<'t> Region<'t> {
             }
             let is_blank = line.trim_matches([' ', '\t', '>']).is_empty();
             let is_end =
-                is_code || line.contains("</pre>") || self.line(at).contains("#!") || is_blank && !is_html;
+                is_code || line.contains("</pre>") || self.line(at).contains("#!") || (is_blank && !is_html);
             if is_end && !group.is_empty() {
                 groups.push(Vec::new());
             }

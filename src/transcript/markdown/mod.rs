@@ -1,8 +1,9 @@
 //! Runbooks in Markdown, whose code blocks show sessions.
 //!
-//! A page becomes a transcript by blanking all else. `blocks` finds its structure, and `reader` makes steps of that;
-//! `stray` reports the steps that would not run. A page differs from a transcript in three ways: its sessions stay open
-//! while another tool has its turn, it may omit output (`compare::excerpt`), and its input has placeholders (`placeholders`).
+//! A page's text goes in, and its steps and turns come out; all else is blanked.
+//! `blocks` finds its structure, and `reader` makes steps of that;
+//! `stray` reports the steps that would not run. Its sessions stay open while another tool has its turn, and its
+//! input has `placeholders`. The methods of `Form` name the other rules in which it differs from a transcript.
 
 mod block_lines;
 mod blocks;
@@ -36,11 +37,13 @@ pub(crate) struct Page {
     pub(crate) warnings: Vec<Finding>,
     pub(super) variables: Vec<Variable>,
     /// Whether an HTML comment has `#! cluster`, valid or not.
-    pub(crate) has_cluster_comment: bool,
+    pub(super) has_cluster_comment: bool,
     /// Whether a block has a valid `#! cluster`.
-    pub(crate) has_cluster_in_block: bool,
+    pub(super) has_cluster_in_block: bool,
     /// Whether a line begins with a prompt and a command, whether it runs or not.
-    pub(crate) has_prompt: bool,
+    pub(super) has_prompt: bool,
+    /// Whether a block that does not run has a valid `#! cluster`, and more.
+    pub(super) quotes_test: bool,
     /// Whether a step stands outside code, at the left edge, as in a plain transcript.
     has_bare_step: bool,
     has_hidden_directive: bool,

@@ -7,12 +7,13 @@ use std::ops::Range;
 
 use protocol::Secret;
 
+use crate::cli::Quoting;
 use crate::console::is_password_flag;
 use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::compare::pattern::{ESCAPE, literal};
 use crate::transcript::finding::{Finding, FindingKind};
-use crate::transcript::line::{LineKind, answer, command, is_password_prompt};
+use crate::transcript::line::LineKind;
 use crate::transcript::password::login_name;
 use crate::transcript::read::layout::{Layout, Line};
 use crate::transcript::step::ClusterKind;
@@ -114,7 +115,7 @@ impl Values {
         for (index, line) in
             layout.lines.iter_mut().enumerate().filter(|(_, it)| it.step.kind == LineKind::Output)
         {
-            line.played = replaced(&line.played, |placeholder, _| {
+            line.step.text = replaced(&line.step.text, |placeholder, _| {
                 let is_used = values.variables.contains(&variable(placeholder))
                     || sources.stated.contains_key(&variable(placeholder));
                 let (value, _) = sources.value(placeholder, index)?;
@@ -137,15 +138,15 @@ impl Values {
         sources: &Sources<'_>,
         errors: &mut Vec<Finding>,
     ) {
-        let is_cli = match (line.step.kind, Directive::in_line(&line.played)) {
+        let is_cli = match (line.step.kind, line.step.directive()) {
             (LineKind::Command(Tool::Cli) | LineKind::Continuation, _) => true,
-            (_, Some(Directive::Setup(command))) => {
+            (LineKind::Directive, Some(Directive::Setup(command))) => {
                 Tool::intended(&with_sample_values(command)) == Some(Tool::Cli)
             }
             _ => false,
         };
         // No text has a NUL, so one can keep the escape's place until the values, which may contain anything, are in.
-        let escaped = line.played.replace(&format!("<{ESCAPE}"), "<\0");
+        let escaped = line.step.text.replace(&format!("<{ESCAPE}"), "<\0");
         let filled = replaced(&escaped, |placeholder, before| {
             let name = placeholder.trim_matches(['<', '>']).to_owned();
             let found = sources.value(placeholder, index);
@@ -170,10 +171,10 @@ impl Values {
             self.hide_value(&value, placeholder, lines);
             Some(text)
         });
-        line.played = filled.replace('\0', "");
-        typed.push_str(line.played.trim_start_matches('>').trim_end_matches('\\'));
+        line.step.text = filled.replace('\0', "");
+        typed.push_str(line.step.text.trim_start_matches('>').trim_end_matches('\\'));
         if line.step.kind == LineKind::Input {
-            self.passwords.push(Secret::new(line.played.clone()));
+            self.passwords.push(Secret::new(line.step.text.clone()));
         }
     }
 
@@ -183,17 +184,13 @@ impl Values {
         let mut rest = layout.lines.as_mut_slice();
         let mut index = 0;
         while let Some((line, below)) = std::mem::take(&mut rest).split_first_mut() {
-            if let (LineKind::Command(tool), Some((_, typed))) = (line.step.kind, command(&line.played)) {
+            if let Some((tool, typed)) = line.step.whole_command(below.iter().map(|it| &it.step)) {
                 let own = || {
                     (index + 1..)
                         .zip(below.iter())
                         .take_while(|(_, it)| !matches!(it.step.kind, LineKind::Command(_)))
                 };
-                let continued = own().filter(|(_, it)| it.step.kind == LineKind::Continuation);
-                let parts =
-                    [typed].into_iter().chain(continued.map(|(_, it)| it.played.trim_start_matches('>')));
-                let typed: String = parts.map(|part| part.trim_end_matches('\\')).collect();
-                let shown = own().find(|(_, it)| is_open_password_prompt(it)).map(|(at, _)| at);
+                let shown = own().find(|(_, it)| it.step.leaves_password_open()).map(|(at, _)| at);
                 let password = match (pin.expose().split_once(':'), login_name(tool, &typed)) {
                     (Some((user, password)), Some(name)) if user.eq_ignore_ascii_case(name) => {
                         Some(password.to_owned())
@@ -248,11 +245,6 @@ impl Values {
     }
 }
 
-fn is_open_password_prompt(line: &Line) -> bool {
-    line.step.kind == LineKind::Unanswered
-        && answer(&line.played).is_some_and(|(prompt, _)| is_password_prompt(prompt))
-}
-
 fn with_placeholders(text: &str, hidden: &[&Hidden]) -> String {
     let is_word = |character: Option<char>| character.is_some_and(char::is_alphanumeric);
     let mut shown = String::new();
@@ -273,16 +265,7 @@ fn with_placeholders(text: &str, hidden: &[&Hidden]) -> String {
 /// Returns a value as it must follow this text in a line of `cloudhsm-cli`, which splits words as a shell does. A
 /// password, and a value within quotation marks, is to be taken letter for letter.
 fn quoted(value: &str, before: &str) -> String {
-    let mut quote = None;
-    let mut characters = before.chars();
-    while let Some(character) = characters.next() {
-        match (quote, character) {
-            (Some(open), _) if open == character => quote = None,
-            (None | Some('"'), '\\') => drop(characters.next()),
-            (None, '"' | '\'') => quote = Some(character),
-            _ => {}
-        }
-    }
+    let quote = before.chars().fold(Quoting::default(), Quoting::after).mark;
     let (above, word) = before.rsplit_once(char::is_whitespace).unwrap_or(("", before));
     let is_password = above.split_whitespace().next_back().is_some_and(is_password_flag)
         || word.split_once('=').is_some_and(|(flag, _)| is_password_flag(flag));

@@ -170,7 +170,7 @@ impl Reader {
                 if role != Role::Hidden && matches!(Directive::in_line(line), Some(Directive::Cluster(..))) {
                     self.page.has_cluster_in_block = true;
                 }
-                self.set(index, line.to_owned(), Step::new(LineKind::Directive), role);
+                self.set(index, Step::new(LineKind::Directive, line), role);
             }
         }
     }
@@ -231,7 +231,9 @@ impl Reader {
         if mode == Mode::Output && self.turns.is_empty() && !self.is_inside && !has_start {
             self.fail(index, FindingKind::NothingToContinue);
         }
-        self.page.has_fenced_session = self.page.has_fenced_session || block.info.is_some();
+        if block.info.is_some() {
+            self.page.has_fenced_session = true;
+        }
         self.read_lines(block, mode);
     }
 
@@ -244,14 +246,17 @@ impl Reader {
         let is_answer = |line: &str| answer(line).is_some_and(|(prompt, _)| !is_password_prompt(prompt));
         shows_command(block)
             || lines().any(is_answer)
-            || lines().next().is_some() && lines().all(is_directive)
-            || lines().any(banner::is_failed_start) && (!self.has_commands || lines().any(is_directive))
+            || (lines().next().is_some() && lines().all(is_directive))
+            || (lines().any(banner::is_failed_start) && (!self.has_commands || lines().any(is_directive)))
     }
 
     fn leave_out(&mut self, block: &CodeBlock) {
         let language = block.language().map(str::to_owned);
         self.page.left_out.push((block.start + 1, LeftOut::Block(language)));
         for (span, line) in block.lines.iter().zip(block.text.lines()) {
+            if matches!(Directive::in_line(line), Some(Directive::Cluster(..))) {
+                self.page.quotes_test = true;
+            }
             if let Some(error) = stray::find(line, block.place()) {
                 self.fail(span.index, error);
             }
@@ -261,9 +266,8 @@ impl Reader {
         }
     }
 
-    pub(super) fn set(&mut self, index: usize, played: String, step: Step, role: Role) {
+    pub(super) fn set(&mut self, index: usize, step: Step, role: Role) {
         if let Some(line) = self.layout.lines.get_mut(index) {
-            line.played = played;
             line.step = step;
             line.role = role;
         }

@@ -1,7 +1,7 @@
 //! The lines of `#! run`, which have no prompts.
 
 use super::placeholders::with_sample_values;
-use crate::cli;
+use crate::cli::{self, Quoting};
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, shell_command, tool_of};
@@ -75,20 +75,17 @@ fn subcommand(words: &[String]) -> Option<&str> {
 /// Returns whether a command line has a pipe, a redirection, a list or an expansion.
 pub(super) fn needs_shell(line: &str) -> bool {
     let line = with_sample_values(line);
-    let mut characters = line.chars();
-    let mut quote = None;
+    let mut quoting = Quoting::default();
     let mut previous = ' ';
-    while let Some(character) = characters.next() {
-        match (quote, character) {
-            (Some(open), _) if open == character => quote = None,
-            (Some('\''), _) => {}
-            (_, '\\') => drop(characters.next()),
-            (_, '$' | '`') | (None, '|' | '&' | ';' | '<' | '>' | '(' | ')') => return true,
-            (None, '"' | '\'') => quote = Some(character),
+    for character in line.chars() {
+        match (quoting.mark, character) {
+            _ if quoting.is_escaped => {}
+            (None | Some('"'), '$' | '`') | (None, '|' | '&' | ';' | '<' | '>' | '(' | ')') => return true,
             (None, '#') if previous == ' ' => return false,
             _ => {}
         }
-        previous = character;
+        previous = if quoting.is_escaped { '\\' } else { character };
+        quoting = quoting.after(character);
     }
     false
 }

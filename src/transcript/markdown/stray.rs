@@ -92,7 +92,7 @@ fn misspelt(line: &str, place: Place) -> Option<FindingKind> {
             place != Place::Output && (written.starts_with(['a', 'A']) || is_numbered(written));
         let typed = typed.trim_start_matches(['>', ' ']);
         let is_step =
-            named_tool(typed).is_some() || is_unmistakable && typed.starts_with(char::is_alphabetic);
+            named_tool(typed).is_some() || (is_unmistakable && typed.starts_with(char::is_alphabetic));
         return is_step.then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant });
     }
     // Without its `>`, a prompt is too like an ordinary word, unless a command follows.
@@ -129,7 +129,7 @@ pub(super) fn without_markers(mut line: &str) -> &str {
             .is_some_and(|number| number.parse::<u32>().is_ok() || number.len() == 1);
         let is_marker = is_number
             || matches!(word, "-" | "*" | "+" | ":" | "$" | "[x]" | "[X]")
-            || word.starts_with("[^") && word.ends_with("]:");
+            || (word.starts_with("[^") && word.ends_with("]:"));
         match line_after_box {
             Some(rest) => line = rest,
             None if is_marker => line = rest,

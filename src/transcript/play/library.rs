@@ -10,13 +10,14 @@ use crate::testbed::{SessionOptions, Site, Testbed};
 use crate::transcript::compare::evaluation::{Evaluation, StopRule};
 use crate::transcript::compare::whole::Change;
 use crate::transcript::finding::Finding;
-use crate::transcript::journal::{Entry, Journal};
+use crate::transcript::form::Form;
+use crate::transcript::journal::{Entry, Journal, Mark};
 use crate::transcript::line::{AS_SCRIPT, directive};
 use crate::transcript::password::pin_use;
 use crate::transcript::read::layout::Layout;
 use crate::transcript::read::turns::{Section, sections, turns};
-use crate::transcript::step::Form;
-use crate::transcript::{Playback, Player, Stage, Strictness, banner};
+use crate::transcript::step::Step;
+use crate::transcript::{Playback, Player, Stage, Strictness};
 
 /// Replays a transcript. Its sessions may be indented, and have text above and below them.
 ///
@@ -81,13 +82,12 @@ pub(crate) fn record_sessions(
     options: SessionOptions,
 ) -> Result<Playback, Finding> {
     record_with(script, testbed, testbed, |console, journal, section, head| {
-        let before = journal.log().printed.len();
-        let body = section.body();
-        let lines: Vec<&str> = body.lines().collect();
-        let pin = pin_use(section.target.0, &lines);
+        let mark = journal.mark();
+        let (tool, _) = section.target;
+        let pin = pin_use(tool, &Step::of_script(tool, &section.body()));
         let options = testbed.options(options);
         let work = |shell: Option<&mut dyn Shell>| {
-            run_session(shell, journal, head.map(|head| (before, head)), options.on_error, testbed);
+            run_session(shell, journal, head.map(|head| (mark, head)), options.on_error, testbed);
         };
         testbed.session_with_pin(section.target, console, options, pin, work).map_err(Finding::unusable)
     })
@@ -122,13 +122,15 @@ pub(super) fn record_with(
             session(&mut recorder, &journal, &section, head)?;
         }
         recorder.finish();
-        has_skipped_prompts = has_skipped_prompts || recorder.has_skipped_prompts.get();
+        if recorder.has_skipped_prompts.get() {
+            has_skipped_prompts = true;
+        }
         journal.check_directives()?;
     }
     if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
-    let mut evaluation = Evaluation::new("", &[], Form::Script, Strictness::Exact);
+    let mut evaluation = Evaluation::new(&[], Form::Script, Strictness::Exact);
     let mut played = Playback::of_run(&journal, &mut evaluation, testbed);
     // The whole transcript is new text, so the diff shows all of it.
     played.changes = vec![Change::Added(played.text.clone())];
@@ -140,15 +142,12 @@ pub(super) fn record_with(
 pub(super) fn run_session(
     shell: Option<&mut dyn Shell>,
     journal: &Journal,
-    banner: Option<(usize, &[String])>,
+    banner: Option<(Mark, &[String])>,
     on_error: OnError,
     testbed: &Testbed,
 ) {
     if let Some((start, head)) = banner {
-        let mut log = journal.log();
-        if banner::trim(&mut log.printed, start, head, shell.is_some()) {
-            log.checks_startup = true;
-        }
+        journal.trim_banner(start, head, shell.is_some());
     }
     journal.run(shell, on_error, testbed);
 }

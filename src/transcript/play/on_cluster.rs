@@ -79,13 +79,13 @@ pub fn record_on(
 }
 
 fn run(mut session: Session<'_>, journal: &Journal, head: Option<&[String]>) {
-    let before = journal.log().printed.len();
+    let mark = journal.mark();
     let has_started = shell::start_up(&mut session, false, Unreachable::GiveUp);
     let shell = has_started.then_some(&mut session as &mut dyn Shell);
     run_session(
         shell,
         journal,
-        head.map(|head| (before, head)),
+        head.map(|head| (mark, head)),
         OnError::Continue,
         &Testbed::existing(Vec::new()),
     );

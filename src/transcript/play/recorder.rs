@@ -8,7 +8,7 @@ use crate::console::{Console, EchoedBy, Input, Script, entered};
 use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::Stage;
-use crate::transcript::journal::{Command, Journal};
+use crate::transcript::journal::{Command, Journal, Mark};
 use crate::transcript::line::{LineKind, is_command, redacted};
 use protocol::Secret;
 
@@ -26,8 +26,8 @@ pub(crate) struct Recorder<'a> {
     read: Rc<RefCell<usize>>,
     /// The number of lines that have been recorded or reported as unplayed.
     recorded: usize,
-    /// The length of the pending output when no line was left for a prompt.
-    exhausted_at: Option<usize>,
+    /// The end of the pending output when no line was left for a prompt.
+    exhausted_at: Option<Mark>,
     /// Whether the session has ended, so that only files can still be compared.
     has_ended: bool,
     journal: Journal,
@@ -70,12 +70,7 @@ impl<'a> Recorder<'a> {
 
     /// Records the lines after the last command.
     pub(crate) fn finish(&mut self) {
-        let mut log = self.journal.log();
-        if let Some(length) = self.exhausted_at {
-            log.printed.truncate(length);
-        }
-        log.trim_printed();
-        drop(log);
+        self.journal.discard_last_prompt(self.exhausted_at.unwrap_or(self.journal.mark()));
         self.has_ended = true;
         self.record_until(self.lines.len());
         self.journal.log().close(String::new(), 0);
@@ -149,7 +144,7 @@ impl Console for Recorder<'_> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         let input = if self.stage.is_cancelled() { Input::Ended } else { self.script.line(prompt) };
         if matches!(input, Input::Ended) {
-            self.exhausted_at = Some(self.journal.log().printed.len());
+            self.exhausted_at = Some(self.journal.mark());
             return input;
         }
         self.record_input(prompt, by_ref(&input));

@@ -15,7 +15,8 @@ use crate::transcript::compare::evaluation::StopRule;
 use crate::transcript::finding::Finding;
 use crate::transcript::journal::Journal;
 use crate::transcript::password::pin_use;
-use crate::transcript::step::{Form, Turn};
+
+use crate::transcript::step::Turn;
 use crate::transcript::{Playback, Player, Stage, banner};
 
 /// The sessions that have not ended.
@@ -97,10 +98,10 @@ impl<'s, S: Stage> Sessions<'s, S> {
             if self.player.borrow().is_waiting() {
                 self.open.push((tool, session));
             } else {
-                let before = self.journal.log().printed.len();
+                let mark = self.journal.mark();
                 session.shell().say_goodbye();
                 if self.player.borrow().omits_goodbye() {
-                    self.journal.log().printed.truncate(before);
+                    self.journal.discard_since(mark);
                 }
             }
         }
@@ -117,7 +118,7 @@ impl<'s, S: Stage> Sessions<'s, S> {
         let is_told_to_continue = self.testbed.options(stopping).on_error == OnError::Continue;
         player.stop_rule = if is_test || is_told_to_continue { StopRule::Never } else { self.stop_rule };
         // Nothing can go wrong on a test cluster, so there a page need not show its confirmations.
-        let caution = if is_test && player.form == Form::Page { Caution::Taken } else { Caution::Asked };
+        let caution = if is_test && player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
         player.take_answers(self.testbed.options(SessionOptions { caution, ..SessionOptions::default() }))
     }
 
@@ -128,40 +129,42 @@ impl<'s, S: Stage> Sessions<'s, S> {
         console: &'s mut dyn Console,
         options: SessionOptions,
     ) -> Result<Option<ToolSession<'s>>, Finding> {
-        let is_page = self.player.borrow().form == Form::Page;
+        let form = self.player.borrow().form;
         let head = self.player.borrow().head();
-        let pin = match pin_use(turn.target.0, self.player.borrow().rest()) {
+        let pin = match pin_use(turn.target.0, self.player.borrow().remaining_steps()) {
             // A page may show the prompt, so the player answers it.
-            PinUse::ForLogin if is_page => PinUse::Ignored,
+            PinUse::ForLogin if form.may_omit_answers() => PinUse::Ignored,
             pin => pin,
         };
         // A clone may have been added since the last session.
         let dials = self.testbed.dials(Tool::Console, None).map_err(Finding::unusable)?;
         self.player.borrow_mut().evaluation.hsms =
             dials.into_iter().flat_map(|it| [it.name, it.hostname]).collect();
-        let before = self.journal.log().printed.len();
+        let mark = self.journal.mark();
         let mut session = self.testbed.open(turn.target, console, options).map_err(Finding::unusable)?;
         let has_started = self.testbed.start_up(&mut session, options, pin);
         // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
         if head.iter().any(|line| line.contains(banner::COMMAND_LIST)) {
             self.journal.print(&kmu::list());
         }
-        let mut log = self.journal.log();
-        if !is_page && banner::trim(&mut log.printed, before, &head, has_started) || !has_started {
-            log.checks_startup = true;
-        } else if is_page && !turn.shows_banner {
-            log.printed.truncate(before);
+        if !form.may_omit_banner() {
+            self.journal.trim_banner(mark, &head, has_started);
+        } else if has_started && !turn.shows_banner {
+            self.journal.discard_since(mark);
+        }
+        if !has_started {
+            self.journal.log().checks_startup = true;
         }
         Ok(has_started.then_some(session))
     }
 
     /// Ends some sessions, as the end of their input does. The file does not show that.
     fn close(&mut self, is_over: impl Fn(Tool) -> bool) {
-        let printed = self.journal.take_printed();
+        let mark = self.journal.mark();
         for (_, mut session) in self.open.extract_if(.., |(tool, _)| is_over(*tool)) {
             session.shell().say_goodbye();
         }
-        self.journal.log().printed = printed;
+        self.journal.discard_since(mark);
         if self.open.is_empty() {
             self.testbed.end_session();
         }

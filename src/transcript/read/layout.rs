@@ -7,7 +7,7 @@ use std::mem;
 
 use crate::testbed::Directive;
 use crate::transcript::banner;
-use crate::transcript::line::{LineKind, command, is_quit, lacks_prompt, tool_of};
+use crate::transcript::line::{LineKind, command, is_quit, lacks_prompt};
 use crate::transcript::step::Step;
 
 /// The lines of a file.
@@ -21,8 +21,7 @@ pub(crate) struct Line {
     /// The line as the file has it, without its ending.
     pub(crate) saved: String,
     pub(crate) ending: &'static str,
-    /// The line as the player sees it.
-    pub(crate) played: String,
+
     pub(crate) step: Step,
     pub(crate) role: Role,
     /// Whether the line may be prose although it is played, so that no update may remove it.
@@ -50,8 +49,7 @@ impl Layout {
             Line {
                 saved: line.strip_suffix(ending).unwrap_or(line).to_owned(),
                 ending,
-                played: String::new(),
-                step: Step::new(LineKind::Blank),
+                step: Step::new(LineKind::Blank, ""),
                 role: Role::Prose,
                 is_doubtful: false,
             }
@@ -67,13 +65,13 @@ impl Layout {
         let mut layout = Self::of_prose(text);
         let prompts = text.lines().filter(|line| command(line.trim_start()).is_some());
         let margin = prompts.map(indentation).min_by_key(|margin| margin.len()).unwrap_or_default();
-        let ends = session_ends(&layout.lines, margin);
         let steps = Step::of_lines(layout.lines.iter().map(|line| dedented(&line.saved, margin)));
+        let ends = session_ends(&steps);
         let mut is_inside = false;
         for ((line, step), is_end) in layout.lines.iter_mut().zip(steps).zip(ends) {
             let text = dedented(&line.saved, margin);
             let kind = step.kind;
-            if kind.is_typed() || banner::tool(text).is_some() || Directive::is_file(text) {
+            if kind.is_typed() || banner::tool(text).is_some() || step.compares_file() {
                 is_inside = true;
             }
             // Beside an indented session, text at the left edge is the author's, also between two commands.
@@ -82,7 +80,7 @@ impl Layout {
                 LineKind::Blank | LineKind::Shell => is_inside && !is_outdented,
                 // A command without its prompt must not pass for prose.
                 LineKind::Output => {
-                    is_inside && !is_outdented || banner::is_goodbye(text) || lacks_prompt(text)
+                    (is_inside && !is_outdented) || banner::is_goodbye(text) || lacks_prompt(text)
                 }
                 LineKind::Comment
                 | LineKind::Directive
@@ -93,7 +91,6 @@ impl Layout {
                 | LineKind::Input => true,
             };
             if is_played {
-                line.played = text.to_owned();
                 line.step = step;
                 line.role = Role::Session(margin.to_owned());
             }
@@ -106,9 +103,13 @@ impl Layout {
         layout
     }
 
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
+        self.lines.iter().map(|line| &line.step)
+    }
+
     /// Returns the transcript that the player sees.
     pub(crate) fn transcript(&self) -> String {
-        self.lines.iter().flat_map(|line| [&line.played, "\n"]).collect()
+        self.lines.iter().flat_map(|line| [&line.step.text, "\n"]).collect()
     }
 }
 
@@ -125,21 +126,21 @@ fn extend_prose<'l>(lines: impl Iterator<Item = &'l mut Line>) {
 
 /// Returns for each line whether no output follows it until the next session: a session's last command if that quits, or
 /// the directive that begins the next one.
-fn session_ends(lines: &[Line], margin: &str) -> Vec<bool> {
+fn session_ends(steps: &[Step]) -> Vec<bool> {
     // A key's label may look like `quit` after a prompt, but more commands follow that.
     let mut is_last = true;
-    let is_end = |line: &Line| match command(dedented(&line.saved, margin)) {
-        Some((prompt, typed)) if !typed.trim().is_empty() => {
-            mem::take(&mut is_last) && is_quit(tool_of(prompt), typed)
-        }
+    let is_end = |step: &Step| match step.command() {
+        Some((tool, typed)) if !typed.trim().is_empty() => mem::take(&mut is_last) && is_quit(tool, typed),
         Some(_) => false,
         None => {
-            let is_start = Directive::is_session_start(&line.saved);
-            is_last = is_last || is_start;
+            let is_start = step.kind == LineKind::Directive && Directive::is_session_start(&step.text);
+            if is_start {
+                is_last = true;
+            }
             is_start
         }
     };
-    let mut ends: Vec<bool> = lines.iter().rev().map(is_end).collect();
+    let mut ends: Vec<bool> = steps.iter().rev().map(is_end).collect();
     ends.reverse();
     ends
 }

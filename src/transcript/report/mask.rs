@@ -7,7 +7,7 @@ use crate::console::entered;
 use crate::shell::{Tool, masked};
 use crate::testbed::Directive;
 use crate::transcript::line::{
-    LineKind, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
+    LineKind, PROMPTS, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
 };
 use crate::transcript::markdown::PageDirective;
 use crate::transcript::password::may_prompt;
@@ -208,7 +208,9 @@ fn hidden(line: &str) -> String {
         _ => masked(&redacted(line)),
     };
     // The prompt for a password may be indented, or follow other text.
-    let prompt = ["nter password:", "new password:", "Confirm password:"].into_iter().find_map(|prompt| {
+    let prompt = PROMPTS.into_iter().filter(|prompt| is_password_prompt(prompt)).find_map(|prompt| {
+        // Other programs begin it with a small letter, or with another verb.
+        let prompt = prompt.get(prompt.find("new ").unwrap_or(1)..)?;
         let (before, typed) = line.split_once(prompt)?;
         (!typed.trim().is_empty()).then(|| format!("{before}{prompt} {STARS}"))
     });

@@ -15,7 +15,6 @@ use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedRea
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::{self, LineKind};
-use crate::transcript::step::Form;
 
 /// The number of new lines in which a line with a changed name is looked for.
 const MAX_CANDIDATES: usize = 50;
@@ -53,7 +52,7 @@ impl Playback {
         log.unfired.get_or_insert_with(|| testbed.unused());
         evaluation.advance(&log);
         let compared = mem::take(&mut evaluation.compared);
-        let is_page = evaluation.form == Form::Page;
+        let form = evaluation.form;
         let mut unplayed = mem::take(&mut log.unplayed);
         unplayed.extend(never_fired(&log));
         let mut findings = mem::take(&mut log.findings);
@@ -61,7 +60,12 @@ impl Playback {
         findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
         if let Some(line) = log.login_before_activation {
             findings.push(
-                FindingKind::NotActivated(if is_page { HIDDEN_ACTIVATION } else { ACTIVATION }).at(line),
+                FindingKind::NotActivated(if form.hides_directives() {
+                    HIDDEN_ACTIVATION
+                } else {
+                    ACTIVATION
+                })
+                .at(line),
             );
         }
         // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
@@ -82,8 +86,7 @@ impl Playback {
         }
         unplayed.sort_by_key(|line| line.number);
         let has_command = log.commands.iter().any(|command| command.result.outcome != Outcome::Quit);
-        // The author of a page has meant its blocks to run, so its setup alone proves nothing.
-        let has_other_check = if is_page { evaluation.has_whole_banner } else { log.has_set_up };
+        let has_other_check = if form.counts_setup() { log.has_set_up } else { evaluation.has_whole_banner };
         let text = new_text(&changes);
         let mut played = Self {
             mask: Mask::of(&text),

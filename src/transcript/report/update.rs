@@ -62,12 +62,12 @@ impl Line {
     /// Returns whether the line is the author's, and not the output of a tool.
     fn is_authored(&self) -> bool {
         let text = self.saved.trim();
-        let is_markup = is_fence(&self.played) || self.played.trim_start().starts_with("<!--");
+        let is_markup = is_fence(&self.step.text) || self.step.text.trim_start().starts_with("<!--");
         !text.is_empty()
             && (self.step.kind != LineKind::Output
                 || self.is_doubtful
                 || is_markup
-                || resembles_input(&self.played))
+                || resembles_input(&self.step.text))
     }
 
     fn may_be_new(&self) -> bool {
@@ -76,7 +76,7 @@ impl Line {
 
     /// Returns the line without its margin, which a comment loses when it moves.
     fn text(&self) -> &str {
-        if self.step.kind == LineKind::Comment { self.played.trim() } else { self.saved.trim_end() }
+        if self.step.kind == LineKind::Comment { self.step.text.trim() } else { self.saved.trim_end() }
     }
 }
 

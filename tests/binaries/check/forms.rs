@@ -28,15 +28,18 @@ const PRIVATE: [&str; 15] = [
     "[DIR]",
 ];
 
-/// Checks all files of a directory, and returns the names of those that fail, without their extension.
-fn failing(directory: &Path) -> BTreeSet<String> {
+/// The transcripts that need more than `check --dev` gives, each with what it needs.
+const EXPECTED: [(&str, &str); 0] = [];
+
+/// Checks all files of a directory. Returns how many pass, and the names of those that fail, without their extension.
+fn verdicts(directory: &Path) -> (usize, BTreeSet<String>) {
     let ended = run(console(&["check", "--dev", "--jobs", "6", "."]).current_dir(directory), "");
     let name = |line: &str| {
         let path = line.strip_prefix("differs: ./").or(line.strip_prefix("invalid: ./"))?;
         Some(path.split('.').next()?.to_owned())
     };
-    assert!(ended.stdout.contains(" transcripts passed"), "{}", ended.stderr);
-    ended.stdout.lines().filter_map(name).collect()
+    let (passed, _) = ended.stdout.lines().last().unwrap().split_once(" transcripts passed").unwrap();
+    (passed.parse().unwrap(), ended.stdout.lines().filter_map(name).collect())
 }
 
 /// Returns whether a transcript has what the manual says that a page reads in another way.
@@ -64,9 +67,9 @@ fn the_transcripts_of_the_project_get_the_same_verdict_in_a_fence() {
             count += 1;
         }
     }
-    let failing_plain = failing(plain.path());
-    assert!(count > 100 && failing_plain.len() < count / 10, "{count} {failing_plain:?}");
-    assert_eq!(failing(pages.path()), failing_plain);
+    assert!(count > 100, "{count}");
+    let expected = (count - EXPECTED.len(), BTreeSet::from(EXPECTED.map(|(name, _)| name.to_owned())));
+    assert_eq!([verdicts(plain.path()), verdicts(pages.path())], [expected.clone(), expected]);
 }
 
 proptest::proptest! {

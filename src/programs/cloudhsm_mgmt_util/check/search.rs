@@ -65,13 +65,12 @@ fn page(path: PathBuf) -> Option<Found> {
         Ok(text) => (Runbook::of_page(&text), None),
         Err(error) => (Runbook::of_page(&String::from_utf8_lossy(&bytes).replace('\0', "")), Some(error)),
     };
-    let page = runbook.page.as_ref()?;
-    if page.has_cluster_comment || page.has_cluster_in_block && page.has_prompt {
+    if runbook.is_test() {
         return Some(Found { path, verdict: None });
     }
     match error {
         Some(error) => skipped(path, FindingKind::Unreadable(error.to_string())),
-        None if page.has_prompt => skipped(path, FindingKind::NoTest),
+        None if runbook.resembles_test() => skipped(path, FindingKind::NoTest),
         None => None,
     }
 }

@@ -71,7 +71,9 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
     let needs_consent = mode == Mode::Update
         && has(&|kind| matches!(kind, FindingKind::Failed(_)))
         && !has(&|kind| *kind == FindingKind::NoPlaceForFailure);
-    let verdict = if !has_severity(Severity::Failure) && !has_severity(Severity::Difference) {
+    let verdict = if has_severity(Severity::Error) {
+        Verdict::Invalid
+    } else if !has_severity(Severity::Failure) && !has_severity(Severity::Difference) {
         Verdict::Passed
     } else if mode == Mode::Check {
         Verdict::Differs
@@ -123,6 +125,7 @@ mod tests {
                 [1, 2, 2],
             ),
             (vec![FindingKind::NoCommand.into()], [Verdict::Differs, Verdict::Kept, Verdict::Kept], [1; 3]),
+            (vec![FindingKind::NoPassword.at(3)], [Verdict::Invalid; 3], [1; 3]),
         ] {
             let judged =
                 [Mode::Check, Mode::Update, Mode::AcceptFailures].map(|mode| judge(findings.clone(), mode));

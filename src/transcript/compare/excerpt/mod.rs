@@ -87,7 +87,7 @@ impl Excerpt<'_> {
             let mut alignment = self.alignment(&start, &expected, &parts, &variations);
             comparison.matches(&expected, printed)
                 || alignment.fits(&mut comparison.bindings)
-                || self.omit_success_lines(&mut alignment) && alignment.fits(&mut comparison.bindings)
+                || (self.omit_success_lines(&mut alignment) && alignment.fits(&mut comparison.bindings))
         };
         if fits(printed, comparison) {
             return (unchanged(self.expected), Vec::new());
@@ -333,7 +333,7 @@ fn with_blank_lines<'a>(
             break;
         }
         if parts.next_if(|next| std::ptr::eq(*next, part)).is_some()
-            || part.is_optional() && !found.is_empty()
+            || (part.is_optional() && !found.is_empty())
         {
             found.push(part);
         }

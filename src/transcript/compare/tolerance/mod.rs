@@ -1,4 +1,25 @@
 //! What a comparison tolerates: the expected and the printed text go in, and one of them comes out in the other's form.
+//!
+//! This table is complete. Under [`Strictness::Exact`](crate::transcript::Strictness), only its first two rows apply.
+//!
+//! | Tolerated | In | By |
+//! | --- | --- | --- |
+//! | wildcards, and `[caution]` for the caution banner | any file | `Part::matches` |
+//! | a random value of several lines for one wildcard | any file | `stabilize::with_joined_values` |
+//! | spacing, and the caution banner's wording | any file | `part::printed_parts` |
+//! | blank lines, and notices from standard error | any file | `Part::is_optional`, `Part::is_notice` |
+//! | the firmware's release number | any file | [`release::without_release`] |
+//! | the wording of repair advice | any file | [`advice::reworded`] |
+//! | earlier help and messages; the width of `cloudhsm-cli`'s help | any file | [`earlier_wording::with_earlier_wording`] |
+//! | the hints that this run gives a person | any file | [`hints::blanked`] |
+//! | the labels and the fewer prompts that a person gets | any file | a second play, by `Typist::Person` |
+//! | a startup banner without its beginning, or none | a transcript | `banner::trim` |
+//! | the same, and no last line | a page | `Form::may_omit_banner`, `Omissions::Beginning` |
+//! | no output of a command that succeeds | a page | `evaluation::shows_nothing` |
+//! | the lines for which `...` stands; no caution banner | a page | `Excerpt::alignment` |
+//! | no `success on server` lines | a page | `Excerpt::omit_success_lines` |
+//! | any address for an HSM's | a page | [`addresses::readdressed`] |
+//! | `PCO` for user 1; any numbers of nodes that succeed | a page | `Variations::varied` |
 
 mod addresses;
 pub(crate) mod advice;

@@ -4,14 +4,14 @@ use std::cell::RefCell;
 
 use protocol::Secret;
 
-use super::{Form, Player, Stage, Timing, Typist};
+use super::{Player, Stage, Timing, Typist};
 use crate::console::{Console, Input, Screen};
 use crate::testbed::directive_summary;
 use crate::transcript::compare::part::Strictness;
 use crate::transcript::finding::NO_PASSWORD;
 use crate::transcript::journal::Command;
 use crate::transcript::line::{
-    CONTINUATION_PROMPT, LineKind, command, is_command, is_confirmation, is_password_prompt, option_answer,
+    CONTINUATION_PROMPT, LineKind, is_command, is_confirmation, is_password_prompt, option_answer,
     strip_prompt, tool_of,
 };
 use crate::transcript::step::Source;
@@ -31,16 +31,17 @@ impl<S: Stage> Player<S> {
     fn find(&self, prompt: &str, wanted: LineKind) -> Option<(usize, String)> {
         let mut lookalikes = self.lookalikes();
         for at in self.next..self.end {
-            let line = self.line_at(at);
-            let looks_like = self.kind(at);
+            let step = self.steps.get(at)?;
+            let line = step.text.as_str();
+            let looks_like = step.kind;
             let kind = lookalikes.kind(line, looks_like);
-            let is_unprompted = self.steps.get(at).is_some_and(|step| step.source != Source::Prompted);
+            let is_unprompted = step.source != Source::Prompted;
             let typed = match kind {
                 _ if kind != looks_like => None,
                 LineKind::Command(_) if !matches!(wanted, LineKind::Command(_)) => return None,
                 // A script's line goes to its tool in any mode.
                 LineKind::Command(_) if is_unprompted && kind == wanted => {
-                    command(line).map(|(_, typed)| typed)
+                    step.prompted().map(|(_, typed)| typed)
                 }
                 LineKind::Unanswered | LineKind::Input => None,
                 _ => strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end())),
@@ -64,7 +65,7 @@ impl<S: Stage> Player<S> {
             }
             let (at, typed) = self.find(prompt, wanted)?;
             self.consume(at, Timing::InSession);
-            if self.journal.log().has_failed_directive() || is_command_prompt && self.has_diverged() {
+            if self.journal.log().has_failed_directive() || (is_command_prompt && self.has_diverged()) {
                 return Some(Input::Ended);
             }
             self.enter(at, prompt, &typed);
@@ -95,12 +96,10 @@ impl<S: Stage> Player<S> {
     /// Answers a prompt of a command. `is_answer` tells which lines of a script can be meant for it.
     fn respond(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
         debug_assert!(LineKind::of(prompt) == LineKind::Answer, "{prompt:?} is missing from PROMPTS");
-        match self.form {
-            Form::Session | Form::Script => {
-                self.read_input(prompt, LineKind::Answer).unwrap_or_else(|| self.cancel(prompt))
-            }
-            Form::Page => self.respond_in_page(prompt, is_answer),
+        if self.form.may_omit_answers() {
+            return self.respond_in_page(prompt, is_answer);
         }
+        self.read_input(prompt, LineKind::Answer).unwrap_or_else(|| self.cancel(prompt))
     }
 
     /// Cancels a prompt that the transcript does not answer, unless an option does, so that the session continues.
@@ -207,7 +206,7 @@ impl<S: Stage> Console for Player<S> {
         self.exhausted_at = None;
         let tool = tool_of(prompt.trim_end());
         let Some(input) = self.read_input(prompt, LineKind::Command(tool)) else {
-            self.exhausted_at = Some(self.journal.log().printed.len());
+            self.exhausted_at = Some(self.journal.mark());
             self.text().borrow_mut().extend([prompt, "^D\n"]);
             return Input::Ended;
         };
@@ -272,11 +271,7 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn expects_the_original(&self) -> bool {
-        match self.form {
-            Form::Session => !self.has_person(),
-            Form::Script => false,
-            Form::Page => !self.has_person() && self.shows("Retry/"),
-        }
+        !self.has_person() && self.form.has_all_prompts(|| self.shows("Retry/"))
     }
 
     fn is_lost(&self) -> bool {

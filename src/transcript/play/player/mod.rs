@@ -10,25 +10,26 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use crate::cmu::{self, Caution, OnRefusal};
-use crate::testbed::{Directive, SessionOptions};
+use crate::testbed::SessionOptions;
 use crate::transcript::banner::is_goodbye;
 use crate::transcript::compare::evaluation::{Evaluation, StopRule};
 use crate::transcript::compare::part::Strictness;
 use crate::transcript::failure::{UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
-use crate::transcript::journal::Journal;
+use crate::transcript::form::Form;
+use crate::transcript::journal::{Journal, Mark};
 use crate::transcript::line::{LineKind, command, lacks_prompt, redacted, shell_command};
 use crate::transcript::stage::Stage;
-use crate::transcript::step::{Form, Step};
+use crate::transcript::step::Step;
 use lookalikes::Lookalikes;
 
 pub(super) use input::SharedPlayer;
 
 /// Plays a transcript.
 pub struct Player<S> {
-    lines: Vec<String>,
-    /// What each of the lines is.
     steps: Vec<Step>,
+    /// The text of each step, for [`rest`](Self::rest).
+    lines: Vec<String>,
     pub(crate) form: Form,
     pub(crate) typist: Typist,
     /// The index of the first line that has not been consumed.
@@ -39,8 +40,8 @@ pub struct Player<S> {
     command: usize,
     /// The last command prompt of the turn, unless a line was already reported for having another.
     prompt: Option<String>,
-    /// The length of the pending output when no line was left for a prompt.
-    exhausted_at: Option<usize>,
+    /// The end of the pending output when no line was left for a prompt.
+    exhausted_at: Option<Mark>,
     /// The options that answer the prompts which the transcript does not show.
     options: SessionOptions,
     /// The comparison of the output so far.
@@ -75,25 +76,13 @@ impl<S: Stage> Player<S> {
     }
 
     pub(crate) fn of_transcript(transcript: &str, strictness: Strictness, stage: S) -> Self {
-        Self::of_steps(
-            transcript,
-            Step::of_lines(transcript.lines()),
-            Form::of(transcript),
-            strictness,
-            stage,
-        )
+        Self::of_steps(Step::of_lines(transcript.lines()), Form::of(transcript), strictness, stage)
     }
 
     /// Returns a player for a text whose lines are classified already.
-    pub(crate) fn of_steps(
-        text: &str,
-        steps: Vec<Step>,
-        form: Form,
-        strictness: Strictness,
-        stage: S,
-    ) -> Self {
+    pub(crate) fn of_steps(steps: Vec<Step>, form: Form, strictness: Strictness, stage: S) -> Self {
         Self {
-            lines: text.lines().map(str::to_owned).collect(),
+            lines: steps.iter().map(|step| step.text.clone()).collect(),
             form,
             typist: Typist::Program,
             next: 0,
@@ -102,7 +91,7 @@ impl<S: Stage> Player<S> {
             prompt: None,
             exhausted_at: None,
             options: SessionOptions::default(),
-            evaluation: Evaluation::new(text, &steps, form, strictness),
+            evaluation: Evaluation::new(&steps, form, strictness),
             stop_rule: StopRule::Never,
             steps,
             journal: Journal::default(),
@@ -145,6 +134,10 @@ impl<S: Stage> Player<S> {
         self.lines.get(self.next..self.end).unwrap_or_default()
     }
 
+    pub(crate) fn remaining_steps(&self) -> &[Step] {
+        self.steps.get(self.next..self.end).unwrap_or_default()
+    }
+
     /// Takes over the options that answer prompts, so that an answer which the transcript shows comes first. Returns the
     /// options for the session.
     pub(super) fn take_answers(&mut self, options: SessionOptions) -> SessionOptions {
@@ -171,7 +164,7 @@ impl<S: Stage> Player<S> {
 
     /// Returns whether the file is a page that does not show the console's last line.
     pub(super) fn omits_goodbye(&self) -> bool {
-        self.form == Form::Page && !self.rest().iter().any(|line| is_goodbye(line))
+        self.form.may_omit_banner() && !self.rest().iter().any(|line| is_goodbye(line))
     }
 
     /// Returns whether the run has stopped, or stops now, because the last command did not go as the file says.
@@ -182,18 +175,15 @@ impl<S: Stage> Player<S> {
     /// Ends a turn. Text after the console's last line belongs to the transcript's author, and is kept.
     pub(super) fn finish_turn(&mut self) {
         let goodbye = self.rest().iter().position(|line| is_goodbye(line));
-        if let Some(length) = self.exhausted_at.take()
+        if let Some(mark) = self.exhausted_at.take()
             && goodbye.is_none()
         {
-            let mut log = self.journal.log();
-            log.printed.truncate(length);
-            log.trim_printed();
+            self.journal.discard_last_prompt(mark);
         }
         if self.evaluation.stopped_at.is_some() {
             return self.abandon_turn();
         }
-        // A page has no prose among its played lines.
-        let last = if self.form == Form::Page { None } else { goodbye };
+        let last = if self.form.has_prose_below_goodbye() { goodbye } else { None };
         self.consume(last.map_or(self.end, |at| self.next + at + 1), Timing::TooLate);
         let next_step = (self.next..self.end).find(|at| self.kind(*at).is_step());
         self.keep(self.next..next_step.unwrap_or(self.end));
@@ -202,7 +192,7 @@ impl<S: Stage> Player<S> {
 
     /// Reports the turn's remaining commands as not played. Their output is left as it is, since nothing is known of it.
     pub(super) fn abandon_turn(&mut self) {
-        self.journal.log().printed.clear();
+        drop(self.journal.take_printed());
         for at in self.next..self.end {
             if matches!(self.kind(at), LineKind::Command(_) | LineKind::Directive) {
                 self.journal.log().not_played(at + 1, redacted(self.line_at(at)));
@@ -223,10 +213,10 @@ impl<S: Stage> Player<S> {
         while self.next < end {
             let (output_end, step) = self.measure_output(end);
             if self.stands_above_output(step, end) {
-                let printed = self.journal.take_printed();
-                self.keep(self.next..step);
-                self.consume_step(timing);
-                self.journal.log().printed.insert_str(0, &printed);
+                self.journal().defer_output(|| {
+                    self.keep(self.next..step);
+                    self.consume_step(timing);
+                });
                 continue;
             }
             self.close_output(output_end);
@@ -240,8 +230,9 @@ impl<S: Stage> Player<S> {
 
     /// Returns whether this is a page's directive between a command and the block with its output.
     fn stands_above_output(&self, step: usize, end: usize) -> bool {
-        let is_between = |at: &usize| self.kind(*at).is_lead() && !Directive::is_file(self.line_at(*at));
-        self.form == Form::Page
+        let is_between =
+            |at: &usize| self.kind(*at).is_lead() && !self.steps.get(*at).is_some_and(Step::compares_file);
+        self.form.hides_directives()
             && (self.next..end)
                 .find(|at| !is_between(at))
                 .is_some_and(|at| at > step && self.kind(at) == LineKind::Output)
@@ -293,9 +284,7 @@ impl<S: Stage> Player<S> {
 
     fn close_output(&mut self, end: usize) {
         let expected = (self.next..end).flat_map(|at| [self.line_at(at), "\n"]).collect();
-        let mut log = self.journal.log();
-        log.printed = self.stage.printed(&log.printed);
-        log.close(expected, self.next + 1);
+        self.journal.close_output(expected, self.next + 1, &self.stage);
     }
 
     /// Records lines that stay as they are, and moves past them.
@@ -308,19 +297,18 @@ impl<S: Stage> Player<S> {
 
     /// Runs a directive, or records that a line of input was not played.
     fn consume_step(&mut self, timing: Timing) {
-        let kind = self.kind(self.next);
-        let Some(line) = self.lines.get(self.next) else { return };
+        let Some(step @ Step { text: line, kind, .. }) = self.steps.get(self.next) else { return };
         self.next += 1;
-        if kind == LineKind::Directive && (timing == Timing::InSession || Directive::is_file(line)) {
+        if *kind == LineKind::Directive && (timing == Timing::InSession || step.compares_file()) {
             return self.journal.comment(self.next, line, &mut self.stage);
         }
         let mut log = self.journal.log();
         log.keep(line);
         log.not_played(
             self.next,
-            if kind == LineKind::Input { UNUSED_INPUT.to_owned() } else { redacted(line) },
+            if *kind == LineKind::Input { UNUSED_INPUT.to_owned() } else { redacted(line) },
         );
-        if let Some((written, typed)) = command(line)
+        if let Some((written, typed)) = step.prompted()
             && let Some(prompt) = self.prompt.take()
         {
             log.findings.extend(prompt_mismatch(prompt, written, typed).map(|finding| finding.at(self.next)));
@@ -331,6 +319,7 @@ impl<S: Stage> Player<S> {
     fn erase(&mut self, at: usize) {
         if let (Some(line), Some(step)) = (self.lines.get_mut(at), self.steps.get_mut(at)) {
             line.clear();
+            step.text.clear();
             step.kind = LineKind::Blank;
         }
     }
@@ -341,8 +330,7 @@ impl<S: Stage> Player<S> {
     }
 
     fn lookalikes(&self) -> Lookalikes {
-        let log = self.journal.log();
-        Lookalikes::of(&(self.stage.printed(&log.printed) + &log.hints.join("\n")))
+        Lookalikes::of(&self.journal.pending(&self.stage))
     }
 
     fn line_at(&self, at: usize) -> &str {
