@@ -49,7 +49,7 @@ pub enum TestbedError {
     InvalidSetup(&'static str, String),
     #[error("a set-up runs without server mode")]
     ServerMode,
-    #[error("the set-up command failed:\n{0}")]
+    #[error("the set-up command failed: {0}")]
     SetupFailed(String),
     #[error(transparent)]
     Sign(Box<dyn std::error::Error + Send + Sync>),

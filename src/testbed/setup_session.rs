@@ -11,16 +11,15 @@ use super::session::Sites;
 use super::{Environment, PinUse, SessionOptions, Testbed, TestbedError};
 use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
-use crate::outcome::{CommandResult, Effect};
-use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool};
+use crate::outcome::{CommandError, CommandResult, Effect};
+use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool, masked};
 use files::Protection;
 
 /// A session that runs the lines that it is sent, until one fails.
 pub(super) struct SetupSession {
-    tool: Tool,
     /// The lines that log in, until they are sent with the first command.
     login: String,
-    last_line: String,
+
     lines: Sender<String>,
     waits: Receiver<()>,
     thread: JoinHandle<Ended>,
@@ -31,6 +30,7 @@ struct Ended {
     printed: Vec<u8>,
     reports: String,
     effects: Vec<Effect>,
+    error: Option<CommandError>,
 }
 
 /// The session's input, which reports each time that the session has run all lines so far.
@@ -53,20 +53,21 @@ impl SetupSession {
             let input = Input { unread, lines: received, waits: waiting };
             let tracer = origins.tracer();
             let mut effects = Vec::new();
+            let mut error = None;
             let mut printed = Vec::new();
             let observe = |result: CommandResult| {
                 tracer.trace(&result);
                 effects.extend(result.effects);
+                error = result.error;
             };
             let work = || run(sites, tool, input, &mut printed, observe);
             let (status, reports) = console::capture_reports(|| protection.apply(work));
-            Ended { status, printed, reports, effects }
+            Ended { status, printed, reports, effects, error }
         });
-        Self { tool, login, last_line: String::new(), lines, waits, thread }
+        Self { login, lines, waits, thread }
     }
 
     pub(super) fn send(&mut self, line: &str) {
-        line.clone_into(&mut self.last_line);
         // If the session has ended, `finish` says why.
         let _ = self.lines.send(format!("{}{line}\n", mem::take(&mut self.login)));
     }
@@ -85,10 +86,10 @@ impl SetupSession {
         if ended.status? == Some(SessionStatus::AllDone) {
             return Ok(());
         }
+        // A tool that fails at startup has run no command, and has only printed why.
         let printed = String::from_utf8_lossy(&ended.printed);
-        let command = self.tool.redact()(&self.last_line);
-        let failure = printed.rfind(&command).and_then(|start| printed.get(start..)).unwrap_or(&printed);
-        Err(TestbedError::SetupFailed(failure.trim_end().to_owned()))
+        let reason = ended.error.map_or_else(|| printed.trim().to_owned(), |error| masked(&error.message));
+        Err(TestbedError::SetupFailed(reason.trim_start_matches("the command failed: ").to_owned()))
     }
 }
 
