@@ -110,6 +110,8 @@ pub enum Origin {
     Cluster,
     /// This key alone determines this one printed value.
     Attribute(KeyHandle, String),
+    /// The command draws randomness, as it does to generate a key.
+    Randomness,
 }
 
 impl Outcome {
@@ -154,24 +156,26 @@ impl CommandResult {
         self.unstable.extend(bare(text).map(|text| Unstable::Origin(Origin::Attribute(key, text))));
     }
 
-    /// Records that the command draws no randomness, and what its results follow from.
+    /// Records what the command's results follow from.
     pub(crate) fn follows_from(&mut self, origin: Origin) {
         self.unstable.push(Unstable::Origin(origin));
     }
 
-    /// Records the origin of a signature, unless its scheme draws randomness.
+    /// Records the origin of a signature.
     pub(crate) fn signs(&mut self, scheme: SignScheme, key: KeyHandle) {
         use SignScheme::{Ed25519, Ed25519ph, RsaPkcs, RsaPkcsAny, RsaRaw};
-        if matches!(scheme, RsaPkcs | RsaPkcsAny | RsaRaw | Ed25519 | Ed25519ph) {
-            self.follows_from(Origin::Key(key));
+        self.follows_from(Origin::Key(key));
+        if !matches!(scheme, RsaPkcs | RsaPkcsAny | RsaRaw | Ed25519 | Ed25519ph) {
+            self.follows_from(Origin::Randomness);
         }
     }
 
-    /// Records the origin of a wrapped key, unless its mechanism draws randomness.
+    /// Records the origin of a wrapped key.
     pub(crate) fn wraps(&mut self, mechanism: &WrapMechanism, keys: [KeyHandle; 2]) {
         use WrapMechanism::{AesWrap, AesWrapPad, AesWrapPkcs5};
-        if matches!(mechanism, AesWrap | AesWrapPad | AesWrapPkcs5) {
-            self.unstable.extend(keys.map(Origin::Key).map(Unstable::Origin));
+        self.unstable.extend(keys.map(Origin::Key).map(Unstable::Origin));
+        if !matches!(mechanism, AesWrap | AesWrapPad | AesWrapPkcs5) {
+            self.follows_from(Origin::Randomness);
         }
     }
 

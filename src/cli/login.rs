@@ -5,10 +5,10 @@ use std::env;
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use super::password;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use super::token_file;
+use super::{Command, password};
 use crate::common::{nearest_to_lockout, tries_left};
 use crate::outcome::Effect;
 use crate::sanitize::shown;
@@ -120,14 +120,32 @@ impl Session<'_> {
         self.account().map(|account| format!("{}({})", account.name, role(account.user_type)))
     }
 
+    /// Logs in as a single command needs it. If the variables are unset, the command itself reports the missing login.
+    pub(crate) fn log_in_for(&mut self, command: &Command, selected: Option<&str>) -> Result<(), CliError> {
+        if command.is_public() {
+            return Ok(());
+        }
+        for (prefix, cluster) in ["", "DESTINATION_"].into_iter().zip(command.clusters()) {
+            self.log_in_by_environment(prefix, cluster.as_deref().or(selected))?;
+        }
+        Ok(())
+    }
+
     /// Logs in to a cluster if `CLOUDHSM_ROLE` and `CLOUDHSM_PIN` are set, each with this prefix.
     ///
     /// # Errors
     ///
     /// Fails if the values are malformed, or if the login fails.
     pub fn log_in_by_environment(&mut self, prefix: &str, cluster: Option<&str>) -> Result<(), CliError> {
-        let variable =
-            |name: &str| env::var(format!("{prefix}{name}")).ok().filter(|value| !value.is_empty());
+        let variable = |name: &str| {
+            let name = format!("{prefix}{name}");
+            let own = self
+                .variables
+                .iter()
+                .find(|(own, _)| *own == name)
+                .map(|(_, value)| value.expose().to_owned());
+            own.or_else(|| env::var(name).ok()).filter(|value| !value.is_empty())
+        };
         let Some((role, pin)) = variable("CLOUDHSM_ROLE").zip(variable("CLOUDHSM_PIN")) else {
             return Ok(());
         };

@@ -33,6 +33,8 @@ pub struct Session<'a> {
     pub coverage: Coverage,
     /// Whether `CLOUDHSM_PIN` has the password for a `login` of its user.
     pub(crate) takes_pin: bool,
+    /// Login variables that override the environment's. With any, each line logs in as a single command does.
+    pub(crate) variables: Vec<(String, protocol::Secret)>,
     /// The effects of the current command so far.
     pub(crate) result: CommandResult,
     current: ClusterEntry,
@@ -95,6 +97,7 @@ impl<'a> Session<'a> {
             interrupt,
             coverage: Coverage::All,
             takes_pin: false,
+            variables: Vec::new(),
             result: CommandResult::default(),
             current,
             others,

@@ -7,6 +7,7 @@ use super::create::{Conditions, KeyReport, create};
 use super::{Code, CommandOutput, Session, Stop, frame};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use crate::common::length_advice;
+use crate::outcome::Origin;
 use client::dispatch::logged_in_first;
 use client::keys::{Minimum, Placement};
 use protocol::Operation;
@@ -81,6 +82,7 @@ impl Template {
         spec: KeySpec,
         report: KeyReport,
     ) -> CommandOutput {
+        session.result.follows_from(Origin::Randomness);
         let candidates = logged_in_first(&session.cluster);
         self.run(session, &candidates, |template| GenerateKey { spec, template }, Vec::clone, report)
     }

@@ -14,7 +14,7 @@ use files::config::Pkcs11Config;
 use super::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use super::sessions::Program;
 use crate::arguments::arguments;
-use crate::cli::{CliError, Command, Session, language};
+use crate::cli::{Command, Session, language};
 use crate::command::CompletionData;
 use crate::console::{self, Console};
 use crate::generate::{Artifact, ManualSection, generate};
@@ -180,20 +180,11 @@ fn testbed(arguments: &Arguments) -> Result<Testbed, ExitError> {
 /// Runs one command, after the login that it needs.
 fn single(session: &mut Session<'_>, command: Command) -> u8 {
     session.commence();
-    let logged_in = if command.is_public() { Ok(()) } else { log_in(session, &command) };
-    let outcome = match logged_in {
+    let outcome = match session.log_in_for(&command, None) {
         Ok(()) => session.run_command(None, command),
         Err(failure) => session.fail(failure),
     };
     u8::from(outcome != Outcome::Done)
-}
-
-/// Logs in with the environment variables. If they are unset, the command itself reports the missing login.
-fn log_in(session: &mut Session<'_>, command: &Command) -> Result<(), CliError> {
-    for (prefix, cluster) in ["", "DESTINATION_"].into_iter().zip(command.clusters()) {
-        session.log_in_by_environment(prefix, cluster.as_deref())?;
-    }
-    Ok(())
 }
 
 fn usage_error(error: impl Display) -> ExitError {

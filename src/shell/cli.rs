@@ -37,6 +37,11 @@ impl Shell for Session<'_> {
         match parse(&line) {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
+                if !self.variables.is_empty()
+                    && let Err(failure) = self.log_in_for(&command, cluster_id.as_deref())
+                {
+                    return self.fail(failure);
+                }
                 let usual = self.coverage;
                 self.coverage = if allow_unreachable { Coverage::Reachable } else { usual };
                 let outcome = self.run_command(cluster_id.as_deref(), *command);

@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
-use crate::dev::{DevCluster, DevError, TypeArguments, temporary_directory};
+use crate::dev::{DevCluster, DevError, TypeArguments, temporary_directory, temporary_parent};
 use crate::shell::Tool;
 use client::cluster::Dial;
 use files::Protection;
@@ -118,6 +118,11 @@ impl Testbed {
     /// Returns whether the HSMs are those of a configuration, which keep their keys from run to run.
     pub(crate) fn is_configured(&self) -> bool {
         self.dev.is_none() && !self.dials.is_empty()
+    }
+
+    /// Returns whether the HSMs are those of `hsmd exec`, and so end with their keys.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.directory.as_deref().and_then(temporary_parent).is_some()
     }
 
     /// Returns the number of HSMs in the clone, if there is one.

@@ -41,6 +41,10 @@ struct State {
     keys: BTreeMap<KeyHandle, bool>,
     /// Whether each file that this run has written is stable.
     files: HashMap<PathBuf, bool>,
+    /// Whether this run has certainly generated each key that it has created.
+    generated_keys: BTreeMap<KeyHandle, bool>,
+    /// Whether each printed value certainly follows from such a key.
+    generated_values: HashMap<String, bool>,
     has_used_stream: bool,
     commands: usize,
     printed: Printed,
@@ -83,6 +87,12 @@ impl Origins {
         (state.next_run == NextRun::NewCluster && !state.has_used_stream && !is_certain).then_some(repeated)
     }
 
+    /// Returns whether a value follows from a key that this run has generated, or `None` if no command has printed it.
+    /// Whereas a value that is not known to be [stable](Self::stable) may be random, this one certainly is.
+    pub(crate) fn is_generated(&self, value: &str) -> Option<bool> {
+        self.state().generated_values.get(value).copied()
+    }
+
     /// Returns whether a command has used a pipe or a device, which a second run could not use again.
     pub(crate) fn has_used_stream(&self) -> bool {
         self.state().has_used_stream
@@ -96,18 +106,15 @@ impl Origins {
 impl Tracer {
     /// Follows the command that has just ended.
     pub(crate) fn trace(&self, result: &CommandResult) {
-        self.origins.state().trace(result, self.files.take());
+        let mut state = self.origins.state();
+        state.trace(result, self.files.take());
+        state.trace_generation(result);
     }
 }
 
 impl State {
     fn trace(&mut self, result: &CommandResult, accesses: Accesses) {
-        let origins = || {
-            result
-                .unstable
-                .iter()
-                .filter_map(|it| if let Unstable::Origin(it) = it { Some(it) } else { None })
-        };
+        let origins = || origins(result);
         let mut inputs = origins().filter(|origin| !matches!(origin, Origin::Attribute(..))).peekable();
         // A command that names no origin may have drawn randomness.
         let is_stable = inputs.peek().is_some()
@@ -137,6 +144,40 @@ impl State {
         self.commands += usize::from(self.printed.len() > before);
     }
 
+    fn trace_generation(&mut self, result: &CommandResult) {
+        let generates = origins(result).any(|origin| *origin == Origin::Randomness);
+        for handle in result.new_keys() {
+            // A clone may have given the handle to a key that it has imported.
+            let was_imported = self.generated_keys.get(&handle) == Some(&false);
+            self.generated_keys.insert(handle, generates && !was_imported);
+        }
+        let has = |handle| self.generated_keys.get(handle) == Some(&true);
+        // Unwrapping gives back what was wrapped, whatever the key.
+        let restores_input = origins(result).any(|origin| *origin == Origin::Input);
+        let mut has_generated_input = false;
+        let mut attributes = HashSet::new();
+        for origin in origins(result) {
+            match origin {
+                Origin::Key(handle) if has(handle) => has_generated_input = true,
+                Origin::AllKeys if self.generated_keys.values().any(|it| *it) => has_generated_input = true,
+                Origin::Attribute(handle, text) if has(handle) => drop(attributes.insert(text)),
+                Origin::Key(_)
+                | Origin::AllKeys
+                | Origin::Attribute(..)
+                | Origin::Input
+                | Origin::Cluster
+                | Origin::Randomness => {}
+            }
+        }
+        for value in &result.unstable {
+            let Unstable::Random { text, .. } = value else { continue };
+            let is_generated = self.generated_values.entry(text.clone()).or_default();
+            if (has_generated_input && !restores_input) || attributes.contains(text) {
+                *is_generated = true;
+            }
+        }
+    }
+
     fn is_stable(&self, origin: &Origin) -> bool {
         let is_same_cluster = self.next_run == NextRun::SameCluster;
         match origin {
@@ -148,6 +189,7 @@ impl State {
             // In a cluster that stays, even an imported key gets another handle each time.
             Origin::AllKeys => self.keys.values().all(|is_stable| *is_stable && !is_same_cluster),
             Origin::Cluster => is_same_cluster,
+            Origin::Randomness => false,
         }
     }
 
@@ -157,4 +199,8 @@ impl State {
             |value: &&(usize, String)| self.earlier.as_ref().is_none_or(|it| it.contains(value));
         self.printed.iter().filter(is_repeated).cloned().collect()
     }
+}
+
+fn origins(result: &CommandResult) -> impl Iterator<Item = &Origin> {
+    result.unstable.iter().filter_map(|it| if let Unstable::Origin(it) = it { Some(it) } else { None })
 }

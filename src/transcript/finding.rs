@@ -74,6 +74,16 @@ pub(crate) enum FindingKind {
     NoBlock(&'static str),
     #[error("`#! output` continues a block that runs, and there is none above it")]
     NothingToContinue,
+    #[error(
+        "`#! output` would continue the command in line {0}, which does not run; give that its prompt, {SKIP}"
+    )]
+    OutputOfLostStep(usize),
+    #[error("`#! skip` cannot skip a part of a block; write <!-- #! skip --> above a block")]
+    SkipInBlock,
+    #[error(
+        "nothing was run, because this command does not run, and line {0} deletes a key or a user; {LOST_STEP_REMEDY}"
+    )]
+    DeletionBelowLostStep(usize),
     #[error("this line needs a shell, and `check` runs none; write the plain command, or skip the block")]
     NeedsShell,
     #[error("a login by a single command would not last; remove `cloudhsm-cli` before `login`")]
@@ -105,6 +115,10 @@ pub(crate) enum FindingKind {
     NoCommand,
     #[error("it runs no command but quit")]
     OnlyQuit,
+    #[error("it runs no command that readers see, and shows the output of no hidden line")]
+    OnlyHidden,
+    #[error("this deletion did not run, because line {0} was not run, or shows another key handle")]
+    DeletionBelowDoubt(usize),
     #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]
     Stopped,
     #[error("not run, because {0} has stopped the check; --on-error continue goes on")]
@@ -140,6 +154,26 @@ pub(crate) enum FindingKind {
     NameDiffers(String),
     #[error("hint: the cluster is not activated, so only PRECO can log in; this directive activates it: {0}")]
     NotActivated(&'static str),
+    #[error(
+        "hint: if the page leaves the login to its reader, <!-- #! run {0} --> above this block types it"
+    )]
+    NeedsLogin(&'static str),
+    #[error("hint: if this key exists already, generate it in a setup, below <!-- #! next key HANDLE -->")]
+    NeedsKey,
+    #[error("warning: this command does not run; {LOST_STEP_REMEDY}")]
+    LostStep,
+    #[error("warning: this line looks like a step, but is outside a code block, and does not run")]
+    LikeStep,
+    #[error(
+        "warning: this `#! skip` skips the block in line {0}; if it is meant to, move it right above that block"
+    )]
+    DistantSkip(usize),
+    #[error(
+        "warning: this directive is not read; write it first in a comment, with a blank after its mark: <!-- #! … -->"
+    )]
+    UnreadDirective,
+    #[error("warning: no placeholder is named <{0}>")]
+    UnusedVariable(String),
     #[error("warning: this block looks like output, but is not compared; write <!-- #! output --> above it")]
     UncomparedOutput,
     #[error("warning: this shell command does not run, and the lines below it are not compared")]
@@ -151,6 +185,9 @@ pub(crate) enum FindingKind {
 }
 
 const SKIP: &str = "or write <!-- #! skip --> above it";
+
+const LOST_STEP_REMEDY: &str =
+    "give it its tool's prompt, or write <!-- #! run --> or <!-- #! skip --> above a block of such commands";
 
 /// Stands for a line of a page's script that had no effect. The line itself may be a password.
 pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, below <!-- #! output -->";
@@ -169,6 +206,7 @@ impl FindingKind {
         Finding { line: Some(line), kind: self }
     }
 
+    #[expect(clippy::too_many_lines, reason = "it is a table")]
     pub(crate) fn severity(&self) -> Severity {
         match self {
             Self::Unusable(_)
@@ -188,6 +226,9 @@ impl FindingKind {
             | Self::MisspeltPrompt { .. }
             | Self::NoBlock(_)
             | Self::NothingToContinue
+            | Self::OutputOfLostStep(_)
+            | Self::SkipInBlock
+            | Self::DeletionBelowLostStep(_)
             | Self::NeedsShell
             | Self::OneShotLogin
             | Self::InteractiveOptions
@@ -202,6 +243,8 @@ impl FindingKind {
             | Self::OtherTool(_)
             | Self::NoCommand
             | Self::OnlyQuit
+            | Self::OnlyHidden
+            | Self::DeletionBelowDoubt(_)
             | Self::Stopped
             | Self::AfterStop(_) => Severity::Failure,
             Self::Failed(_) | Self::Differs(_) => Severity::Difference,
@@ -212,10 +255,16 @@ impl FindingKind {
             | Self::WouldLose
             | Self::ChangedOnDisk => Severity::Refusal,
             Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
-            Self::NotActivated(_) => Severity::Explanation,
-            Self::UncomparedOutput | Self::ShellCommand | Self::NoTest | Self::Unreadable(_) => {
-                Severity::Warning
-            }
+            Self::NotActivated(_) | Self::NeedsLogin(_) | Self::NeedsKey => Severity::Explanation,
+            Self::LostStep
+            | Self::LikeStep
+            | Self::DistantSkip(_)
+            | Self::UnreadDirective
+            | Self::UnusedVariable(_)
+            | Self::UncomparedOutput
+            | Self::ShellCommand
+            | Self::NoTest
+            | Self::Unreadable(_) => Severity::Warning,
         }
     }
 }

@@ -43,6 +43,11 @@ impl Form {
         self != Self::Page
     }
 
+    /// Returns whether a command may write to a directory that the reader is to create.
+    pub(super) fn assumes_directories(self) -> bool {
+        self == Self::Page
+    }
+
     /// Returns whether a setup alone is a test. The author of a page has meant its blocks to run.
     pub(super) fn counts_setup(self) -> bool {
         self != Self::Page

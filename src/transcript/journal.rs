@@ -14,6 +14,7 @@ use super::line::{directive, redacted};
 use super::password::login_name;
 use super::stage::Stage;
 use super::step::Source;
+use crate::cli;
 use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::shell::{self, OnError, Shell, Tool, masked};
 use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused, directive_help};
@@ -34,6 +35,8 @@ pub(crate) struct Log {
     printed: String,
     /// The advice since the last entry, which only a person would have seen.
     pub(super) hints: Vec<String>,
+    /// The lines of a page's scripts that a prompt has taken.
+    pub(super) answers: Vec<Secret>,
     pub(super) unplayed: Vec<UnplayedLine>,
     pub(super) findings: Vec<Finding>,
     /// Each injected fault and chosen number, with its line number.
@@ -91,6 +94,8 @@ pub(crate) struct Command {
     pub(super) result: CommandResult,
     /// Whether the file declines a confirmation or gives up on a server, and so shows that the command fails.
     pub(super) is_declined: bool,
+    /// Whether the command has asked for a confirmation.
+    pub(super) has_confirmation: bool,
     /// The message about a prompt that was cancelled because nothing answered it.
     pub(super) unanswered: Option<&'static str>,
 }
@@ -232,6 +237,7 @@ impl Command {
             source: Source::Prompted,
             result: CommandResult::default(),
             is_declined: false,
+            has_confirmation: false,
             unanswered: None,
         }
     }
@@ -239,6 +245,24 @@ impl Command {
     /// Returns the line that was typed, which is empty for a file comparison.
     pub(super) fn line(&self) -> &str {
         self.typed.as_ref().map_or("", |(_, line)| line.expose())
+    }
+
+    /// Returns the name of a command of the console or of `key_mgmt_util`.
+    pub(super) fn name(&self) -> Option<&'static str> {
+        self.typed.as_ref()?.0.command(self.line())
+    }
+
+    /// Returns whether the command only prints help.
+    pub(super) fn is_help(&self) -> bool {
+        let words: Vec<&str> = self.line().split_whitespace().collect();
+        match &self.typed {
+            Some((Tool::Cli, line)) => {
+                words.iter().any(|word| ["help", "--help", "-h"].contains(word))
+                    && cli::parse(line.expose()).is_err_and(|error| error.is_help)
+            }
+            Some(_) => self.name() == Some("help") || matches!(words.as_slice(), [_, "-h" | "--help"]),
+            None => false,
+        }
     }
 
     /// Returns whether the HSMs have rejected a login as a user who exists only on an activated cluster.

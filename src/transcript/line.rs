@@ -48,6 +48,8 @@ pub(crate) enum LineKind {
     Unanswered,
     /// A line of a page's script that is no command: an answer without its prompt.
     Input,
+    /// Such a line that may answer no prompt either.
+    Unrecognized,
     /// A command for a shell, which never runs.
     Shell,
     Output,
@@ -76,7 +78,12 @@ impl LineKind {
 
     /// Returns whether the line is typed into a session.
     pub(super) fn is_typed(self) -> bool {
-        matches!(self, Self::Command(_) | Self::Continuation | Self::Answer | Self::Input)
+        matches!(self, Self::Command(_) | Self::Continuation | Self::Answer) || self.is_scripted_input()
+    }
+
+    /// Returns whether this is a line of a page's script that is no command, and so may be a password.
+    pub(super) fn is_scripted_input(self) -> bool {
+        matches!(self, Self::Input | Self::Unrecognized)
     }
 
     /// Returns whether the line has an effect, so that `check` must run it or report it.

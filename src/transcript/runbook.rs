@@ -6,13 +6,14 @@ use super::finding::{Finding, FindingKind};
 use super::form::Form;
 use super::markdown::{self, Page, Values};
 use super::password::{has_stars, masked_passwords};
-use super::play::player::Typist;
+use super::play::player::PlayedAs;
 use super::play::sessions;
 use super::read::layout::Layout;
 use super::read::turns;
 use super::step::{ClusterKind, Source, Step, Turn};
 use super::{Playback, Player, Strictness};
 use crate::testbed::Testbed;
+use files::Protection;
 
 /// The lines and the turns of a file.
 pub(crate) struct Runbook {
@@ -95,6 +96,22 @@ impl Runbook {
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
     }
 
+    /// Reports a lost step above a deletion, which may rely on it.
+    pub(crate) fn deletion_below_lost_step(&self) -> Option<Finding> {
+        let warnings = self.page.as_ref()?.warnings.iter();
+        let lost = warnings.filter(|it| it.kind == FindingKind::LostStep).filter_map(|it| it.line).min()?;
+        let mut below = self.layout.lines.iter().map(|line| &line.step);
+        below.nth(lost - 1);
+        let mut number = lost;
+        while let Some(step) = below.next() {
+            number += 1;
+            if step.deletes(below.clone()) {
+                return Some(FindingKind::DeletionBelowLostStep(number).at(lost));
+            }
+        }
+        None
+    }
+
     /// Reads the updated text, and reports the first line that it has lost or would read in another way.
     pub(crate) fn first_loss(&self, updated: &str) -> Option<Finding> {
         let updated =
@@ -124,14 +141,15 @@ impl Prepared<'_> {
     pub(crate) fn replay(
         &self,
         testbed: &Testbed,
-        typist: Typist,
+        played_as: PlayedAs,
         stop_rule: StopRule,
     ) -> Result<Playback, Finding> {
         let Runbook { layout, turns, page } = self.runbook;
         let form = if page.is_some() { Form::Page } else { Form::of(&self.filled.transcript()) };
         let mut player =
             Player::of_steps(self.filled.steps().cloned().collect(), form, Strictness::AsSaved, testbed);
-        player.typist = typist;
+        player.played_as = played_as;
+        Protection::assume_directories(form.assumes_directories());
         let mut played = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);
@@ -153,6 +171,9 @@ impl Prepared<'_> {
         played.mask.treat_as_words(&self.values.placeholders);
         for password in &self.values.passwords {
             played.mask.add_answer(password.expose());
+        }
+        for input in &self.values.inputs {
+            played.mask.add_line(input.expose());
         }
         for unplayed in &mut played.unplayed {
             unplayed.line = played.mask.message(&self.values.hide(&unplayed.line));

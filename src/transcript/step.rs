@@ -18,6 +18,17 @@ pub(crate) struct Step {
     pub(super) source: Source,
     /// For a command of a page, the answer to the password prompts that the page leaves unanswered.
     pub(super) password: Option<Secret>,
+    /// For a single command of `cloudhsm-cli`, the login variables that the page has set.
+    pub(super) variables: Vec<Assignment>,
+}
+
+/// A value that a page gives to a placeholder, or to a variable of the shell.
+#[derive(Clone)]
+pub(crate) struct Assignment {
+    /// The index of the line that gives it.
+    pub(super) index: usize,
+    pub(super) name: String,
+    pub(super) value: String,
 }
 
 /// How a file gives a command.
@@ -52,7 +63,7 @@ pub(crate) enum ClusterKind {
 
 impl Step {
     pub(super) fn new(kind: LineKind, text: impl Into<String>) -> Self {
-        Self { text: text.into(), kind, source: Source::Prompted, password: None }
+        Self { text: text.into(), kind, source: Source::Prompted, password: None, variables: Vec::new() }
     }
 
     /// Classifies the lines of a transcript.
@@ -105,6 +116,19 @@ impl Step {
             }
         }
         Some((tool, whole))
+    }
+
+    /// Returns whether this is a command that deletes a key or a user.
+    pub(super) fn deletes<'s>(&self, below: impl IntoIterator<Item = &'s Self>) -> bool {
+        match self.whole_command(below) {
+            Some((Tool::Cli, typed)) => {
+                let words: Vec<&str> =
+                    typed.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
+                words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
+            }
+            Some((tool, typed)) => matches!(tool.command(&typed), Some("deleteKey" | "deleteUser")),
+            None => false,
+        }
     }
 
     /// Returns the prompt of a running command, and the text after it.

@@ -25,6 +25,8 @@ pub struct Protection {
     rule: Rule,
     /// Where a relative path is read if the working directory does not have it.
     fallback: Option<PathBuf>,
+    /// Whether an overlay also takes a file whose directory is missing.
+    assumes_directories: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -47,7 +49,7 @@ pub fn with_scratch<T>(directory: &Path, work: impl FnOnce() -> T) -> T {
 
 impl Protection {
     const fn of(rule: Rule) -> Self {
-        Self { rule, fallback: None }
+        Self { rule, fallback: None, assumes_directories: false }
     }
 
     /// Returns a policy like [`with_scratch`], under which commands still report errors such as a missing directory.
@@ -75,6 +77,11 @@ impl Protection {
         Self { fallback: Some(directory.to_owned()), ..self }
     }
 
+    /// Says whether this thread's [overlay](Self::overlay) takes a file whose directory is missing, until that policy ends.
+    pub fn assume_directories(is_assumed: bool) {
+        PROTECTION.with_borrow_mut(|protection| protection.assumes_directories = is_assumed);
+    }
+
     /// Returns the protection of this thread, for use in another.
     #[must_use]
     pub fn current() -> Self {
@@ -88,7 +95,9 @@ impl Protection {
         let is_weaker =
             matches!(self.rule, Rule::None | Rule::KeepKeys(_)) && !matches!(current.rule, Rule::None);
         let rule = if is_weaker { current.rule } else { self.rule.clone() };
-        let before = PROTECTION.replace(Self { rule, fallback: self.fallback.clone().or(current.fallback) });
+        let fallback = self.fallback.clone().or(current.fallback);
+        let assumes_directories = self.assumes_directories || current.assumes_directories;
+        let before = PROTECTION.replace(Self { rule, fallback, assumes_directories });
         let done = work();
         PROTECTION.set(before);
         done
@@ -99,14 +108,25 @@ impl Protection {
 pub(crate) fn to_write(path: &Path) -> PathBuf {
     match Protection::current().rule {
         Rule::Scratch(directory) => stand_in(&directory, path),
-        Rule::Overlay(directory) if is_writable_file(path) => stand_in(&directory, path),
+        Rule::Overlay(directory) if is_writable_file(path) || has_assumed_directory(path) => {
+            stand_in(&directory, path)
+        }
         Rule::None | Rule::Overlay(_) | Rule::KeepKeys(_) => path.to_owned(),
     }
 }
 
 /// Returns the file that a write would seem to replace.
 pub(crate) fn to_replace(path: &Path) -> PathBuf {
-    if matches!(Protection::current().rule, Rule::Overlay(_)) { as_written(path) } else { to_write(path) }
+    if matches!(Protection::current().rule, Rule::Overlay(_)) && !has_assumed_directory(path) {
+        as_written(path)
+    } else {
+        to_write(path)
+    }
+}
+
+fn has_assumed_directory(path: &Path) -> bool {
+    Protection::current().assumes_directories
+        && parent_directory(path).try_exists().is_ok_and(|exists| !exists)
 }
 
 pub(crate) fn to_read(path: &Path) -> PathBuf {

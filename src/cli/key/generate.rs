@@ -8,6 +8,7 @@ use super::create::{CreationOptions, PrivateQuorum, Quorum, create_keys};
 use super::view::KeyView;
 use crate::cli::response::{CliResult, success};
 use crate::cli::session::Session;
+use crate::outcome::Origin;
 use protocol::key::{Curve, KeyClass, KeySpec, ParameterSet};
 
 /// `key generate-symmetric`
@@ -47,6 +48,7 @@ impl Symmetric {
             Self::Aes(new) => (new, |bytes| KeySpec::Aes { bytes }),
             Self::GenericSecret(new) => (new, |bytes| KeySpec::GenericSecret { bytes }),
         };
+        session.result.follows_from(Origin::Randomness);
         let spec = spec(new.key_length_bytes);
         let key = new_key(KeyClass::Secret, &new.label, new.creation.lifetime(), &new.attributes)?;
         let created = create_keys(
@@ -182,6 +184,7 @@ impl Pair {
 
 impl KeyPairOptions {
     fn create_keys(self, session: &mut Session<'_>, spec: KeySpec) -> CliResult {
+        session.result.follows_from(Origin::Randomness);
         let lifetime = self.creation.lifetime();
         let public = new_key(KeyClass::Public, &self.public_label, lifetime, &self.public_attributes)?;
         let private = new_key(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?;

@@ -98,6 +98,9 @@ impl Mode {
 impl Action for AesWrapUnwrap {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         session.result.follows_from(Origin::Key(self.wrapping));
+        if matches!(self.mode, Mode::Unwrap) {
+            session.result.follows_from(Origin::Input);
+        }
         let out = self.out.as_deref().unwrap_or_else(|| self.mode.default_file());
         let warning = iv_warning(self.iv.as_deref())?;
         let input = read(&self.file, self.mode.limit())

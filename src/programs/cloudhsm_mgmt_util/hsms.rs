@@ -13,6 +13,7 @@ use crate::console;
 use crate::dev::{DEFAULT_NODES, TypeArguments};
 use crate::kmu::Build;
 use crate::programs::options::{Size, with_env};
+use crate::shell::OnError;
 use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup, Testbed};
 use crate::transcript::{ClusterKind, Finding, FindingKind, Playback};
 
@@ -82,6 +83,11 @@ impl Hsms {
         }
     }
 
+    /// Returns whether changes last, and the operator has not said to go on whatever happens.
+    pub(super) fn needs_care(&self) -> bool {
+        self.kind() == ClusterKind::Other && self.arguments.on_error != Some(OnError::Continue)
+    }
+
     /// Returns the line that states the development cluster of a file with this text.
     pub(super) fn directive(&self, text: &str) -> Option<String> {
         let Source::Development(plan, _) = &self.source else { return None };
@@ -138,7 +144,7 @@ impl Hsms {
         match &self.source {
             Source::Configured(config) => {
                 let testbed = config.testbed();
-                let files = if testbed.supports_directives() { overlay() } else { Ok(Protection::default()) };
+                let files = if testbed.is_temporary() { overlay() } else { Ok(Protection::default()) };
                 files.and_then(|files| files.also_reading_from(directory).apply(|| work(testbed)))
             }
             Source::Development(plan, setup) => overlay().and_then(|files| {

@@ -85,5 +85,6 @@ impl TextFile {
 }
 
 pub(super) fn is_markdown(path: &Path) -> bool {
-    path.extension().is_some_and(|own| ["md", "markdown"].iter().any(|known| own.eq_ignore_ascii_case(known)))
+    path.extension()
+        .is_some_and(|own| ["md", "markdown", "mdx"].iter().any(|known| own.eq_ignore_ascii_case(known)))
 }

@@ -2,13 +2,18 @@
 //!
 //! A run is evaluated at its end, or after each command if it has to stop at the first divergence.
 
+use std::mem::{Discriminant, discriminant};
+
+use super::doubt::{first_doubt, is_promptless};
 use super::excerpt::{Excerpt, Omissions, is_whole_banner};
 use super::failure_words::{is_worse, shows_failure};
-use super::part::Strictness;
-use super::tolerance::hints;
+use super::part::{Strictness, words};
+use super::reason::{reason, remedy};
+use super::tolerance::random::Unrepeatable;
+use super::tolerance::{handles, hints};
 use super::whole::{Change, Comparison, differ, unchanged};
-use crate::outcome::ErrorKind;
-use crate::shell::program_named;
+use crate::outcome::Outcome;
+use crate::transcript::password::login_name;
 
 use crate::transcript::failure::{Failure, FailureKind};
 use crate::transcript::finding::{Finding, FindingKind};
@@ -21,10 +26,22 @@ use crate::transcript::step::{Source, Step};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StopRule {
     Never,
-    /// A command that fails, although the file does not show that.
+    /// A deletion below a line that was not run, or that shows another handle than a new key has.
+    AtDoubtfulDeletion,
+    /// Such a deletion, or a command that fails although the file does not show that.
     AtNewFailure,
     /// Such a failure, any other difference in the output, or a line that was not played.
     AtDifference,
+}
+
+impl StopRule {
+    /// Returns what remains of the rule for a file that says to go on after a failure.
+    pub(crate) fn despite_failures(self) -> Self {
+        match self {
+            Self::Never | Self::AtDifference => Self::Never,
+            Self::AtDoubtfulDeletion | Self::AtNewFailure => Self::AtDoubtfulDeletion,
+        }
+    }
 }
 
 pub(crate) struct Evaluation {
@@ -32,6 +49,7 @@ pub(crate) struct Evaluation {
     pub(crate) comparison: Comparison,
     /// The names and addresses of the HSMs, for which a page may show others.
     pub(crate) hsms: Vec<String>,
+    pub(crate) is_on_test_cluster: bool,
     /// Prompts without any output are a script in another form, which expects nothing.
     expects_output: bool,
     /// The changes to each entry of the log, as far as it has been evaluated.
@@ -42,6 +60,11 @@ pub(crate) struct Evaluation {
     pub(crate) findings: Vec<Finding>,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
+    /// Whether a command other than `quit` has run that readers see, or whose output they see.
+    pub(crate) has_command: bool,
+    /// The kinds of hints that were given, or that would mislead.
+    hinted: Vec<Discriminant<FindingKind>>,
+    first_doubt: Option<usize>,
     first_difference: Option<usize>,
     first_regression: Option<usize>,
     /// The line at which the stop rule has ended the run.
@@ -63,6 +86,10 @@ impl Evaluation {
             failures: Vec::new(),
             findings: Vec::new(),
             has_whole_banner: false,
+            is_on_test_cluster: false,
+            has_command: false,
+            hinted: Vec::new(),
+            first_doubt: None,
             first_difference: None,
             first_regression: None,
             stopped_at: None,
@@ -75,12 +102,22 @@ impl Evaluation {
 
     /// Returns whether the run must stop. No command may be running.
     pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
-        if self.stopped_at.is_none() && rule != StopRule::Never {
+        if self.stopped_at.is_none() && matches!(rule, StopRule::AtNewFailure | StopRule::AtDifference) {
             self.advance(log);
             let unplayed = log.unplayed.first().map(|line| line.number);
             let difference =
                 [self.first_regression, self.first_difference, unplayed].into_iter().flatten().min();
             self.stopped_at = if rule == StopRule::AtDifference { difference } else { self.first_regression };
+        }
+        self.stopped_at.is_some()
+    }
+
+    /// Returns whether the run must stop before the deletion in the line with this number.
+    pub(crate) fn stops_in_doubt(&mut self, log: &Log, number: usize) -> bool {
+        self.advance(log);
+        if let Some(doubt) = self.first_doubt.or(log.unplayed.first().map(|line| line.number)) {
+            self.findings.push(FindingKind::DeletionBelowDoubt(doubt).at(number));
+            self.stopped_at = Some(number);
         }
         self.stopped_at.is_some()
     }
@@ -103,9 +140,10 @@ impl Evaluation {
             let command = index.and_then(|index| log.commands.get(index));
             let outputs: Vec<&Output> = group.iter().map(|(_, output)| *output).collect();
             let mut differs = false;
-            for ((at, output), changes) in group.iter().zip(self.compare(command, &outputs)) {
+            for ((at, output), changes) in group.iter().zip(self.compare(log, command, &outputs)) {
                 if differ(&changes) {
                     differs = true;
+                    self.first_doubt = self.first_doubt.or_else(|| first_doubt(command, output, &changes));
                     self.first_difference.get_or_insert(command.map_or(output.number.max(1), |it| it.number));
                 }
                 if let Some(slot) = self.compared.get_mut(*at) {
@@ -129,7 +167,7 @@ impl Evaluation {
     }
 
     /// Returns the changes to each piece of a command's output, or of a banner.
-    fn compare(&mut self, command: Option<&Command>, outputs: &[&Output]) -> Vec<Vec<Change>> {
+    fn compare(&mut self, log: &Log, command: Option<&Command>, outputs: &[&Output]) -> Vec<Vec<Change>> {
         let omissions = match command {
             None => Omissions::Beginning,
             Some(command) if command.result.outcome.is_success() => Omissions::SuccessLines,
@@ -137,9 +175,8 @@ impl Evaluation {
             Some(_) => Omissions::Marked,
         };
         let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
-        let has_place = command.is_none_or(|it| it.source == Source::Prompted);
         let mut compared = Vec::new();
-        for Output { expected, number, printed, hints: advice, .. } in outputs {
+        for output @ Output { expected, printed, hints: advice, .. } in outputs {
             if self.strictness() == Strictness::Exact {
                 compared.push(self.comparison.changes(expected, printed, unstable));
                 continue;
@@ -148,28 +185,68 @@ impl Evaluation {
             let rest = hints::blanked(expected, printed, advice, hsms);
             let changes = if !self.form.shows_excerpts() {
                 self.comparison.changes(&rest, printed, unstable)
-            } else if shows_nothing(expected)
-                && command.is_some()
-                && (omissions != Omissions::None || !has_place)
-            {
-                unchanged(expected)
+            } else if command.is_some_and(|command| self.omits_output(command, output, omissions)) {
+                unchanged(&rest)
             } else {
-                if command.is_none() && is_whole_banner(expected, printed) {
-                    self.has_whole_banner = true;
-                }
-                let excerpt = Excerpt { expected: &rest, hsms, omissions };
-                let (changes, unmatched) = excerpt.changes(printed, unstable, &mut self.comparison);
-                self.findings
-                    .extend(unmatched.into_iter().map(|offset| FindingKind::Unmatched.at(number + offset)));
-                changes
+                self.compare_excerpt(log, command, output, &rest, omissions)
             };
             compared.push(hints::restored(changes, expected, &rest));
         }
         compared
     }
 
+    /// Returns whether none of what a page shows here is compared.
+    fn omits_output(&mut self, command: &Command, output: &Output, omissions: Omissions) -> bool {
+        if !command.result.outcome.is_success() || !command.is_help() {
+            return shows_nothing(&output.expected)
+                && (omissions != Omissions::None || command.source != Source::Prompted);
+        }
+        // Help is worded differently at AWS, but must not swallow a step.
+        for (number, line) in (output.number..).zip(output.expected.lines()) {
+            let has_arguments = line.split_whitespace().count() > 1;
+            if has_arguments && is_promptless(line, output) && !words(&output.printed).contains(&words(line))
+            {
+                self.findings.push(FindingKind::LostStep.at(number));
+            }
+        }
+        true
+    }
+
+    /// Returns the changes to `expected`, which is what a page shows of this output, without hints.
+    fn compare_excerpt(
+        &mut self,
+        log: &Log,
+        command: Option<&Command>,
+        output: &Output,
+        expected: &str,
+        omissions: Omissions,
+    ) -> Vec<Change> {
+        if command.is_none() && is_whole_banner(&output.expected, &output.printed) {
+            self.has_whole_banner = true;
+        }
+        let lists_handles = matches!(command.and_then(Command::name), Some("findKey" | "findAllKeys"));
+        let printed =
+            if lists_handles { &handles::in_shown_order(expected, &output.printed) } else { &output.printed };
+        let unrepeatable =
+            command.map(|it| Unrepeatable::of(it, &log.origins, self.is_on_test_cluster)).unwrap_or_default();
+        let excerpt = Excerpt { expected, hsms: &self.hsms, omissions, unrepeatable: &unrepeatable };
+        let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
+        let (changes, unmatched) = excerpt.changes(printed, unstable, &mut self.comparison);
+        self.findings
+            .extend(unmatched.into_iter().map(|offset| FindingKind::Unmatched.at(output.number + offset)));
+        changes
+    }
+
     fn judge(&mut self, command: &Command, outputs: &[&Output], differs: bool) {
         self.judged += 1;
+        let is_shown = |output: &&Output| {
+            output.expected.lines().any(|line| !line.trim().is_empty() && !is_ellipsis(line))
+        };
+        if command.result.outcome != Outcome::Quit
+            && (command.source != Source::Hidden || outputs.iter().any(is_shown))
+        {
+            self.has_command = true;
+        }
         let is_success = command.result.outcome.is_success();
         if is_success && !differs {
             return;
@@ -200,8 +277,23 @@ impl Evaluation {
         };
         if kind == FailureKind::Regression {
             self.first_regression.get_or_insert(command.number);
+            if self.form.hides_directives() && self.is_on_test_cluster {
+                self.hint(command, &printed);
+            }
         }
         self.failures.push(Failure { number: command.number, reason: reason(command, &printed), kind });
+    }
+
+    /// Names the directive that a page may lack, once. After a failed login, the missing login is no news.
+    fn hint(&mut self, command: &Command, printed: &str) {
+        if command.typed.as_ref().is_some_and(|(tool, line)| login_name(*tool, line.expose()).is_some()) {
+            self.hinted.push(discriminant(&FindingKind::NeedsLogin("")));
+        }
+        if let Some(hint) = remedy(command, printed).filter(|hint| !self.hinted.contains(&discriminant(hint)))
+        {
+            self.hinted.push(discriminant(&hint));
+            self.findings.push(hint.at(command.number));
+        }
     }
 }
 
@@ -219,29 +311,4 @@ fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
 /// Returns whether a page omits this output as a whole.
 fn shows_nothing(expected: &str) -> bool {
     expected.lines().all(|line| line.trim().is_empty() || is_open_confirmation(line))
-}
-
-/// Returns why a command has failed.
-fn reason(command: &Command, printed: &str) -> String {
-    if let Some(problem) = command.unanswered {
-        return problem.to_owned();
-    }
-    let Some(error) = &command.result.error else {
-        let line = printed.lines().find(|line| shows_failure(line, command.line()));
-        return line.map_or("the command failed", str::trim).to_owned();
-    };
-    if let Some((tool, line)) = &command.typed
-        && error.kind == ErrorKind::UnknownCommand
-        && let Some(word) = line.expose().split_whitespace().next()
-        && (word.starts_with(['/', '~'])
-            || word.starts_with("./")
-            || word.contains(":\\")
-            || program_named(word).is_some())
-    {
-        return format!(
-            "this is a shell command, which {} does not run; write `$ ` in place of the prompt",
-            tool.name()
-        );
-    }
-    error.to_string()
 }

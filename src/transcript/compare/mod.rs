@@ -4,11 +4,13 @@
 //! `part` at a time, by its `pattern`. [`tolerance`] lists the differences that do not count.
 
 mod align;
+pub(super) mod doubt;
 pub(super) mod evaluation;
 pub(super) mod excerpt;
-mod failure_words;
+pub(super) mod failure_words;
 mod numbered;
 pub(super) mod part;
 pub(super) mod pattern;
+mod reason;
 pub(super) mod tolerance;
 pub(super) mod whole;

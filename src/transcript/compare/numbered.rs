@@ -56,7 +56,12 @@ pub(crate) fn is_numbered(name: &str) -> bool {
 
 /// Returns whether a name may have this value. One that is not numbered may have any.
 pub(super) fn has_form(name: &str, value: &str) -> bool {
-    let Some((_, form)) = kind(name) else { return true };
+    kind(name).is_none_or(|(kind, _)| has_form_of(kind, value))
+}
+
+/// Returns whether a text looks like a value of this kind.
+pub(super) fn has_form_of(kind: &str, value: &str) -> bool {
+    let Some((_, form)) = KINDS.into_iter().find(|(known, _)| *known == kind) else { return false };
     let is_hexadecimal = |text: &str| !text.is_empty() && text.bytes().all(|digit| digit.is_ascii_hexdigit());
     // An author may have put the prefix inside the wildcard.
     match form {

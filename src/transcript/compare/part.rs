@@ -26,8 +26,9 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 /// The maximum number of lines in any build's banner, even with a blank line after each.
 const LONGEST_BANNER: usize = 16;
 
-/// The prefixes of messages on standard error, which a terminal mixes into a session.
-const NOTICES: [&str; 2] = ["hint: ", "FAULT ON PURPOSE: "];
+/// The prefixes of the messages that a terminal mixes into a session: those on standard error, and those about a paste.
+const NOTICES: [&str; 4] =
+    ["hint: ", "FAULT ON PURPOSE: ", "The paste waits here: ", "The paste stops here: "];
 
 /// How closely output is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

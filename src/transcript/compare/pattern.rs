@@ -15,6 +15,9 @@ pub(crate) const ANY: &str = "[..]";
 
 const DIGEST: &str = "sha256:";
 
+/// Begins the names of [paired](Bindings::pair) texts. No name in a pattern can have this character.
+const PAIRED: char = ']';
+
 /// The number of places at which a wildcard may end. The limit keeps matching linear.
 const MAX_SPLITS: usize = 100;
 
@@ -38,6 +41,20 @@ impl Bindings {
     /// Returns whether a line is the pattern with some text for each wildcard, and binds the new names if so.
     pub(crate) fn matches(&mut self, pattern: &str, line: &str) -> bool {
         pattern.contains('[') && self.attempt(|bindings| bindings.bind(&tokens(pattern), line).is_some())
+    }
+
+    /// Lets a page's own text stand for a value. Returns `false` if either is paired with another already.
+    pub(super) fn pair(&mut self, text: &str, value: &str) -> bool {
+        let names = [(format!("{PAIRED}text {text}"), value), (format!("{PAIRED}value {value}"), text)];
+        if names.iter().any(|(name, partner)| self.get(name).is_some_and(|known| known != *partner)) {
+            return false;
+        }
+        for (name, partner) in names {
+            if self.values.insert(name.clone(), partner.to_owned()).is_none() {
+                self.order.push(name);
+            }
+        }
+        true
     }
 
     /// Keeps the names that `work` binds only if it succeeds.
@@ -70,7 +87,10 @@ impl Bindings {
 
     /// Returns each name with its value, in the order of their binding.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.order.iter().filter_map(|name| Some((name.as_str(), self.values.get(name)?.as_str())))
+        self.order
+            .iter()
+            .filter(|name| !name.starts_with(PAIRED))
+            .filter_map(|name| Some((name.as_str(), self.values.get(name)?.as_str())))
     }
 
     /// Matches each wildcard lazily. That leaves the most text for the later ones, so no backtracking is needed.

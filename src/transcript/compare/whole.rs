@@ -8,8 +8,8 @@ use super::part::{Part, SHORTHAND, Strictness, expected_parts, printed_parts};
 use super::pattern::Bindings;
 use super::tolerance::advice;
 use super::tolerance::earlier_wording::with_earlier_wording;
+use super::tolerance::random::with_joined_values;
 use crate::outcome::Unstable;
-use crate::transcript::report::stabilize::with_joined_values;
 
 /// The maximum number of expected lines that a printed line is matched against. The limit keeps alignment linear.
 const LOOK_AHEAD: usize = 50;
@@ -60,6 +60,19 @@ pub(crate) fn unchanged(text: &str) -> Vec<Change> {
 
 pub(crate) fn differ(changes: &[Change]) -> bool {
     !changes.iter().all(|change| matches!(change, Change::Same(_)))
+}
+
+/// Returns the expected lines that were not printed, with their numbers, given that of the first expected line.
+pub(crate) fn removed_lines(mut number: usize, changes: &[Change]) -> Vec<(usize, &str)> {
+    let mut removed = Vec::new();
+    for change in changes {
+        let (Change::Same(text) | Change::Removed(text)) = change else { continue };
+        if matches!(change, Change::Removed(_)) {
+            removed.push((number, text.as_str()));
+        }
+        number += text.lines().count();
+    }
+    removed
 }
 
 /// Returns the text after the changes.

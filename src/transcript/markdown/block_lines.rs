@@ -3,19 +3,19 @@
 use super::LeftOut;
 use super::element::CodeBlock;
 use super::reader::{Continued, Mode, Reader};
-use super::script::{self, ScriptLine};
+use super::shell_line;
 use super::stray::{self, Place};
+use crate::cli;
 use crate::shell::Tool;
 use crate::transcript::banner;
-use crate::transcript::finding::FindingKind;
+
 use crate::transcript::line::{
     CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_open_confirmation, is_password_prompt,
-    is_quit, is_spaced_comment, prompt_of,
+    is_quit, prompt_of,
 };
-use crate::transcript::password::{is_masked_answer, may_prompt};
+use crate::transcript::password::is_masked_answer;
 use crate::transcript::read::layout::{Role, dedented, indentation};
 use crate::transcript::step::{Source, Step};
-use crate::{cli, cmu};
 
 /// A block while it is read.
 struct Block<'b> {
@@ -25,6 +25,8 @@ struct Block<'b> {
     margin: String,
     /// Whether no input or output has been read yet.
     is_at_start: bool,
+    /// The index of the first line with a prompt.
+    first_input: Option<usize>,
 }
 
 impl Reader {
@@ -45,13 +47,20 @@ impl Reader {
         let margin = outer.replace(|character| !matches!(character, '>' | '\t'), " ") + inner;
         let is_command = |text: &str| matches!(LineKind::of(text.trim_start()), LineKind::Command(_));
         let first_command = first_input.filter(|(.., text)| is_command(text)).map(|(index, ..)| *index);
-        let mut block = Block { code, mode, margin, is_at_start: true };
+        let mut block = Block {
+            code,
+            mode,
+            margin,
+            is_at_start: true,
+            first_input: first_input.map(|(index, ..)| *index),
+        };
         for (index, _, text) in &lines {
             if mode == Mode::Script {
                 self.read_script_line(*index, text, Source::Script);
             } else {
                 self.read_line(*index, dedented(text, inner), &mut block);
             }
+            self.refuse_skip_in_block(*index);
             // Text above a block's first prompt is compared as the output of the block above, but may be a caption.
             if mode == Mode::Session
                 && first_command.is_some_and(|first| *index < first)
@@ -63,11 +72,16 @@ impl Reader {
             }
         }
         self.continued = None;
-        self.passwords_due = 0;
+        self.end_script();
     }
 
     fn read_line(&mut self, index: usize, line: &str, block: &mut Block<'_>) {
         let (text, mut kind) = self.classified(line, block.code);
+        // Below a prompt, such a line could be a key's label.
+        let is_above_prompts = block.first_input.map_or(block.mode == Mode::Session, |first| index < first);
+        if kind == LineKind::Output && is_above_prompts && shell_line::is_for_shell(line) {
+            kind = LineKind::Shell;
+        }
         let continues_above = block.mode == Mode::Output && block.is_at_start && !kind.is_lead();
         let role = if continues_above { Role::Sequel } else { Role::Session }(block.margin.clone());
         match kind {
@@ -83,14 +97,19 @@ impl Reader {
                 return self.report_stray(index, line, Place::Code);
             }
             LineKind::Command(tool) => {
-                self.begin_command(tool, command(&text).map_or("", |(_, typed)| typed));
+                self.script.command = None;
+                self.begin_command(index, tool, command(&text).map_or("", |(_, typed)| typed));
             }
             LineKind::Answer if is_open_confirmation(&text) => kind = LineKind::Unanswered,
             // Below a shell command, this is another program's prompt.
             LineKind::Answer if !self.is_inside && !continues_above && is_open_password_prompt(&text) => {
                 return;
             }
-            LineKind::Answer | LineKind::Continuation | LineKind::Unanswered | LineKind::Input => {}
+            LineKind::Answer
+            | LineKind::Continuation
+            | LineKind::Unanswered
+            | LineKind::Input
+            | LineKind::Unrecognized => {}
             LineKind::Output if self.is_output(&text, block) => self.report_stray(index, line, Place::Output),
             LineKind::Output => return self.report_stray(index, line, block.code.place()),
         }
@@ -148,12 +167,13 @@ impl Reader {
         }
     }
 
-    fn begin_command(&mut self, tool: Tool, typed: &str) {
+    pub(super) fn begin_command(&mut self, index: usize, tool: Tool, typed: &str) {
+        self.last_command = Some(index);
         self.turns.command(tool);
         self.is_in_file = false;
         self.is_inside = !is_quit(tool, typed) && typed.trim() != "^D";
         if !self.is_inside {
-            self.turns.quit();
+            self.turns.end_turn();
         }
     }
 
@@ -183,66 +203,6 @@ impl Reader {
         }
     }
 
-    /// Reads a hidden line, or a line of the block below `#! run`.
-    pub(super) fn read_script_line(&mut self, index: usize, line: &str, source: Source) {
-        let line = without_blanks_after_backslash(line);
-        let kind = LineKind::of(line);
-        // A password may look like a comment or an abbreviated command.
-        let is_password = self.passwords_due > 0
-            && !is_spaced_comment(line)
-            && !line.trim().contains(' ')
-            && !Tool::intended(line).is_some_and(|tool| tool.accepts(line));
-        let (played, kind) = match (kind, self.continued) {
-            (LineKind::Blank, _) => return,
-            (LineKind::Directive, _) => return self.read_directive(index, line.trim(), Role::Hidden),
-            (_, Some(continued)) => {
-                let played = continuation(line);
-                if continued == Continued::Shell {
-                    self.continue_for_shell(index, played.trim_start_matches('>'));
-                }
-                (played, LineKind::Continuation)
-            }
-            _ if is_password || cmu::is_answer(line) => (line.trim().to_owned(), LineKind::Input),
-            (LineKind::Comment, None) => return,
-            (_, None) => match script::read(line, self.turns.current) {
-                Ok(ScriptLine::Command { tool, typed, is_for_shell }) => {
-                    self.begin_command(tool, typed);
-                    typed.clone_into(&mut self.arguments);
-                    self.continued = Some(if is_for_shell { Continued::Shell } else { Continued::Prompt });
-                    // A new password is typed twice.
-                    self.passwords_due = if may_prompt(tool, typed) { 2 } else { 0 };
-                    (format!("{}{typed}", prompt_of(tool)), LineKind::Command(tool))
-                }
-                Ok(ScriptLine::Interactive) => {
-                    self.turns.current = Some(Tool::Cli);
-                    return;
-                }
-                Ok(ScriptLine::Input) => (line.trim().to_owned(), LineKind::Input),
-                Err(error) => return self.fail(index, error),
-            },
-        };
-        if kind == LineKind::Input {
-            self.passwords_due = self.passwords_due.saturating_sub(1);
-        }
-        if !is_continued(kind, &played) {
-            self.continued = None;
-        }
-        // Only `#! output` gives such a command output.
-        self.is_inside = false;
-        self.lacks_output = source == Source::Script;
-        self.turns.include(index);
-        self.set(index, Step { source, ..Step::new(kind, played) }, Role::Hidden);
-    }
-
-    fn continue_for_shell(&mut self, index: usize, line: &str) {
-        self.arguments = format!("{} {line}", self.arguments.trim_end_matches('\\'));
-        if script::needs_shell(line) {
-            self.fail(index, FindingKind::NeedsShell);
-        } else if !line.ends_with('\\') && script::is_login(&self.arguments) {
-            self.fail(index, FindingKind::OneShotLogin);
-        }
-    }
-
     /// Marks the password prompts that have no answer. One that is shown again right below was answered with Enter.
     pub(super) fn mark_open_password_prompts(&mut self) {
         let mut below = None;
@@ -264,7 +224,7 @@ fn is_open_password_prompt(line: &str) -> bool {
 }
 
 /// Returns a continued line after its prompt, which a page may omit.
-fn continuation(line: &str) -> String {
+pub(super) fn continuation(line: &str) -> String {
     let line = without_blanks_after_backslash(line);
     if line.trim_start().starts_with(CONTINUATION_PROMPT.trim_end()) {
         line.trim_start().to_owned()
@@ -275,6 +235,6 @@ fn continuation(line: &str) -> String {
 }
 
 /// A reader cannot see such blanks, which would keep the line from being continued.
-fn without_blanks_after_backslash(line: &str) -> &str {
+pub(super) fn without_blanks_after_backslash(line: &str) -> &str {
     if line.trim_end().ends_with('\\') { line.trim_end() } else { line }
 }

@@ -1,4 +1,5 @@
-//! The structure of a Markdown text: its code blocks, its hidden directives, and the steps that stand outside both.
+//! The structure of a Markdown text: its code blocks, its notes, and through `comments` and `prose` its hidden
+//! directives and the steps that stand outside both.
 //!
 //! CommonMark takes the indented body of a MkDocs note or tab for code or for a paragraph. Such a body, and any indented
 //! block that holds a fence, is parsed again without its indentation.
@@ -7,12 +8,12 @@ use std::ops::Range;
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
 
-use super::directive::PageDirective;
-use super::element::{CodeBlock, Element, Span};
+use super::comments::is_unread_directive;
+use super::element::{CodeBlock, Element, Span, Stray};
 use super::stray::{self, Place};
-use crate::testbed::directive;
+
 use crate::transcript::banner;
-use crate::transcript::finding::FindingKind;
+
 use crate::transcript::line::{LineKind, is_fence};
 
 /// How deep notes may be nested. The limit keeps parsing linear.
@@ -22,22 +23,24 @@ const MAX_DEPTH: usize = 8;
 const INDENT: usize = 4;
 
 /// Some lines of the text, which are parsed as a document of their own.
-struct Region<'t> {
+pub(super) struct Region<'t> {
     file: &'t [&'t str],
     spans: Vec<Span>,
-    text: String,
+    pub(super) text: String,
     /// The offset of each line in the text.
     starts: Vec<usize>,
 }
 
 /// What CommonMark finds in a region. The ranges are of the region's lines.
 #[derive(Default)]
-struct Parsed {
-    blocks: Vec<(Range<usize>, CodeBlock)>,
-    html_blocks: Vec<Range<usize>>,
-    /// The offsets of the HTML comments.
-    comments: Vec<Range<usize>>,
-    elements: Vec<Element>,
+pub(super) struct Parsed {
+    pub(super) blocks: Vec<(Range<usize>, CodeBlock)>,
+    pub(super) html_blocks: Vec<Range<usize>>,
+    /// The offsets of the comments, in order.
+    pub(super) comments: Vec<Range<usize>>,
+    /// The offsets of code blocks and inline code, in order.
+    pub(super) code: Vec<Range<usize>>,
+    pub(super) elements: Vec<Element>,
 }
 
 /// Returns the code blocks of a text whose lines end in line feeds.
@@ -51,7 +54,9 @@ pub fn code_blocks(text: &str) -> Vec<CodeBlock> {
             Element::Container(_, inner) => rest.extend(inner),
             Element::Directive(..)
             | Element::ClusterComment(_)
+            | Element::UnreadDirective(_)
             | Element::Strays(..)
+            | Element::Heading(_)
             | Element::Preformatted(_) => {}
         }
     }
@@ -62,10 +67,17 @@ pub fn code_blocks(text: &str) -> Vec<CodeBlock> {
 /// Returns the elements of a page in their order.
 pub(super) fn elements(file: &[&str]) -> Vec<Element> {
     let front_matter = front_matter(file);
-    let in_front_matter = file.iter().take(front_matter).enumerate();
-    let strays: Vec<_> =
-        in_front_matter.filter_map(|(at, line)| Some((at, stray::find(line, Place::Yaml)?))).collect();
-    let mut elements = Vec::from_iter((!strays.is_empty()).then_some(Element::Strays(0, strays)));
+    let mut elements = Vec::new();
+    for (index, line) in file.iter().take(front_matter).enumerate() {
+        if let Some(finding) = stray::find(line, Place::Yaml) {
+            elements.push(Element::Strays(
+                index,
+                vec![Stray { index, finding: Some(stray::graded(line, finding)) }],
+            ));
+        } else if is_unread_directive(line) {
+            elements.push(Element::UnreadDirective(index));
+        }
+    }
     let spans = (front_matter..file.len()).map(|index| Span { index, margin: 0 });
     elements.extend(Region::new(file, spans.collect()).elements(0));
     elements
@@ -77,7 +89,7 @@ fn front_matter(file: &[&str]) -> usize {
     let Some(length) = rest.iter().position(|line| matches!(line.trim_end(), "---" | "...")) else {
         return 0;
     };
-    let is_markdown = |line: &&str| is_fence(line) || line.contains("<!--");
+    let is_markdown = |line: &&str| is_fence(line) || line.contains("<!--") || line.contains("{/*");
     if first.contains(':') && !rest.iter().take(length).any(is_markdown) { length + 3 } else { 0 }
 }
 
@@ -112,7 +124,7 @@ impl<'t> Region<'t> {
         }
         let outer = Region::new(self.file, outer);
         let mut parsed = outer.parse();
-        elements.extend(outer.strays(&parsed));
+        elements.extend(outer.prose(&parsed));
         elements.append(&mut parsed.elements);
         for (lines, mut block) in parsed.blocks {
             if may_nest
@@ -145,7 +157,7 @@ impl<'t> Region<'t> {
             return Vec::new();
         }
         let parsed = self.parse();
-        let is_code = parsed.code_lines(self.spans.len());
+        let is_code = parsed.code_lines(self);
         let mut notes: Vec<(usize, Range<usize>)> = Vec::new();
         for header in headers {
             let is_nested = notes.last().is_some_and(|(_, body)| body.contains(&header));
@@ -187,6 +199,7 @@ impl<'t> Region<'t> {
                     let info =
                         if let CodeBlockKind::Fenced(info) = kind { Some(info.into_string()) } else { None };
                     let start = self.index(lines.start);
+                    parsed.code.push(range);
                     open = Some(CodeBlock {
                         info,
                         text: String::new(),
@@ -213,73 +226,15 @@ impl<'t> Region<'t> {
                 }
                 (Event::Start(Tag::HtmlBlock), _) => {
                     parsed.html_blocks.push(lines);
-                    self.read_comments(range, &mut parsed);
+                    self.read_html_comments(range, &mut parsed);
                 }
-                (Event::InlineHtml(_), _) => self.read_comments(range, &mut parsed),
+                (Event::InlineHtml(_), _) => self.read_html_comments(range, &mut parsed),
+                (Event::Code(_), _) => parsed.code.push(range),
                 _ => {}
             }
         }
+        self.read_jsx_comments(&mut parsed);
         parsed
-    }
-
-    fn read_comments(&self, html: Range<usize>, parsed: &mut Parsed) {
-        let mut offset = html.start;
-        while let Some(found) = self.text.get(offset..html.end).and_then(|rest| rest.find("<!--")) {
-            let start = offset + found + "<!--".len();
-            let length = self.text.get(start..html.end).and_then(|rest| rest.find("-->"));
-            offset = length.map_or(html.end, |length| start + length);
-            // A comment whose end was forgotten must not hide the steps below it.
-            if length.is_some() {
-                parsed.comments.push(start - "<!--".len()..offset + "-->".len());
-            }
-            for (at, line) in self.pieces(start..offset) {
-                let index = self.span_at(at).index;
-                if line
-                    .split("#!")
-                    .skip(1)
-                    .any(|rest| rest.trim_start().to_lowercase().starts_with("cluster"))
-                {
-                    parsed.elements.push(Element::ClusterComment(index));
-                }
-                let line = line.trim_start_matches([' ', '\t', '>']).trim_end();
-                if directive(line).is_some() || PageDirective::parse(line).is_some() {
-                    parsed.elements.push(Element::Directive(index, line.to_owned()));
-                }
-            }
-        }
-    }
-
-    /// Returns the steps outside code and comments, grouped by paragraph or HTML block.
-    fn strays(&self, parsed: &Parsed) -> Vec<Element> {
-        let mut visible = String::with_capacity(self.text.len());
-        let mut offset = 0;
-        for comment in &parsed.comments {
-            visible.push_str(self.text.get(offset..comment.start).unwrap_or_default());
-            visible.extend(self.text.get(comment.clone()).unwrap_or_default().matches('\n'));
-            offset = comment.end;
-        }
-        visible.push_str(self.text.get(offset..).unwrap_or_default());
-        let is_code = parsed.code_lines(self.spans.len());
-        let mut html_blocks = parsed.html_blocks.iter().peekable();
-        let mut groups: Vec<Vec<(usize, FindingKind)>> = vec![Vec::new()];
-        for ((at, line), is_code) in visible.split('\n').enumerate().zip(is_code) {
-            while html_blocks.next_if(|block| block.end <= at).is_some() {}
-            let is_html = html_blocks.peek().is_some_and(|block| block.contains(&at));
-            let Some(group) = groups.last_mut() else { break };
-            if !is_code {
-                group.extend(stray::in_prose(line).map(|error| (self.index(at), error)));
-            }
-            let is_blank = line.trim_matches([' ', '\t', '>']).is_empty();
-            let is_end =
-                is_code || line.contains("</pre>") || self.line(at).contains("#!") || (is_blank && !is_html);
-            if is_end && !group.is_empty() {
-                groups.push(Vec::new());
-            }
-        }
-        let elements = groups.into_iter().filter_map(|group| Some(Element::Strays(group.first()?.0, group)));
-        let is_preformatted = |lines: &&Range<usize>| self.line(lines.start).trim_start().starts_with("<pre");
-        let preformatted = parsed.html_blocks.iter().filter(is_preformatted);
-        elements.chain(preformatted.map(|lines| Element::Preformatted(self.index(lines.end - 1)))).collect()
     }
 
     /// Returns a line without up to this many columns of its indentation.
@@ -291,17 +246,17 @@ impl<'t> Region<'t> {
         self.spans.get(at).map(|span| Span { margin: span.margin + length, ..*span })
     }
 
-    fn line(&self, at: usize) -> &str {
+    pub(super) fn line(&self, at: usize) -> &str {
         let line = self.spans.get(at).and_then(|span| self.file.get(span.index)?.get(span.margin..));
         line.unwrap_or_default()
     }
 
     /// Returns the index in the whole text of one of the region's lines.
-    fn index(&self, at: usize) -> usize {
+    pub(super) fn index(&self, at: usize) -> usize {
         self.spans.get(at).map_or(0, |span| span.index)
     }
 
-    fn line_of(&self, offset: usize) -> usize {
+    pub(super) fn line_of(&self, offset: usize) -> usize {
         self.starts.partition_point(|start| *start <= offset).saturating_sub(1)
     }
 
@@ -317,7 +272,7 @@ impl<'t> Region<'t> {
     }
 
     /// Returns the lines of a range of the text, each with its offset.
-    fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = (usize, &str)> {
+    pub(super) fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = (usize, &str)> {
         let lines = self.text.get(range.clone()).unwrap_or_default().split_inclusive('\n');
         lines.scan(range.start, |at, line| Some((std::mem::replace(at, *at + line.len()), line)))
     }
@@ -325,8 +280,8 @@ impl<'t> Region<'t> {
 
 impl Parsed {
     /// Returns for each line whether it belongs to a code block.
-    fn code_lines(&self, count: usize) -> Vec<bool> {
-        let mut is_code = vec![false; count];
+    pub(super) fn code_lines(&self, region: &Region<'_>) -> Vec<bool> {
+        let mut is_code = vec![false; region.spans.len()];
         for (lines, _) in &self.blocks {
             is_code.get_mut(lines.clone()).unwrap_or_default().fill(true);
         }

@@ -29,24 +29,44 @@ pub(super) struct Span {
 /// A part of a page that matters to `check`. Each has the index of its first line.
 pub(super) enum Element {
     Code(CodeBlock),
-    /// A line that begins with `#!` inside an HTML comment.
+    /// A line that begins with `#!` inside a comment.
     Directive(usize, String),
-    /// An HTML comment that has `#! cluster` in any spelling.
+    /// A comment that has `#! cluster` in any spelling, other than in a sentence.
     ClusterComment(usize),
-    /// The steps of one paragraph or HTML block, each with its line's index.
-    Strays(usize, Vec<(usize, FindingKind)>),
+    /// A line with a directive that is not read, as it stands neither in code nor first in a comment.
+    UnreadDirective(usize),
+    /// The lines of one paragraph or HTML block that look like steps.
+    Strays(usize, Vec<Stray>),
+    Heading(usize),
     /// The last line of a `<pre>` block, beyond which `#! skip` does not reach.
     Preformatted(usize),
     /// A MkDocs note or tab, or an indented block that holds a fence.
     Container(usize, Vec<Element>),
 }
 
+/// A line outside code blocks that looks like a step.
+pub(super) struct Stray {
+    pub(super) index: usize,
+    /// An error or a warning. `None` in a heading or a table, which only mention commands.
+    pub(super) finding: Option<FindingKind>,
+}
+
+impl Stray {
+    /// Returns whether a reader would take the line for a step, and not for a sentence.
+    pub(super) fn is_step(&self) -> bool {
+        self.finding.as_ref().is_some_and(|finding| *finding != FindingKind::LikeStep)
+    }
+}
+
 impl Element {
     pub(super) fn start(&self) -> usize {
         match self {
             Self::Code(block) => block.start,
-            Self::Directive(start, _) | Self::ClusterComment(start) | Self::Preformatted(start) => *start,
-            Self::Strays(start, _) | Self::Container(start, _) => *start,
+            Self::Directive(start, _) | Self::ClusterComment(start) | Self::UnreadDirective(start) => *start,
+            Self::Strays(start, _)
+            | Self::Heading(start)
+            | Self::Preformatted(start)
+            | Self::Container(start, _) => *start,
         }
     }
 }

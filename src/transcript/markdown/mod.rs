@@ -2,27 +2,35 @@
 //!
 //! A page's text goes in, and its steps and turns come out; all else is blanked.
 //! `blocks` finds its structure, and `reader` makes steps of that;
-//! `stray` reports the steps that would not run. Its sessions stay open while another tool has its turn, and its
+//! `stray` and `lost_step` report the steps that would not run. Its sessions stay open while another tool has its turn, and its
 //! input has `placeholders`. The methods of `Form` name the other rules in which it differs from a transcript.
 
 mod block_lines;
 mod blocks;
+mod comments;
 mod directive;
 mod element;
+mod html;
+mod lost_step;
 mod placeholders;
+mod prose;
 mod reader;
 mod script;
+mod script_lines;
+mod shell_line;
+mod skip;
 mod stray;
 mod turns;
 
 use super::compare::pattern::ESCAPE;
 use super::finding::Finding;
 use super::line::{LineKind, answer, command, is_fence};
-use placeholders::Variable;
+use super::step::Assignment;
 use stray::Place;
 
 pub use super::compare::excerpt::as_shown;
 pub use blocks::code_blocks;
+pub(super) use comments::{before_comment_end, opens_comment};
 pub(super) use directive::PageDirective;
 pub use element::CodeBlock;
 pub(super) use placeholders::Values;
@@ -35,14 +43,14 @@ pub(crate) struct Page {
     pub(crate) left_out: Vec<(usize, LeftOut)>,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,
-    pub(super) variables: Vec<Variable>,
-    /// Whether an HTML comment has `#! cluster`, valid or not.
+    pub(super) variables: Vec<Assignment>,
+    /// Whether a comment has `#! cluster`, valid or not.
     pub(super) has_cluster_comment: bool,
     /// Whether a block has a valid `#! cluster`.
     pub(super) has_cluster_in_block: bool,
     /// Whether a line begins with a prompt and a command, whether it runs or not.
     pub(super) has_prompt: bool,
-    /// Whether a block that does not run has a valid `#! cluster`, and more.
+    /// Whether the page has a directive that is not read, or `#! cluster` in a block that does not run.
     pub(super) quotes_test: bool,
     /// Whether a step stands outside code, at the left edge, as in a plain transcript.
     has_bare_step: bool,
@@ -58,6 +66,8 @@ pub(crate) enum LeftOut {
     /// A code block without a prompt, and its language.
     Block(Option<String>),
     ShellCommand,
+    /// A lost step that is part of neither.
+    Step,
     /// What follows `#! skip`.
     Skipped,
 }

@@ -16,7 +16,7 @@ use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::line::LineKind;
 use crate::transcript::password::login_name;
 use crate::transcript::read::layout::{Layout, Line};
-use crate::transcript::step::ClusterKind;
+use crate::transcript::step::{Assignment, ClusterKind};
 
 /// The beginning of the variables' names. Without one, `<user>` and `<path>` would silently get the shell's values.
 const PREFIX: &str = "CLOUDHSM_VAR_";
@@ -30,13 +30,6 @@ const UNMISTAKABLE: usize = 7;
 /// The placeholder whose value answers the password prompts that a page leaves open.
 const PASSWORD: &str = "<password>";
 
-/// A `#! var` directive.
-pub(crate) struct Variable {
-    pub(super) index: usize,
-    pub(super) name: String,
-    pub(super) value: String,
-}
-
 /// The values that a page has used.
 #[derive(Default)]
 pub(crate) struct Values {
@@ -48,6 +41,8 @@ pub(crate) struct Values {
     hidden: Vec<Hidden>,
     /// The answers to password prompts, where no command shows them as such.
     pub(crate) passwords: Vec<Secret>,
+    /// The lines of scripts that are no commands, and so may be passwords.
+    pub(crate) inputs: Vec<Secret>,
 }
 
 /// A value, or one of its longer words.
@@ -63,7 +58,7 @@ struct Sources<'a> {
     /// The arguments of `--var`, by variable.
     given: HashMap<String, &'a str>,
     /// The page's own values, by variable. Only a test cluster uses them.
-    stated: HashMap<String, Vec<&'a Variable>>,
+    stated: HashMap<String, Vec<&'a Assignment>>,
     cluster: ClusterKind,
 }
 
@@ -92,7 +87,7 @@ impl Values {
     /// `--var`, which win over the environment, as that does over `#! var`.
     pub(crate) fn fill(
         layout: &mut Layout,
-        stated: &[Variable],
+        stated: &[Assignment],
         given: &[String],
         cluster: ClusterKind,
         errors: &mut Vec<Finding>,
@@ -145,8 +140,30 @@ impl Values {
             }
             _ => false,
         };
+        line.step.text =
+            self.filled(index, &line.step.text, is_cli.then_some(typed.as_str()), sources, errors);
+        typed.push_str(line.step.text.trim_start_matches('>').trim_end_matches('\\'));
+        if line.step.kind.is_scripted_input() {
+            self.inputs.push(Secret::new(line.step.text.clone()));
+        }
+        for Assignment { index, value, .. } in &mut line.step.variables {
+            *value = self.filled(*index, value, None, sources, errors);
+            self.passwords
+                .extend(value.split_once(':').map(|(_, password)| Secret::new(password.to_owned())));
+        }
+    }
+
+    /// Returns a text with its values. For `cloudhsm-cli` they are quoted, so `above` has the command's earlier lines.
+    fn filled(
+        &mut self,
+        index: usize,
+        text: &str,
+        above: Option<&str>,
+        sources: &Sources<'_>,
+        errors: &mut Vec<Finding>,
+    ) -> String {
         // No text has a NUL, so one can keep the escape's place until the values, which may contain anything, are in.
-        let escaped = line.step.text.replace(&format!("<{ESCAPE}"), "<\0");
+        let escaped = text.replace(&format!("<{ESCAPE}"), "<\0");
         let filled = replaced(&escaped, |placeholder, before| {
             let name = placeholder.trim_matches(['<', '>']).to_owned();
             let found = sources.value(placeholder, index);
@@ -165,17 +182,15 @@ impl Values {
             if is_new && value.contains(['\n', '\r']) {
                 errors.push(FindingKind::LineBreak(name).at(index + 1));
             }
-            let before = format!("{typed}{}", before.trim_start_matches('>'));
-            let text = if is_cli { quoted(&value, &before) } else { value.clone() };
+            let text = match above {
+                Some(above) => quoted(&value, &format!("{above}{}", before.trim_start_matches('>'))),
+                None => value.clone(),
+            };
             self.hide_value(&text, placeholder, lines.clone());
             self.hide_value(&value, placeholder, lines);
             Some(text)
         });
-        line.step.text = filled.replace('\0', "");
-        typed.push_str(line.step.text.trim_start_matches('>').trim_end_matches('\\'));
-        if line.step.kind == LineKind::Input {
-            self.passwords.push(Secret::new(line.step.text.clone()));
-        }
+        filled.replace('\0', "")
     }
 
     /// Gives each command the answer to the password prompts that the page leaves open.
@@ -284,6 +299,21 @@ fn variable(name: &str) -> String {
     format!("{PREFIX}{}", words.collect::<Vec<_>>().join("_").to_uppercase())
 }
 
+/// Warns of each `#! var` whose name is in no placeholder of the page, and so is probably misspelt.
+pub(super) fn unused_variables(stated: &[Assignment], layout: &Layout) -> Vec<Finding> {
+    let lines = layout.lines.iter().map(|line| line.saved.as_str());
+    let names = lines.flat_map(|line| placeholders(line).filter_map(|range| line.get(range)));
+    let used: HashSet<String> = names.chain([PASSWORD]).map(variable).collect();
+    let unused = stated.iter().filter(|it| !used.contains(&variable(&it.name)));
+    unused.map(|it| FindingKind::UnusedVariable(it.name.clone()).at(it.index + 1)).collect()
+}
+
+/// Returns whether a line is a valid command of a tool, with a number, a user type, a role or a filter in its placeholders.
+pub(super) fn accepts_with_samples(tool: Tool, line: &str) -> bool {
+    let samples: &[&str] = if has_placeholder(line) { &["1", "CU", "admin", "attr.label=a"] } else { &[""] };
+    samples.iter().any(|sample| tool.accepts(replaced(line, |_, _| Some((*sample).to_owned())).trim()))
+}
+
 pub(super) fn has_placeholder(line: &str) -> bool {
     placeholders(line).next().is_some()
 }
@@ -312,7 +342,7 @@ fn is_path(placeholder: &str) -> bool {
 }
 
 /// Finds the placeholders of a line, with their angle brackets.
-fn placeholders(line: &str) -> impl Iterator<Item = Range<usize>> {
+pub(super) fn placeholders(line: &str) -> impl Iterator<Item = Range<usize>> {
     let is_name = |character: char| character.is_alphanumeric() || " _-./'~".contains(character);
     line.match_indices('<').filter_map(move |(start, _)| {
         let rest =

@@ -2,8 +2,10 @@
 
 use super::blocks::elements;
 use super::directive::PageDirective;
-use super::element::{CodeBlock, Element};
-use super::placeholders::{Variable, has_placeholder};
+use super::element::{CodeBlock, Element, Stray};
+use super::placeholders::{has_placeholder, unused_variables};
+use super::script_lines::ScriptState;
+use super::shell_line;
 use super::stray::{self, Place};
 use super::turns::Turns;
 use super::{LeftOut, Page};
@@ -14,7 +16,7 @@ use crate::transcript::failure::UnplayedReason;
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT};
 use crate::transcript::line::{LineKind, answer, command, is_password_prompt, redacted, tool_of};
 use crate::transcript::read::layout::{Layout, Role};
-use crate::transcript::step::{Source, Step, Turn};
+use crate::transcript::step::{Assignment, Source, Step, Turn};
 
 /// Phrases that are typical of the tools' output, and rare elsewhere.
 const OUTPUT_PHRASES: [&str; 15] = [
@@ -41,7 +43,13 @@ pub(super) struct Reader {
     pub(super) page: Page,
     pub(super) turns: Turns,
     /// The directive that applies to the next block, with its line's index.
-    pending: Option<(usize, Mode)>,
+    pub(super) pending: Option<(usize, Mode)>,
+    /// Whether a pending `#! skip` has passed over something that its author may have meant.
+    pub(super) is_skip_distant: bool,
+    /// The indices of the last command or `#! file`, the last lost step, and the last skipped part with a command.
+    pub(super) last_command: Option<usize>,
+    pub(super) last_lost: Option<usize>,
+    pub(super) last_skipped: Option<usize>,
     /// The index of the last line that has had a directive.
     last_directive: Option<usize>,
     /// Whether a block with a prompt, or a hidden line, is anywhere in the page.
@@ -52,10 +60,7 @@ pub(super) struct Reader {
     pub(super) lacks_output: bool,
     /// The kind of the line that a backslash continues.
     pub(super) continued: Option<Continued>,
-    /// The number of a script's next lines that may be a password.
-    pub(super) passwords_due: usize,
-    /// The arguments of `cloudhsm-cli` so far, while a line for a shell is continued.
-    pub(super) arguments: String,
+    pub(super) script: ScriptState,
     /// Whether the output that goes on is a file's, in which only `$ ` begins a shell command.
     pub(super) is_in_file: bool,
 }
@@ -86,13 +91,16 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         page: Page::default(),
         turns: Turns::default(),
         pending: None,
+        is_skip_distant: false,
+        last_command: None,
+        last_lost: None,
+        last_skipped: None,
         last_directive: None,
         has_commands: elements.iter().any(has_command),
         is_inside: false,
         lacks_output: false,
         continued: None,
-        passwords_due: 0,
-        arguments: String::new(),
+        script: ScriptState::default(),
         is_in_file: false,
     };
     for element in elements {
@@ -102,9 +110,11 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     reader.mark_open_password_prompts();
     let Reader { layout, mut page, turns, .. } = reader;
     page.has_session = !turns.is_empty();
+    page.left_out.sort_by_key(|(number, _)| *number);
+    page.warnings.extend(unused_variables(&page.variables, &layout));
     // Without a session, no player would report these.
     if let Some(index) =
-        layout.lines.iter().position(|line| !page.has_session && line.step.kind == LineKind::Input)
+        layout.lines.iter().position(|line| !page.has_session && line.step.kind.is_scripted_input())
     {
         let unused =
             FindingKind::Unplayed { reason: UnplayedReason::NotPlayed, line: UNUSED_INPUT.to_owned() };
@@ -119,22 +129,23 @@ impl Reader {
         if has_command(&element) {
             self.page.has_prompt = true;
         }
-        let is_skipped = self.pending.is_some_and(|(_, mode)| mode == Mode::Skip) && is_skippable(&element);
+        if self.skips(&element) {
+            return;
+        }
         match element {
-            _ if is_skipped => {
-                self.pending = None;
-                self.lacks_output = false;
-                self.page.left_out.push((element.start() + 1, LeftOut::Skipped));
-            }
             Element::Container(_, elements) => {
                 for element in elements {
                     self.read(element);
                 }
-                // A `#! skip` at the end of a note has nothing to cover.
-                self.pending.take_if(|(_, mode)| *mode == Mode::Skip);
+                // A `#! skip` that is still pending now leaves the note.
+                self.is_skip_distant = true;
             }
             Element::Code(block) => self.read_block(&block),
-            Element::Preformatted(_) => {}
+            Element::Preformatted(_) | Element::Heading(_) => {}
+            Element::UnreadDirective(index) => {
+                self.page.quotes_test = true;
+                self.page.warnings.push(FindingKind::UnreadDirective.at(index + 1));
+            }
             Element::ClusterComment(_) => self.page.has_cluster_comment = true,
             Element::Directive(index, line) => {
                 self.page.has_hidden_directive = true;
@@ -144,11 +155,18 @@ impl Reader {
                 self.read_directive(index, &line, Role::Hidden);
             }
             Element::Strays(_, strays) => {
-                for (index, error) in strays {
+                for Stray { index, finding } in strays {
                     if self.layout.lines.get(index).is_some_and(|line| command(&line.saved).is_some()) {
                         self.page.has_bare_step = true;
                     }
-                    self.fail(index, error);
+                    match finding {
+                        Some(FindingKind::LostStep) => self.lose_step(index, index),
+                        Some(warning @ FindingKind::LikeStep) => {
+                            self.page.warnings.push(warning.at(index + 1));
+                        }
+                        Some(error) => self.fail(index, error),
+                        None => {}
+                    }
                 }
             }
         }
@@ -163,7 +181,11 @@ impl Reader {
             Some(PageDirective::Run(typed)) => self.read_script_line(index, typed, Source::Hidden),
             Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::MalformedVariable),
             Some(PageDirective::Variable(Some((name, value)))) => {
-                self.page.variables.push(Variable { index, name: name.to_owned(), value: value.to_owned() });
+                self.page.variables.push(Assignment {
+                    index,
+                    name: name.to_owned(),
+                    value: value.to_owned(),
+                });
             }
             None => {
                 self.note_directive(index, line);
@@ -186,6 +208,7 @@ impl Reader {
                 } else if matches!(directive, Directive::File(_)) {
                     self.is_inside = true;
                     self.is_in_file = true;
+                    self.last_command = Some(index);
                 }
             }
             // In a block, the line may yet turn out to be a key's label.
@@ -200,6 +223,9 @@ impl Reader {
     }
 
     fn announce(&mut self, index: usize, mode: Mode) {
+        if mode == Mode::Skip {
+            self.is_skip_distant = false;
+        }
         // A block that is skipped needs no other mode.
         if self.pending.is_some_and(|(_, pending)| pending == Mode::Skip) {
             return;
@@ -225,7 +251,17 @@ impl Reader {
             self.fail(block.start, error);
         }
         if mode == Mode::Session && !self.is_session(block) {
-            return self.leave_out(block);
+            self.leave_out(block);
+            return self.find_lost_steps(block);
+        }
+        if mode == Mode::Output && !begins_anew(block) {
+            // The output is that of the nearest command above it, whether that runs or not.
+            if self.last_skipped > self.last_command.max(self.last_lost) {
+                return self.leave_out_skipped(block.start);
+            }
+            if let Some(lost) = self.last_lost.filter(|lost| Some(*lost) > self.last_command) {
+                return self.fail(index, FindingKind::OutputOfLostStep(lost + 1));
+            }
         }
         let has_start = block.text.lines().any(|line| banner::tool(line).is_some()) || shows_command(block);
         if mode == Mode::Output && self.turns.is_empty() && !self.is_inside && !has_start {
@@ -235,6 +271,7 @@ impl Reader {
             self.page.has_fenced_session = true;
         }
         self.read_lines(block, mode);
+        self.find_lost_steps(block);
     }
 
     /// Returns whether a block runs without a directive: it shows input, consists of directives, or shows a tool that
@@ -302,13 +339,26 @@ fn has_command(element: &Element) -> bool {
         Element::Directive(_, line) => {
             matches!(PageDirective::parse(line), Some(PageDirective::Run(_) | PageDirective::RunBlock))
         }
-        Element::ClusterComment(_) | Element::Preformatted(_) => false,
-        Element::Strays(..) => true,
+        Element::ClusterComment(_)
+        | Element::UnreadDirective(_)
+        | Element::Heading(_)
+        | Element::Preformatted(_) => false,
+        Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
         Element::Container(_, elements) => elements.iter().any(has_command),
     }
 }
 
-fn shows_command(block: &CodeBlock) -> bool {
+/// Returns whether a block begins with a command, a file or the start of a tool, and so continues no output.
+fn begins_anew(block: &CodeBlock) -> bool {
+    let mut lines = block.text.lines().map(str::trim);
+    lines.find(|line| !LineKind::of(line).is_lead() || Directive::is_file(line)).is_some_and(|line| {
+        matches!(LineKind::of(line), LineKind::Command(_) | LineKind::Directive | LineKind::Shell)
+            || banner::is_opening(line)
+            || shell_line::is_for_shell(line)
+    })
+}
+
+pub(super) fn shows_command(block: &CodeBlock) -> bool {
     block.text.lines().any(|line| match command(line.trim_start()) {
         // Configuration files have a key `Command:`, too, but rarely with a plain word after it.
         Some((prompt, typed)) if tool_of(prompt) == Tool::Keys => {
@@ -321,12 +371,4 @@ fn shows_command(block: &CodeBlock) -> bool {
         Some(_) => true,
         None => false,
     })
-}
-
-/// Returns whether `#! skip` above an element applies to it. It passes over text that has neither code nor a step.
-fn is_skippable(element: &Element) -> bool {
-    match element {
-        Element::Code(_) | Element::Strays(..) | Element::Preformatted(_) | Element::Container(..) => true,
-        Element::Directive(..) | Element::ClusterComment(_) => false,
-    }
 }

@@ -1,7 +1,9 @@
 //! Finds the steps that a reader would see, but that would not run: outside code, or after a misspelt prompt.
 //!
-//! This is guesswork, so it only ever leads to an error.
+//! This is guesswork, so it only ever leads to an error or a warning.
 
+use super::html::{Context, Renderer};
+use super::placeholders::accepts_with_samples;
 use crate::sanitize::is_unsafe;
 use crate::shell::Tool;
 use crate::testbed::Directive;
@@ -10,9 +12,6 @@ use crate::transcript::line::{command, named_tool, prompt_of, tool_of};
 
 /// The number of edits within which a word is taken for a prompt.
 const MAX_EDITS: usize = 2;
-
-/// The tags after which a browser begins a new line.
-const LINE_TAGS: &str = "blockquote br dd details div dt h1 h2 h3 h4 h5 h6 li p pre summary";
 
 /// Where a line stands.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,34 +24,50 @@ pub(super) enum Place {
     Output,
 }
 
-/// Returns the error for a line of Markdown or HTML that shows a step.
+/// Returns the error for a rendered line of Markdown or HTML that shows a step.
 pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
+    let line = without_markers(line);
     // A table describes commands.
-    if without_markers(line).starts_with('|') {
+    if line.starts_with('|') {
         return None;
     }
-    rendered(line).lines().find_map(|line| {
-        let line = without_markers(line);
-        if Directive::in_line(line).is_some() {
-            return Some(FindingKind::OutsideCode);
+    if Directive::in_line(line).is_some() {
+        return Some(FindingKind::OutsideCode);
+    }
+    if let Some(title) = line.strip_prefix('#') {
+        return at_start(title.trim_start_matches(['#', ' ']), Place::Output)
+            .and(Some(FindingKind::OutsideCode));
+    }
+    let Some((span, rest)) = leading_code(line) else { return at_start(line, Place::Prose) };
+    // Code at the beginning of a sentence is only mentioned, unless it is a prompt, and a command follows.
+    let rest = rest.trim_start_matches(['`', ' ', '.', ',', ';', ':']);
+    if rest.is_empty() || rest.starts_with('(') {
+        return at_start(span, Place::Prose);
+    }
+    let is_prompt = command(span).is_some_and(|(_, typed)| typed.trim().is_empty());
+    (is_prompt && is_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
+}
+
+/// Turns the error for a line of prose into a warning, unless the line is certainly a step. Sentences and menus can
+/// begin like a prompt, most of all like `Command:`, but do not go on with a whole command.
+pub(super) fn graded(line: &str, error: FindingKind) -> FindingKind {
+    let line = without_markers(line);
+    let is_whole = |text: &str| {
+        let Some((prompt, typed)) = command(text.trim_end().trim_end_matches('.')) else { return false };
+        match tool_of(prompt) {
+            Tool::Keys => false,
+            // Pages also write the console's prompt with a blank.
+            tool => [tool, Tool::Console].into_iter().any(|tool| accepts_with_samples(tool, typed)),
         }
-        if let Some(title) = line.strip_prefix('#') {
-            return at_start(title.trim_start_matches(['#', ' ']), Place::Output)
-                .and(Some(FindingKind::OutsideCode));
-        }
-        let Some((span, rest)) =
-            line.strip_prefix('`').and_then(|it| it.trim_start_matches('`').split_once('`'))
-        else {
-            return at_start(line, Place::Prose);
-        };
-        // Code at the beginning of a sentence is only mentioned, unless it is a prompt, and a command follows.
-        let rest = rest.trim_start_matches(['`', ' ', '.', ',', ';', ':']);
-        if rest.is_empty() || rest.starts_with('(') {
-            return at_start(span, Place::Prose);
-        }
-        let is_prompt = command(span).is_some_and(|(_, typed)| typed.trim().is_empty());
-        (is_prompt && is_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
-    })
+    };
+    let is_step =
+        is_whole(&line.replace('`', "")) || leading_code(line).is_some_and(|(span, _)| is_whole(span));
+    if is_step { error } else { FindingKind::LikeStep }
+}
+
+/// Splits a line into the inline code with which it begins, and the rest.
+fn leading_code(line: &str) -> Option<(&str, &str)> {
+    line.strip_prefix('`')?.trim_start_matches('`').split_once('`')
 }
 
 /// Returns the error for a line that shows a step, and is not played.
@@ -61,7 +76,10 @@ pub(super) fn find(line: &str, place: Place) -> Option<FindingKind> {
         return at_start(without_markers(line), place);
     }
     // Indentation can turn HTML into code, and an export leaves markup in code.
-    rendered(line).lines().find_map(|line| at_start(without_markers(line), place))
+    Renderer::default()
+        .render(line, Context::Text)
+        .iter()
+        .find_map(|(line, _)| at_start(without_markers(line), place))
 }
 
 /// Returns whether a text is a valid command, or begins with a name that is no ordinary word, such as `deleteUser`.
@@ -138,38 +156,13 @@ pub(super) fn without_markers(mut line: &str) -> &str {
     }
 }
 
-/// Returns roughly what a browser shows of a line: no tags, entities, escapes or emphasis.
-fn rendered(line: &str) -> String {
-    let mut text = String::with_capacity(line.len());
-    let mut pieces = line.split('<');
-    text.extend(pieces.next());
-    for piece in pieces {
-        let tag = piece
-            .split_once('>')
-            .filter(|(tag, _)| tag.starts_with(|it: char| it.is_ascii_alphabetic() || it == '/'));
-        let Some((tag, rest)) = tag else {
-            text.extend(["<", piece]);
-            continue;
-        };
-        let name = tag.trim_start_matches('/').split([' ', '/']).next().unwrap_or_default();
-        if LINE_TAGS.split(' ').any(|known| name.eq_ignore_ascii_case(known)) {
-            text.push('\n');
-        }
-        text.push_str(rest);
-    }
-    if text.contains('&') {
-        for (entity, character) in
-            [("&gt;", ">"), ("&#62;", ">"), ("&#x3e;", ">"), ("&#x3E;", ">"), ("&nbsp;", " ")]
-        {
-            text = text.replace(entity, character);
-        }
-    }
-    text.replace(['\\', '*'], "").lines().map(|line| format!("{}\n", line.trim_matches('_'))).collect()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{Place, find, in_prose};
+    use super::{Context, FindingKind, Place, Renderer, find};
+
+    fn in_prose(line: &str) -> Option<FindingKind> {
+        Renderer::default().render(line, Context::Text).iter().find_map(|(line, _)| super::in_prose(line))
+    }
 
     #[test]
     fn steps_are_told_from_mentions() {
@@ -199,7 +192,7 @@ mod tests {
             "aws cloudhsm list-hsms",
             "server 0",
             "servers quit at night",
-            "| Type:<br>aws-cloudhsm> listUsers |",
+            "| aws-cloudhsm> listUsers |",
             "`aws-cloudhsm>` is the prompt",
             "Server->>HSM: login",
             "Server > Settings > Users",

@@ -41,7 +41,8 @@ impl Turns {
         self.begin(tool);
     }
 
-    pub(super) fn quit(&mut self) {
+    /// Makes the next command begin a new turn.
+    pub(super) fn end_turn(&mut self) {
         self.open = None;
     }
 

@@ -88,14 +88,20 @@ impl<'s, S: Stage> Sessions<'s, S> {
     ) -> Result<(), Finding> {
         let (tool, _) = turn.target;
         let options = self.options();
-        let session = match self.open.iter().position(|(open, _)| *open == tool) {
+        let variables = self.player.borrow().login_variables();
+        // A single command is a program of its own, beside the tool's session.
+        let is_single = !variables.is_empty();
+        let mut session = match self.open.iter().position(|(open, _)| *open == tool && !is_single) {
             Some(at) => Some(self.open.remove(at).1),
-            None => self.start(turn, console, options)?,
+            None => self.start(turn, console, options, is_single)?,
         };
+        if let Some(ToolSession::Cli(session)) = &mut session {
+            session.variables = variables;
+        }
         if let Some(mut session) = session {
             self.testbed.resume_session(tool);
             self.journal.run_commands(session.shell(), options.on_error, self.testbed);
-            if self.player.borrow().is_waiting() {
+            if self.player.borrow().is_waiting() && !is_single {
                 self.open.push((tool, session));
             } else {
                 let mark = self.journal.mark();
@@ -114,12 +120,23 @@ impl<'s, S: Stage> Sessions<'s, S> {
     fn options(&self) -> SessionOptions {
         let mut player = self.player.borrow_mut();
         let is_test = self.testbed.supports_directives();
-        let stopping = SessionOptions { on_error: OnError::Stop, ..SessionOptions::default() };
-        let is_told_to_continue = self.testbed.options(stopping).on_error == OnError::Continue;
-        player.stop_rule = if is_test || is_told_to_continue { StopRule::Never } else { self.stop_rule };
         // Nothing can go wrong on a test cluster, so there a page need not show its confirmations.
         let caution = if is_test && player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
-        player.take_answers(self.testbed.options(SessionOptions { caution, ..SessionOptions::default() }))
+        let mut options = self.testbed.options(SessionOptions { caution, ..SessionOptions::default() });
+        let stated = self.testbed.options(SessionOptions { on_error: OnError::Stop, ..options }).on_error;
+        // Where changes last, the operator's word counts for more than the file's.
+        let given = self.testbed.environment.arguments.on_error;
+        player.stop_rule = match (given, stated) {
+            _ if is_test => StopRule::Never,
+            (Some(OnError::Continue), _) => StopRule::Never,
+            (None, OnError::Continue) => self.stop_rule.despite_failures(),
+            (Some(OnError::Stop), _) | (None, OnError::Stop) => self.stop_rule,
+        };
+        if !is_test && let Some(given) = given {
+            options.on_error = given;
+        }
+        player.evaluation.is_on_test_cluster = is_test;
+        player.take_answers(options)
     }
 
     /// Starts a tool, and keeps as much of its banner as the file expects. Returns `None` if the tool fails at startup.
@@ -128,10 +145,12 @@ impl<'s, S: Stage> Sessions<'s, S> {
         turn: &Turn,
         console: &'s mut dyn Console,
         options: SessionOptions,
+        is_single: bool,
     ) -> Result<Option<ToolSession<'s>>, Finding> {
         let form = self.player.borrow().form;
         let head = self.player.borrow().head();
         let pin = match pin_use(turn.target.0, self.player.borrow().remaining_steps()) {
+            _ if is_single => PinUse::Ignored,
             // A page may show the prompt, so the player answers it.
             PinUse::ForLogin if form.may_omit_answers() => PinUse::Ignored,
             pin => pin,

@@ -88,7 +88,8 @@ impl Layout {
                 | LineKind::Continuation
                 | LineKind::Answer
                 | LineKind::Unanswered
-                | LineKind::Input => true,
+                | LineKind::Input
+                | LineKind::Unrecognized => true,
             };
             if is_played {
                 line.step = step;

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use similar::{ChangeTag, TextDiff};
+use similar::{Algorithm, ChangeTag, TextDiff};
 
 use crate::transcript::compare::part::{SHORTHAND, words};
 use crate::transcript::compare::whole::{Change, DIFF_TIMEOUT};
@@ -28,7 +28,8 @@ struct DiffLine<'a> {
 /// Returns a unified diff, which is empty if the texts are equal. Lines that differ only in whitespace show it.
 #[must_use]
 pub fn diff(expected: &str, printed: &str, name: &str) -> String {
-    let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(expected, printed);
+    let diff =
+        TextDiff::configure().algorithm(Algorithm::Myers).timeout(DIFF_TIMEOUT).diff_lines(expected, printed);
     let change = |change: similar::Change<&str>| match change.tag() {
         ChangeTag::Equal => Change::Same(change.value().to_owned()),
         ChangeTag::Delete => Change::Removed(change.value().to_owned()),

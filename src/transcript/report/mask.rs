@@ -9,7 +9,7 @@ use crate::testbed::Directive;
 use crate::transcript::line::{
     LineKind, PROMPTS, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
 };
-use crate::transcript::markdown::PageDirective;
+use crate::transcript::markdown::{PageDirective, before_comment_end, opens_comment};
 use crate::transcript::password::may_prompt;
 
 /// The mask has a fixed length, so that it does not reveal the password's.
@@ -88,11 +88,16 @@ impl Mask {
         self.words = placeholders.iter().enumerate().map(word).collect();
     }
 
-    /// Adds a line that may answer a password prompt.
+    /// Adds the answer to a prompt, which may be a password.
     pub(crate) fn add_answer(&mut self, answer: &str) {
-        if !cmu::is_answer(answer) {
-            self.answers.insert(answer.to_owned());
-            self.add(answer);
+        self.add_line(answer);
+        self.add(answer);
+    }
+
+    /// Adds a line that may have been meant as a password. It is masked only as a whole, as its words may be any.
+    pub(crate) fn add_line(&mut self, line: &str) {
+        if !cmu::is_answer(line) {
+            self.answers.insert(line.to_owned());
         }
     }
 
@@ -172,11 +177,11 @@ fn command_in(line: &str) -> Option<(Tool, &str)> {
     Some((Tool::intended(typed)?, typed))
 }
 
-/// Splits a line into a directive, and the margin and the marks of an HTML comment around it.
+/// Splits a line into a directive, and the margin and the marks of a comment around it.
 fn split_directive(line: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = line.split_at(line.find("#!")?);
-    let is_framed = without_margin(before).is_empty() || before.trim_end().ends_with("<!--");
-    let remark = rest.split_once("-->").map_or(rest, |(remark, _)| remark).trim_end();
+    let is_framed = without_margin(before).is_empty() || opens_comment(before);
+    let remark = before_comment_end(rest).trim_end();
     (is_framed && directive(remark).is_some()).then_some((before, remark, rest.strip_prefix(remark)?))
 }
 

@@ -2,19 +2,22 @@
 
 use std::mem;
 
+use protocol::Secret;
+
 use super::diff::{first_difference, unified};
 use super::mask::Mask;
 use super::stabilize::Wildcards;
-use crate::outcome::{CommandResult, Outcome, Unstable};
+use crate::outcome::{CommandResult, Unstable};
 use crate::testbed::{Testbed, Unused};
+use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::pattern::{Bindings, names};
-use crate::transcript::compare::tolerance::advice;
-use crate::transcript::compare::whole::{Change, differ, new_text};
+use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines};
 use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Entry, Journal, Log, Output};
-use crate::transcript::line::{self, LineKind};
+use crate::transcript::line::LineKind;
+use crate::transcript::step::Source;
 
 /// The number of new lines in which a line with a changed name is looked for.
 const MAX_CANDIDATES: usize = 50;
@@ -36,6 +39,8 @@ pub struct Playback {
     pub has_run: bool,
     /// The number of commands that have run.
     pub(crate) commands: usize,
+    /// Whether a hidden line of a page is among them.
+    pub(crate) has_hidden_command: bool,
     /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
     pub(crate) has_used_stream: bool,
     /// What else the run has found.
@@ -74,7 +79,7 @@ impl Playback {
         let mut changes = Vec::new();
         for (entry, compared) in log.entries.iter().zip(compared) {
             if let Entry::Output(output) = entry {
-                for (number, text) in removed_lines(output, &compared) {
+                for (number, text) in removed_lines(output.number, &compared) {
                     unplayed.extend(without_prompt(number, text, output));
                     findings.extend(changed_name(text, &compared, bindings).map(|it| it.at(number)));
                 }
@@ -85,7 +90,7 @@ impl Playback {
             changes.extend(stabilized(compared, &mut wildcards));
         }
         unplayed.sort_by_key(|line| line.number);
-        let has_command = log.commands.iter().any(|command| command.result.outcome != Outcome::Quit);
+
         let has_other_check = if form.counts_setup() { log.has_set_up } else { evaluation.has_whole_banner };
         let text = new_text(&changes);
         let mut played = Self {
@@ -93,19 +98,28 @@ impl Playback {
             text,
             unplayed,
             failures: mem::take(&mut evaluation.failures),
-            has_run: has_command || log.checks_startup || has_other_check,
+            has_run: evaluation.has_command || log.checks_startup || has_other_check,
             commands: log.commands.len(),
+            has_hidden_command: log.commands.iter().any(|command| command.source == Source::Hidden),
             has_used_stream: log.origins.has_used_stream(),
             findings,
             changes,
         };
-        for unplayed in &mut played.unplayed {
-            unplayed.line = played.mask.line(&unplayed.line);
-        }
-        for failure in &mut played.failures {
-            failure.reason = played.mask.message(&failure.reason);
-        }
+        played.mask_messages(&log.answers);
         played
+    }
+
+    /// Removes the file's passwords from the messages, and the answers that prompts have taken.
+    fn mask_messages(&mut self, answers: &[Secret]) {
+        for answer in answers {
+            self.mask.add_answer(answer.expose());
+        }
+        for unplayed in &mut self.unplayed {
+            unplayed.line = self.mask.line(&unplayed.line);
+        }
+        for failure in &mut self.failures {
+            failure.reason = self.mask.message(&failure.reason);
+        }
     }
 
     /// Replaces each line of a recording by what `restate` returns for it.
@@ -207,26 +221,9 @@ fn never_fired(log: &Log) -> Vec<UnplayedLine> {
     log.unfired.iter().flatten().map(locate).collect()
 }
 
-/// Returns the expected lines that were not printed, with their numbers.
-fn removed_lines<'c>(output: &Output, changes: &'c [Change]) -> Vec<(usize, &'c str)> {
-    let mut removed = Vec::new();
-    let mut number = output.number;
-    for change in changes {
-        let (Change::Same(text) | Change::Removed(text)) = change else { continue };
-        if matches!(change, Change::Removed(_)) {
-            removed.push((number, text.as_str()));
-        }
-        number += text.lines().count();
-    }
-    removed
-}
-
 /// Reports a removed line if it is a command: an update would drop it.
 fn without_prompt(number: usize, text: &str, output: &Output) -> Option<UnplayedLine> {
-    let is_command = LineKind::of(text) == LineKind::Output
-        && line::lacks_prompt(text)
-        && !advice::lists(&output.expected, text);
-    is_command.then(|| UnplayedLine {
+    is_promptless(text, output).then(|| UnplayedLine {
         number,
         reason: UnplayedReason::NoPrompt,
         line: text.trim().to_owned(),

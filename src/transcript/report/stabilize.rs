@@ -7,11 +7,9 @@ use std::collections::{HashMap, HashSet};
 use crate::outcome::Unstable;
 use crate::testbed::is_encoded;
 use crate::transcript::compare::pattern::{ANY, Bindings, ESCAPE, digest_of, literal};
+use crate::transcript::compare::tolerance::random::{SHORTEST_DISTINCT, forms, without_numbers};
 use crate::transcript::compare::tolerance::release::without_release;
 use crate::transcript::line::{LineKind, answer, is_ellipsis, is_password_prompt};
-
-/// Shorter random values, such as the last line of a long one, are often equal by chance, and get no name.
-const SHORTEST_NAMED: usize = 6;
 
 /// The kinds of values that tell nothing about a key or a plaintext.
 const PUBLIC: [&str; 4] = ["hash", "iv", "kcv", "signature"];
@@ -59,7 +57,7 @@ impl Wildcards {
     }
 
     fn add_random(&mut self, kind: &'static str, value: String) {
-        if value.len() < SHORTEST_NAMED {
+        if value.len() < SHORTEST_DISTINCT {
             self.short.insert(value);
         } else {
             self.kinds.entry(value).or_insert(kind);
@@ -120,28 +118,6 @@ impl Wildcards {
     }
 }
 
-/// Returns the printed text with each random value on one line, so that one wildcard matches it however long it is. A value
-/// that the transcript spells out keeps its lines.
-pub(crate) fn with_joined_values(expected: &str, printed: &str, unstable: &[Unstable]) -> String {
-    unstable.iter().fold(printed.to_owned(), |printed, value| match value {
-        Unstable::Random { text, .. }
-            if text.split_once('\n').is_some_and(|(first, _)| !expected.contains(first.trim())) =>
-        {
-            printed.replace(text, &joined(text))
-        }
-        Unstable::Random { .. } | Unstable::Measured(_) | Unstable::Origin(_) => printed,
-    })
-}
-
-/// Returns a value as it can appear: on one line, or line by line.
-fn forms(text: &str) -> impl Iterator<Item = String> {
-    text.lines().map(|line| line.trim().to_owned()).chain([joined(text)])
-}
-
-fn joined(text: &str) -> String {
-    text.replace('\n', "")
-}
-
 /// Returns whether a printed line would be read as anything but output.
 fn is_syntax(line: &str) -> bool {
     match LineKind::of(line) {
@@ -155,19 +131,7 @@ fn is_syntax(line: &str) -> bool {
         | LineKind::Continuation
         | LineKind::Unanswered
         | LineKind::Input
+        | LineKind::Unrecognized
         | LineKind::Shell => true,
     }
-}
-
-fn without_numbers(line: &str, label: &str) -> String {
-    let mut pieces = line.split(label);
-    let first = pieces.next().unwrap_or_default().to_owned();
-    pieces.fold(first, |line, piece| {
-        let number = piece.trim_start_matches([' ', ':', '"']);
-        let after = number.trim_start_matches(|character: char| character.is_ascii_digit());
-        match piece.strip_suffix(number).filter(|_| after != number) {
-            Some(gap) => line + label + gap + ANY + after,
-            None => line + label + piece,
-        }
-    })
 }

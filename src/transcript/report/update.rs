@@ -62,7 +62,8 @@ impl Line {
     /// Returns whether the line is the author's, and not the output of a tool.
     fn is_authored(&self) -> bool {
         let text = self.saved.trim();
-        let is_markup = is_fence(&self.step.text) || self.step.text.trim_start().starts_with("<!--");
+        let is_markup = is_fence(&self.step.text)
+            || ["<!--", "{/*"].iter().any(|mark| self.step.text.trim_start().starts_with(mark));
         !text.is_empty()
             && (self.step.kind != LineKind::Output
                 || self.is_doubtful

@@ -18,6 +18,8 @@ pub(super) struct Case {
     /// The findings in the order of the file.
     findings: Vec<Finding>,
     pub(super) diff: String,
+    /// Whether the file differs, and `--update` would rewrite it.
+    pub(super) is_updatable: bool,
 }
 
 /// Each verdict in the order of the summary, with its word. A skipped file is no transcript.
@@ -33,7 +35,14 @@ const WORDS: [(Verdict, &str); 7] = [
 
 impl Case {
     pub(super) fn new(path: &Path, verdict: Verdict) -> Self {
-        Self { name: name_of(path), verdict, time: Duration::ZERO, findings: Vec::new(), diff: String::new() }
+        Self {
+            name: name_of(path),
+            verdict,
+            time: Duration::ZERO,
+            findings: Vec::new(),
+            diff: String::new(),
+            is_updatable: false,
+        }
     }
 
     pub(super) fn conclude(&mut self, verdict: Verdict, findings: Vec<Finding>) {
@@ -119,7 +128,11 @@ pub(super) fn summary(cases: &[Case]) -> String {
             (_, false) => parts.push(format!("{count} {word}")),
         }
     }
-    format!("{}{}\n", failed.map(name).collect::<String>(), parts.join(", "))
+    let hint = match cases.iter().filter(|case| case.is_updatable).count() {
+        0 => String::new(),
+        count => format!("If the new output is right, --update rewrites {}.\n", counted(count, "file")),
+    };
+    format!("{hint}{}{}\n", failed.map(name).collect::<String>(), parts.join(", "))
 }
 
 pub(super) fn exit_code(cases: &[Case]) -> u8 {

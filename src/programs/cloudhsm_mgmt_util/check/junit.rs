@@ -9,22 +9,32 @@ use quick_xml::events::{BytesDecl, BytesText, Event};
 
 use super::case::Case;
 use super::verdict::Verdict;
+use crate::console;
 
 const SUITE: &str = "transcripts";
 
 /// Writes the report, and creates its directory.
 pub(super) fn write(path: &Path, cases: &[Case], time: Duration) -> Result<(), files::ReadError> {
+    if is_standard_output(path) {
+        return report(cases, time)
+            .and_then(|xml| console::write_stdout(&xml))
+            .map_err(files::unreadable(path));
+    }
     let created = path.parent().map_or(Ok(()), fs::create_dir_all);
     let written =
         created.and_then(|()| report(cases, time)).and_then(|xml| files::replace_report(path, &xml));
     written.map_err(files::unreadable(path))
 }
 
+pub(super) fn is_standard_output(path: &Path) -> bool {
+    path == Path::new("-")
+}
+
 /// Replaces the report of an earlier run, if there is one.
 pub(super) fn supersede(path: &Path, cases: &[Case]) {
     let is_output =
         ["/dev/stdout", "/dev/stderr"].iter().any(|it| files::is_same(&path.to_string_lossy(), it));
-    if path.is_file() && !is_output {
+    if path.is_file() && !is_output && !is_standard_output(path) {
         // The final report has the same error, and names it.
         let _ = write(path, cases, Duration::ZERO);
     }
@@ -54,7 +64,7 @@ fn report(cases: &[Case], time: Duration) -> io::Result<Vec<u8>> {
         .with_attributes(counts)
         .with_attribute(("time", seconds(time).as_str()))
         .write_inner_content(|xml| cases.iter().try_for_each(|it| case(xml, it)))?;
-    Ok(xml.into_inner())
+    Ok([xml.into_inner().as_slice(), b"\n"].concat())
 }
 
 fn case(xml: &mut Writer<Vec<u8>>, case: &Case) -> io::Result<()> {

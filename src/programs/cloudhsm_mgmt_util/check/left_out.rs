@@ -5,14 +5,20 @@ use crate::transcript::markdown::{LeftOut, Page};
 
 /// Says how many commands have run, and counts what was left out by kind. If `is_verbose`, a line for each follows.
 pub(super) fn account(name: &str, page: &Page, commands: usize, is_verbose: bool) -> String {
-    let mut counts = [(0, "block", " without a prompt"), (0, "shell command", ""), (0, "skipped part", "")];
+    let mut counts = [
+        (0, "block", " without a prompt"),
+        (0, "shell command", ""),
+        (0, "command", " without its prompt"),
+        (0, "skipped part", ""),
+    ];
     let mut list = String::new();
     for (number, left_out) in &page.left_out {
-        let [blocks, shell, skipped] = &mut counts;
+        let [blocks, shell, steps, skipped] = &mut counts;
         let ((count, ..), what) = match left_out {
             LeftOut::Block(Some(language)) => (blocks, format!("a block without a prompt ({language})")),
             LeftOut::Block(None) => (blocks, "a block without a prompt".to_owned()),
             LeftOut::ShellCommand => (shell, "a shell command".to_owned()),
+            LeftOut::Step => (steps, "a command without its prompt".to_owned()),
             LeftOut::Skipped => (skipped, "skipped".to_owned()),
         };
         *count += 1;

@@ -22,9 +22,9 @@ use super::text;
 use super::text_file::TextFile;
 use crate::console;
 use crate::sanitize::printed;
-use crate::shell::OnError;
+
 use crate::testbed::Testbed;
-use crate::transcript::{ClusterKind, Finding, FindingKind, Kind, Playback, Prepared, StopRule, Typist};
+use crate::transcript::{Finding, FindingKind, Kind, Playback, PlayedAs, Prepared, StopRule};
 use case::Case;
 use search::Found;
 use verdict::{Mode, Verdict};
@@ -45,8 +45,8 @@ use verdict::{Mode, Verdict};
 /// `#! run` takes the next block as commands, `#! output` takes it as output, and `#! var NAME=VALUE` fills a placeholder;
 /// docs/runbooks.md explains them. On a test cluster, confirmations that the page does not show are answered.
 ///
-/// On any other cluster, the first command that differs or fails unexpectedly ends the whole check, unless you pass
-/// --on-error continue.
+/// On any other cluster, an invalid file or the first command that differs or fails unexpectedly ends the whole check, and
+/// no deletion runs below a command that did not run, unless you pass --on-error continue.
 #[derive(Args)]
 #[expect(
     rustdoc::broken_intra_doc_links,
@@ -72,7 +72,7 @@ pub(super) struct CheckArguments {
     #[arg(long, requires = "update")]
     accept_failures: bool,
 
-    /// Also write the results to this file, as JUnit XML
+    /// Also write the results to this file, as JUnit XML; - is standard output, and moves all else to standard error
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
@@ -93,7 +93,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  every transcript passed, or was updated
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
-  2  usage or configuration error, or an invalid transcript or set-up; other files still run";
+  2  usage or configuration error, or an invalid transcript or set-up; on a test cluster, other files still run";
 
 /// The result of one file, before anything is printed or written.
 struct Checked {
@@ -116,6 +116,9 @@ impl CheckArguments {
         let found: Arc<[Found]> = self.transcripts.iter().flat_map(|path| search::find(path)).collect();
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
         let junit = self.junit.clone();
+        // A report on standard output must be all that is there, or nothing could parse it.
+        let print: fn(&str) =
+            if junit.as_deref().is_some_and(junit::is_standard_output) { report_lines } else { super::print };
         let start = Instant::now();
         let write_junit = |cases: &[Case]| match &junit {
             Some(path) => junit::write(path, cases, start.elapsed()).map_err(text),
@@ -141,12 +144,12 @@ impl CheckArguments {
         let work =
             move |index, worker: &Worker| Some(self.checked(&hsms, found.get(index)?, worker, &stopped_by));
         let signal = batch::run(count, jobs, work, |index, ended| match (cases.get_mut(index), ended) {
-            (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(),
+            (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(print),
             (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
             (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
         });
         let written = write_junit(&cases);
-        super::print(&case::summary(&cases));
+        print(&case::summary(&cases));
         if let Some(signal) = signal.map_err(text)? {
             console::exit_by_signal(signal);
         }
@@ -161,25 +164,25 @@ impl CheckArguments {
         let mut checked = Checked { case, account: String::new(), reports: String::new(), update: None };
         if let Some((verdict, finding)) = &found.verdict {
             checked.case.conclude(*verdict, vec![finding.clone()]);
-            return checked;
-        }
-        if let Some(name) = stopped_by.get() {
+        } else if let Some(name) = stopped_by.get() {
             checked.case.conclude(Verdict::NotRun, vec![FindingKind::AfterStop(name.clone()).into()]);
-            return checked;
+        } else {
+            let (played, reports) = console::capture_reports(|| {
+                let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
+                Ok((self.play(hsms, &file, worker)?, file))
+            });
+            match played {
+                Ok((played, file)) => self.judge(file, played, &mut checked),
+                Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
+            }
+            checked.reports = reports;
+            checked.case.time = start.elapsed();
         }
-        let (played, reports) = console::capture_reports(|| {
-            let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
-            Ok((self.play(hsms, &file, worker)?, file))
-        });
-        match played {
-            Ok((played, file)) => self.judge(file, played, &mut checked),
-            Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
-        }
-        if checked.case.has_stopped() {
+        // Later files may rely on what an invalid one would have done.
+        if checked.case.has_stopped() || (checked.case.verdict == Verdict::Invalid && hsms.needs_care()) {
             stopped_by.get_or_init(|| checked.case.name.clone());
         }
-        checked.case.time = start.elapsed();
-        Checked { reports, ..checked }
+        checked
     }
 
     fn judge(&self, file: TextFile, played: Playback, checked: &mut Checked) {
@@ -188,8 +191,10 @@ impl CheckArguments {
             findings.extend(page.warnings.iter().cloned());
             checked.account = left_out::account(&file.name, page, played.commands, self.verbose);
         }
-        if self.update && played.differs() {
+        if played.differs() {
             findings.extend(file.obstacle_to_update(&played.text));
+            checked.case.is_updatable =
+                !self.update && verdict::judge(findings.clone(), Mode::Update).0 == Verdict::Updated;
         }
         let (verdict, findings) = verdict::judge(findings, self.mode());
         checked.case.diff = played.diff(&file.name);
@@ -211,6 +216,11 @@ impl CheckArguments {
         let played = match (&file.runbook, file.saved.kind()) {
             (Some(runbook), _) => {
                 let prepared = runbook.prepare(&self.values, hsms.kind())?;
+                if hsms.needs_care()
+                    && let Some(error) = runbook.deletion_below_lost_step()
+                {
+                    return Err(vec![error]);
+                }
                 if !runbook.has_sessions() {
                     return Ok(Playback::default());
                 }
@@ -218,7 +228,7 @@ impl CheckArguments {
                 if may_be_copied {
                     self.replay_as_either(hsms, file, &prepared, worker)
                 } else {
-                    self.replay(hsms, file, &prepared, Typist::Program, worker)
+                    self.replay(hsms, file, &prepared, PlayedAs::Program, worker)
                 }
             }
             (None, Kind::Script) if self.update => {
@@ -233,8 +243,7 @@ impl CheckArguments {
         played.map_err(|error| {
             // The commands above the directive have run, and later files may rely on those below it.
             let stops = matches!(error.kind, FindingKind::Directive { .. })
-                && hsms.kind() == ClusterKind::Other
-                && hsms.arguments.on_error != Some(OnError::Continue)
+                && hsms.needs_care()
                 && !self.accept_failures;
             let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
             [error].into_iter().chain(stop).collect()
@@ -251,12 +260,12 @@ impl CheckArguments {
         worker: &Worker,
     ) -> Result<Playback, Finding> {
         let accesses = AccessLog::start();
-        let played = self.replay(hsms, file, prepared, Typist::Program, worker)?;
+        let played = self.replay(hsms, file, prepared, PlayedAs::Program, worker)?;
         // A pipe cannot be read twice.
         if played.unconfirmed_lines() == 0 || played.has_used_stream || accesses.take().has_stream {
             return Ok(played);
         }
-        match console::capture_reports(|| self.replay(hsms, file, prepared, Typist::Person, worker)) {
+        match console::capture_reports(|| self.replay(hsms, file, prepared, PlayedAs::Person, worker)) {
             (Ok(again), _) if again.unconfirmed_lines() < played.unconfirmed_lines() => Ok(again),
             (Ok(_) | Err(_), _) => Ok(played),
         }
@@ -267,33 +276,36 @@ impl CheckArguments {
         hsms: &Hsms,
         file: &TextFile,
         prepared: &Prepared<'_>,
-        typist: Typist,
+        played_as: PlayedAs,
         worker: &Worker,
     ) -> Result<Playback, Finding> {
         let stop_rule = match self.mode() {
             Mode::Check => StopRule::AtDifference,
             Mode::Update => StopRule::AtNewFailure,
-            Mode::AcceptFailures => StopRule::Never,
+            Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
         };
-        let play = |testbed: &Testbed| prepared.replay(testbed, typist, stop_rule);
+        let play = |testbed: &Testbed| prepared.replay(testbed, played_as, stop_rule);
         if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 }
 
 impl Checked {
     /// Updates the file, and prints the result. Only the main thread does so, which a signal does not cut off.
-    fn publish(mut self) -> Case {
-        super::print(&printed(&self.case.diff));
-        super::print(&printed(&self.account));
+    fn publish(mut self, print: fn(&str)) -> Case {
+        print(&printed(&self.case.diff));
+        print(&printed(&self.account));
         if let Some((file, text)) = self.update
             && let Err(error) = file.write(&text)
         {
             let is_refusal = error.kind == FindingKind::ChangedOnDisk;
             self.case.conclude(if is_refusal { Verdict::Kept } else { Verdict::Invalid }, vec![error]);
         }
-        for line in self.reports.lines().chain(self.case.messages().lines()) {
-            console::report(line);
-        }
+        report_lines(&self.reports);
+        report_lines(&self.case.messages());
         self.case
     }
+}
+
+fn report_lines(text: &str) {
+    text.lines().for_each(console::report);
 }

@@ -49,7 +49,11 @@ pub(super) fn findings(played: &Playback) -> Vec<Finding> {
     }
     findings.extend(played.findings.iter().cloned());
     if !played.has_run && played.unplayed.is_empty() {
-        let kind = if played.commands == 0 { FindingKind::NoCommand } else { FindingKind::OnlyQuit };
+        let kind = match played.commands {
+            0 => FindingKind::NoCommand,
+            _ if played.has_hidden_command => FindingKind::OnlyHidden,
+            _ => FindingKind::OnlyQuit,
+        };
         findings.push(kind.into());
     }
     findings

@@ -1,10 +1,13 @@
 //! Compares a command's output with the excerpt that a page shows of it.
 
+mod tables;
+
 use std::ops::Range;
 
-use super::align::{Weight, align};
+use super::align::{Fit, Weight, align};
 use super::part::{Part, Strictness, expected_parts, printed_parts};
 use super::pattern::Bindings;
+use super::tolerance::random::Unrepeatable;
 use super::tolerance::variation::Variations;
 use super::whole::{Change, Comparison, new_text, unchanged};
 use crate::outcome::Unstable;
@@ -20,6 +23,7 @@ pub(crate) struct Excerpt<'a> {
     /// The names and addresses of the HSMs.
     pub(crate) hsms: &'a [String],
     pub(crate) omissions: Omissions,
+    pub(crate) unrepeatable: &'a Unrepeatable,
 }
 
 /// What an excerpt may leave out, besides blank lines and the caution banner.
@@ -39,6 +43,8 @@ pub(crate) enum Omissions {
 struct Shown<'a> {
     part: &'a Part<'a>,
     is_ellipsis: bool,
+    /// Whether only the table of another server has this row.
+    is_misplaced: bool,
     /// What an update does.
     is_removed: bool,
     added_below: Vec<usize>,
@@ -59,7 +65,8 @@ struct Alignment<'a> {
 /// Returns the printed text as a page with this expectation should show it. The result is `expected` if they agree.
 #[must_use]
 pub fn as_shown(expected: &str, printed: &str) -> String {
-    let excerpt = Excerpt { expected, hsms: &[], omissions: Omissions::Marked };
+    let excerpt =
+        Excerpt { expected, hsms: &[], omissions: Omissions::Marked, unrepeatable: &Unrepeatable::default() };
     new_text(&excerpt.changes(printed, &[], &mut Comparison::new(expected, Strictness::AsSaved)).0)
 }
 
@@ -80,11 +87,12 @@ impl Excerpt<'_> {
         comparison: &mut Comparison,
     ) -> (Vec<Change>, Vec<usize>) {
         let expected = expected_parts(self.expected, Strictness::AsSaved);
-        let variations = Variations::new(self.hsms, self.expected, printed);
+        let variations = Variations::new(self.hsms, self.unrepeatable, self.expected, printed);
         let start = Part { text: "", key: "".into() };
         let fits = |printed: &str, comparison: &mut Comparison| {
             let parts = printed_parts(printed, Strictness::AsSaved);
             let mut alignment = self.alignment(&start, &expected, &parts, &variations);
+            alignment.mark_misplaced_rows(&mut comparison.bindings);
             comparison.matches(&expected, printed)
                 || alignment.fits(&mut comparison.bindings)
                 || (self.omit_success_lines(&mut alignment) && alignment.fits(&mut comparison.bindings))
@@ -92,12 +100,14 @@ impl Excerpt<'_> {
         if fits(printed, comparison) {
             return (unchanged(self.expected), Vec::new());
         }
-        let printed = comparison.as_worded(self.expected, printed, unstable);
+        let joined = unstable.iter().filter(|value| !self.unrepeatable.is_spelled_out(value, self.expected));
+        let printed = comparison.as_worded(self.expected, printed, &joined.cloned().collect::<Vec<_>>());
         if fits(&printed, comparison) {
             return (unchanged(self.expected), Vec::new());
         }
         let parts = printed_parts(&printed, Strictness::AsSaved);
         let mut alignment = self.alignment(&start, &expected, &parts, &variations);
+        alignment.mark_misplaced_rows(&mut comparison.bindings);
         self.omit_success_lines(&mut alignment);
         if !alignment.correct(&mut comparison.bindings) {
             if alignment.floating.is_empty() {
@@ -118,6 +128,7 @@ impl Excerpt<'_> {
         let line = |part, is_ellipsis| Shown {
             part,
             is_ellipsis,
+            is_misplaced: false,
             is_removed: false,
             added_below: Vec::new(),
             is_unmatched: false,
@@ -182,9 +193,8 @@ impl Alignment<'_> {
                 let last = if index == 0 { 0 } else { slack };
                 let begins_at = |start: &usize| {
                     let mut pairs = run.iter().zip(rest.get(*start..).unwrap_or_default());
-                    bindings.attempt(|it| {
-                        pairs.all(|(shown, printed)| self.variations.fit(shown.part, printed, it).is_some())
-                    })
+                    bindings
+                        .attempt(|it| pairs.all(|(shown, printed)| self.fit(shown, printed, it).is_some()))
                 };
                 let Some(start) = (first..=last).find(begins_at) else { return false };
                 rest = rest.get(start + run.len()..).unwrap_or_default();
@@ -193,11 +203,15 @@ impl Alignment<'_> {
         })
     }
 
+    fn fit(&self, shown: &Shown<'_>, printed: &Part<'_>, bindings: &mut Bindings) -> Option<Fit> {
+        if shown.is_misplaced { None } else { self.variations.fit(shown.part, printed, bindings) }
+    }
+
     /// Decides which lines an update removes and adds. Returns `false` if there are too many to align.
     fn correct(&mut self, bindings: &mut Bindings) -> bool {
         let weights: Vec<Weight> = self.shown.iter().map(Shown::weight).collect();
         let fit = |shown: usize, printed: usize, bindings: &mut Bindings| {
-            self.variations.fit(self.shown.get(shown)?.part, self.printed.get(printed)?, bindings)
+            self.fit(self.shown.get(shown)?, self.printed.get(printed)?, bindings)
         };
         let pairs = align(&weights, self.printed.len(), |shown, printed| {
             bindings.probe(|it| fit(shown, printed, it))
@@ -210,6 +224,12 @@ impl Alignment<'_> {
         for (shown, printed) in pairs {
             self.correct_gap(start.0..shown, start.1..printed);
             start = (shown + 1, printed + 1);
+        }
+        // The same row of the other table is no correction.
+        for line in self.shown.iter_mut().filter(|line| line.is_misplaced) {
+            line.is_unmatched = true;
+            line.added_below
+                .retain(|at| self.printed.get(*at).is_some_and(|printed| printed.key != line.part.key));
         }
         true
     }

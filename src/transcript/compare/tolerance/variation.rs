@@ -1,6 +1,7 @@
 //! The details in which the output at AWS may differ from ours, although it says the same.
 
 use super::addresses::readdressed;
+use super::random::Unrepeatable;
 use crate::transcript::compare::align::Fit;
 use crate::transcript::compare::part::{Part, words};
 use crate::transcript::compare::pattern::Bindings;
@@ -16,13 +17,23 @@ pub(crate) struct Variations<'a> {
     hsms: &'a [String],
     /// Whether all nodes report success, shown and printed, so that only their count matters.
     ignores_node_numbers: bool,
+    unrepeatable: &'a Unrepeatable,
 }
 
 impl<'a> Variations<'a> {
-    pub(crate) fn new(hsms: &'a [String], expected: &str, printed: &str) -> Self {
+    pub(crate) fn new(
+        hsms: &'a [String],
+        unrepeatable: &'a Unrepeatable,
+        expected: &str,
+        printed: &str,
+    ) -> Self {
         let mut nodes =
             expected.lines().chain(printed.lines()).filter(|line| line.trim_start().starts_with(NODE));
-        Self { hsms, ignores_node_numbers: nodes.all(|line| line.trim_end().ends_with("SUCCESS")) }
+        Self {
+            hsms,
+            unrepeatable,
+            ignores_node_numbers: nodes.all(|line| line.trim_end().ends_with("SUCCESS")),
+        }
     }
 
     /// Returns whether a printed line is the shown one, and binds the shown one's new names if so.
@@ -30,8 +41,12 @@ impl<'a> Variations<'a> {
         if shown.matches(printed, bindings) {
             return Some(Fit::Exact);
         }
-        let varied = self.varied(&printed.key, &shown.key)?;
-        let is_match = varied == shown.key || bindings.matches(&shown.key, &varied);
+        let varied = self.varied(&printed.key, &shown.key);
+        let is_match = bindings.attempt(|bindings| {
+            let own =
+                self.unrepeatable.as_shown(varied.as_deref().unwrap_or(&printed.key), &shown.key, bindings);
+            own.or(varied).is_some_and(|line| line == shown.key || bindings.matches(&shown.key, &line))
+        });
         is_match.then_some(Fit::Loose)
     }
 

@@ -2,11 +2,13 @@
 
 use std::cell::RefCell;
 
+use files::Protection;
 use protocol::Secret;
 
-use super::{Player, Stage, Timing, Typist};
+use super::{PlayedAs, Player, Stage, Timing};
 use crate::console::{Console, Input, Screen};
 use crate::testbed::directive_summary;
+use crate::transcript::compare::failure_words::shows_failure;
 use crate::transcript::compare::part::Strictness;
 use crate::transcript::finding::NO_PASSWORD;
 use crate::transcript::journal::Command;
@@ -43,7 +45,7 @@ impl<S: Stage> Player<S> {
                 LineKind::Command(_) if is_unprompted && kind == wanted => {
                     step.prompted().map(|(_, typed)| typed)
                 }
-                LineKind::Unanswered | LineKind::Input => None,
+                LineKind::Unanswered | LineKind::Input | LineKind::Unrecognized => None,
                 _ => strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end())),
             };
             if let Some(typed) = typed {
@@ -65,7 +67,9 @@ impl<S: Stage> Player<S> {
             }
             let (at, typed) = self.find(prompt, wanted)?;
             self.consume(at, Timing::InSession);
-            if self.journal.log().has_failed_directive() || (is_command_prompt && self.has_diverged()) {
+            if self.journal.log().has_failed_directive()
+                || (is_command_prompt && (self.has_diverged() || self.stops_before_deletion(at)))
+            {
                 return Some(Input::Ended);
             }
             self.enter(at, prompt, &typed);
@@ -86,16 +90,22 @@ impl<S: Stage> Player<S> {
 
     /// Converts typed text to input: `^D` ends the input, and `^C` at the end of a line cancels that line.
     fn input(&self, typed: &str) -> Input<String> {
-        match typed {
+        // A copy from the screen may have blanks behind the mark.
+        match typed.trim_end() {
             "^D" => Input::Ended,
             abandoned if abandoned.ends_with("^C") => Input::Interrupted,
-            line => Input::Given(self.stage.typed(line)),
+            _ => Input::Given(self.stage.typed(typed)),
         }
     }
 
     /// Answers a prompt of a command. `is_answer` tells which lines of a script can be meant for it.
     fn respond(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
         debug_assert!(LineKind::of(prompt) == LineKind::Answer, "{prompt:?} is missing from PROMPTS");
+        if is_confirmation(prompt)
+            && let Some(command) = self.journal.log().running()
+        {
+            command.has_confirmation = true;
+        }
         if self.form.may_omit_answers() {
             return self.respond_in_page(prompt, is_answer);
         }
@@ -159,6 +169,7 @@ impl<S: Stage> Player<S> {
         if !is_answer(&line) {
             return None;
         }
+        self.journal.log().answers.push(Secret::new(line.clone()));
         self.erase(at);
         let is_in_script = |above: &usize| self.kind(*above).is_lead();
         let directive = (self.next..at).take_while(is_in_script).filter(|it| self.kind(*it).is_step()).last();
@@ -215,6 +226,11 @@ impl<S: Stage> Console for Player<S> {
         {
             self.command = self.next - 1;
             let source = self.steps.get(self.command).map_or(Source::Prompted, |step| step.source);
+            if self.form.assumes_directories() {
+                // The page may show what happens without the directory.
+                let shown = self.before_next_command().any(|at| shows_failure(self.line_at(at), line));
+                Protection::assume_directories(!shown);
+            }
             let command = Command::typed(self.next, tool, line);
             self.journal.log().begin_command(Command { source, ..command });
         }
@@ -234,7 +250,7 @@ impl<S: Stage> Console for Player<S> {
             Input::Given(line) => Input::Given(Secret::new(line)),
             Input::Interrupted => Input::Interrupted,
             // With line editing, Ctrl-D at a password prompt only cancels the command.
-            Input::Ended if self.typist == Typist::Person => Input::Interrupted,
+            Input::Ended if self.played_as == PlayedAs::Person => Input::Interrupted,
             Input::Ended => Input::Ended,
         }
     }
@@ -244,7 +260,7 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn screen(&self) -> Option<Screen> {
-        (self.typist == Typist::Person).then_some(SCREEN)
+        (self.played_as == PlayedAs::Person).then_some(SCREEN)
     }
 
     fn advise(&mut self, message: &str) {
@@ -259,11 +275,11 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn has_diagnostics(&self) -> bool {
-        self.typist == Typist::Person
+        self.played_as == PlayedAs::Person
     }
 
     fn has_person(&self) -> bool {
-        self.typist == Typist::Person || self.stage.has_person()
+        self.played_as == PlayedAs::Person || self.stage.has_person()
     }
 
     fn repeats_logins(&self) -> bool {

@@ -9,6 +9,8 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
+use protocol::Secret;
+
 use crate::cmu::{self, Caution, OnRefusal};
 use crate::testbed::SessionOptions;
 use crate::transcript::banner::is_goodbye;
@@ -18,7 +20,9 @@ use crate::transcript::failure::{UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Journal, Mark};
-use crate::transcript::line::{LineKind, command, lacks_prompt, redacted, shell_command};
+use crate::transcript::line::{
+    LineKind, command, is_open_confirmation, lacks_prompt, redacted, shell_command,
+};
 use crate::transcript::stage::Stage;
 use crate::transcript::step::Step;
 use lookalikes::Lookalikes;
@@ -31,7 +35,7 @@ pub struct Player<S> {
     /// The text of each step, for [`rest`](Self::rest).
     lines: Vec<String>,
     pub(crate) form: Form,
-    pub(crate) typist: Typist,
+    pub(crate) played_as: PlayedAs,
     /// The index of the first line that has not been consumed.
     next: usize,
     /// The index at which the current turn ends.
@@ -54,7 +58,7 @@ pub struct Player<S> {
 
 /// Whom the tools take the player for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Typist {
+pub(crate) enum PlayedAs {
     Program,
     /// A person with line editing, who gets fewer prompts, more hints, and the labels of keys.
     Person,
@@ -84,7 +88,7 @@ impl<S: Stage> Player<S> {
         Self {
             lines: steps.iter().map(|step| step.text.clone()).collect(),
             form,
-            typist: Typist::Program,
+            played_as: PlayedAs::Program,
             next: 0,
             end: steps.len(),
             command: 0,
@@ -138,6 +142,13 @@ impl<S: Stage> Player<S> {
         self.steps.get(self.next..self.end).unwrap_or_default()
     }
 
+    /// Returns the login variables of the turn's command, if the page has set any.
+    pub(crate) fn login_variables(&self) -> Vec<(String, Secret)> {
+        let command = self.remaining_steps().iter().find(|step| step.command().is_some());
+        let variables = command.iter().flat_map(|step| &step.variables);
+        variables.map(|it| (it.name.clone(), Secret::new(it.value.clone()))).collect()
+    }
+
     /// Takes over the options that answer prompts, so that an answer which the transcript shows comes first. Returns the
     /// options for the session.
     pub(super) fn take_answers(&mut self, options: SessionOptions) -> SessionOptions {
@@ -170,6 +181,14 @@ impl<S: Stage> Player<S> {
     /// Returns whether the run has stopped, or stops now, because the last command did not go as the file says.
     pub(super) fn has_diverged(&mut self) -> bool {
         self.evaluation.stops(&self.journal.log(), self.stop_rule)
+    }
+
+    /// Returns whether the run stops now, because the command at this index deletes, and a line above leaves a doubt.
+    fn stops_before_deletion(&mut self, at: usize) -> bool {
+        let Some([step, below @ ..]) = self.steps.get(at..) else { return false };
+        self.stop_rule != StopRule::Never
+            && step.deletes(below)
+            && self.evaluation.stops_in_doubt(&self.journal.log(), at + 1)
     }
 
     /// Ends a turn. Text after the console's last line belongs to the transcript's author, and is kept.
@@ -246,12 +265,17 @@ impl<S: Stage> Player<S> {
         let mut lookalikes = self.lookalikes();
         // A banner may follow a shell command, and a file may contain one.
         let has_command = self.journal.log().current().is_some_and(|command| command.typed.is_some());
+        let has_confirmation = self.journal.log().current().is_some_and(|command| command.has_confirmation);
         let mut output_end = self.next;
         let mut is_after_comment = false;
         let mut is_after_shell = false;
         for at in self.next..end {
             match lookalikes.kind(self.line_at(at), self.kind(at)) {
                 kind if kind.is_step() => return (output_end, at),
+                // A confirmation that the command has not asked for is input whose prompt did not appear.
+                LineKind::Unanswered if !has_confirmation && is_open_confirmation(self.line_at(at)) => {
+                    return (output_end, at);
+                }
                 LineKind::Shell if has_command => {
                     is_after_shell = true;
                     self.journal.log().findings.push(FindingKind::ShellCommand.at(at + 1));
@@ -306,7 +330,7 @@ impl<S: Stage> Player<S> {
         log.keep(line);
         log.not_played(
             self.next,
-            if *kind == LineKind::Input { UNUSED_INPUT.to_owned() } else { redacted(line) },
+            if kind.is_scripted_input() { UNUSED_INPUT.to_owned() } else { redacted(line) },
         );
         if let Some((written, typed)) = step.prompted()
             && let Some(prompt) = self.prompt.take()

@@ -1,0 +1,109 @@
+//! Lost steps: lines of code that are neither played, compared nor skipped, although they are valid commands.
+//!
+//! This is guesswork, so it leads to a warning or a refusal, and never to a command that runs.
+
+use std::ops::Range;
+
+use super::LeftOut;
+use super::element::CodeBlock;
+use super::placeholders::accepts_with_samples;
+use super::reader::Reader;
+use super::shell_line::{before_operator, tool_of_program};
+use super::stray::{Place, without_markers};
+use crate::shell::Tool;
+use crate::transcript::finding::FindingKind;
+use crate::transcript::line::{LineKind, shell_command};
+
+/// Commands of the tools that are also a shell's, and change nothing.
+const AMBIGUOUS: [&str; 5] = ["exit", "help", "info", "logout", "quit"];
+
+impl Reader {
+    /// Warns of the commands in a block that have not become steps.
+    pub(super) fn find_lost_steps(&mut self, block: &CodeBlock) {
+        for lines in joined_lines(block) {
+            let steps = self.layout.lines.get(lines.indices.clone()).unwrap_or_default();
+            let is_unread =
+                steps.iter().all(|line| matches!(line.step.kind, LineKind::Blank | LineKind::Comment));
+            if is_unread && is_command_line(&lines.text, block.place()) {
+                self.lose_step(lines.indices.start, block.start);
+            }
+        }
+    }
+
+    /// Warns of a lost step, and counts it unless it is counted as a shell command or with its block.
+    pub(super) fn lose_step(&mut self, index: usize, block: usize) {
+        let mut counted = self.page.left_out.iter().rev().take_while(|(number, _)| *number > block);
+        if !counted.any(|(number, what)| *number == index + 1 || matches!(what, LeftOut::Block(_))) {
+            self.page.left_out.push((index + 1, LeftOut::Step));
+        }
+        self.page.warnings.push(FindingKind::LostStep.at(index + 1));
+        self.last_lost = Some(index);
+    }
+}
+
+/// A line, with those that a backslash joins to it.
+struct Joined {
+    indices: Range<usize>,
+    text: String,
+}
+
+fn joined_lines(block: &CodeBlock) -> Vec<Joined> {
+    let mut joined: Vec<Joined> = Vec::new();
+    for (span, line) in block.lines.iter().zip(block.text.lines().map(str::trim_end)) {
+        if let Some(last) = joined.last_mut()
+            && last.text.ends_with('\\')
+        {
+            last.text.pop();
+            last.text.extend([" ", line.trim_start_matches([' ', '>'])]);
+            last.indices.end = span.index + 1;
+        } else {
+            joined.push(Joined { indices: span.index..span.index + 1, text: line.to_owned() });
+        }
+    }
+    joined
+}
+
+/// Returns whether a block has a valid command, with or without a prompt.
+pub(super) fn has_command_line(block: &CodeBlock) -> bool {
+    joined_lines(block).iter().any(|lines| is_command_line(&lines.text, block.place()))
+}
+
+/// Returns whether a line is a whole valid command, perhaps behind any prompt or the name of its tool.
+pub(super) fn is_command_line(line: &str, place: Place) -> bool {
+    let line = without_markers(line);
+    let line =
+        shell_command(line).or(line.strip_prefix("# ")).or(line.strip_prefix("% ")).unwrap_or(line).trim();
+    // In YAML, a colon follows a key.
+    let marks: &[char] = if place == Place::Yaml { &['>'] } else { &['>', ':', '$'] };
+    let is_prompt =
+        |(prompt, _): &(&str, &str)| prompt.split_whitespace().count() <= 2 && !prompt.contains('<');
+    (is_command(line) && !AMBIGUOUS.contains(&line))
+        || line.split_once(marks).filter(is_prompt).is_some_and(|(_, typed)| is_command(typed))
+        || is_single_command(line)
+}
+
+fn is_command(text: &str) -> bool {
+    let text = text.trim();
+    let text = text.split_once(" #").map_or(text, |(command, _)| command);
+    let word = text.split_whitespace().next().unwrap_or_default();
+    // An abbreviation could be any word, unless it has a capital letter inside.
+    let is_named = |name: &str| name == word || word.chars().skip(1).any(char::is_uppercase);
+    let is_of = |tool: Tool| tool.command(text).is_some_and(is_named) && accepts_with_samples(tool, text);
+    is_of(Tool::Console)
+        || is_of(Tool::Keys)
+        || (crate::cli::is_command(word) && accepts_with_samples(Tool::Cli, text))
+}
+
+/// Returns whether a line for a shell runs a command of a tool, wherever the tool's name stands.
+fn is_single_command(line: &str) -> bool {
+    let mut rest = line;
+    while let Some((word, arguments)) = rest.trim_start().split_once(char::is_whitespace) {
+        match tool_of_program(word.rsplit('(').next().unwrap_or(word)) {
+            Some(Tool::Cli) => return accepts_with_samples(Tool::Cli, before_operator(arguments)),
+            Some(Tool::Keys) => return arguments.trim_start().starts_with("singlecmd "),
+            Some(Tool::Console) => return arguments.split_whitespace().any(|word| word == "-c"),
+            None => rest = arguments,
+        }
+    }
+    false
+}

@@ -1,0 +1,154 @@
+//! Makes steps of hidden lines, and of the lines of a block below `#! run`.
+
+use std::mem;
+
+use super::LeftOut;
+use super::block_lines::{continuation, without_blanks_after_backslash};
+use super::reader::{Continued, Reader};
+use super::script::{self, ScriptLine};
+use super::shell_line;
+use crate::cmu;
+use crate::shell::Tool;
+use crate::transcript::finding::FindingKind;
+use crate::transcript::line::{LineKind, is_continued, is_spaced_comment, prompt_of};
+use crate::transcript::password::may_prompt;
+use crate::transcript::read::layout::Role;
+use crate::transcript::step::{Assignment, Source, Step};
+
+/// What the lines of scripts so far mean for the next one.
+#[derive(Default)]
+pub(super) struct ScriptState {
+    /// The number of next lines that may be a password.
+    passwords_due: usize,
+    /// The arguments of `cloudhsm-cli` so far, while a line for a shell is continued.
+    arguments: String,
+    /// A line for a shell so far, while it is continued before the name of a tool.
+    unfinished: String,
+    /// The login variables, each with its last value.
+    exported: Vec<Assignment>,
+    /// The source of the last command, if it is in the current block or hidden.
+    pub(super) command: Option<Source>,
+}
+
+impl Reader {
+    pub(super) fn read_script_line(&mut self, index: usize, line: &str, source: Source) {
+        let line = &(mem::take(&mut self.script.unfinished) + without_blanks_after_backslash(line));
+        let step = match (LineKind::of(line), self.continued) {
+            (LineKind::Blank, _) => None,
+            (LineKind::Directive, _) => return self.read_directive(index, line.trim(), Role::Hidden),
+            (_, Some(continued)) => {
+                let text = continuation(line);
+                if continued == Continued::Shell {
+                    self.continue_for_shell(index, text.trim_start_matches('>'));
+                }
+                Some(Step::new(LineKind::Continuation, text))
+            }
+            _ if self.may_be_password(line) || cmu::is_answer(line) => Some(self.input(line, source)),
+            (LineKind::Comment, None) => None,
+            _ if script::is_unfinished(line) => {
+                line.trim_end_matches('\\').clone_into(&mut self.script.unfinished);
+                None
+            }
+            (_, None) => self.script_step(index, line, source),
+        };
+        let Some(step) = step else { return };
+        if !is_continued(step.kind, &step.text) {
+            self.continued = None;
+        }
+        // Only `#! output` gives such a command output.
+        self.is_inside = false;
+        self.lacks_output = source == Source::Script;
+        self.turns.include(index);
+        self.set(index, Step { source, ..step }, Role::Hidden);
+    }
+
+    /// Ends a block, below which nothing continues its lines.
+    pub(super) fn end_script(&mut self) {
+        self.script =
+            ScriptState { exported: mem::take(&mut self.script.exported), ..ScriptState::default() };
+    }
+
+    /// A password may look like a comment or an abbreviated command.
+    fn may_be_password(&self, line: &str) -> bool {
+        self.script.passwords_due > 0
+            && !is_spaced_comment(line)
+            && !line.trim().contains(' ')
+            && !shell_line::is_for_shell(line)
+            && !Tool::intended(line).is_some_and(|tool| tool.accepts(line))
+    }
+
+    /// Returns the step of a line that is neither a comment nor a password, unless it types nothing.
+    fn script_step(&mut self, index: usize, line: &str, source: Source) -> Option<Step> {
+        match script::read(line, self.turns.current) {
+            Ok(ScriptLine::Command { tool, typed, is_for_shell }) => {
+                let continued = if is_for_shell { Continued::Shell } else { Continued::Prompt };
+                return Some(self.command(index, (tool, typed), continued, source));
+            }
+            Ok(ScriptLine::Single { typed, prefix }) => {
+                return Some(self.single(index, typed, prefix, source));
+            }
+            Ok(ScriptLine::Input) => return Some(self.input(line, source)),
+            Ok(ScriptLine::Start(tool)) => self.turns.current = Some(tool),
+            Ok(ScriptLine::Export(assignments)) => {
+                assign(&mut self.script.exported, index, assignments);
+                // A hidden login is for test clusters only, like any hidden line.
+                self.set(index, Step { source, ..Step::new(LineKind::Blank, "") }, Role::Prose);
+            }
+            Ok(ScriptLine::Shell) => self.page.left_out.push((index + 1, LeftOut::ShellCommand)),
+            Err(error) => self.fail(index, error),
+        }
+        None
+    }
+
+    fn command(
+        &mut self,
+        index: usize,
+        (tool, typed): (Tool, &str),
+        continued: Continued,
+        source: Source,
+    ) -> Step {
+        self.begin_command(index, tool, typed);
+        self.continued = Some(continued);
+        self.script.command = Some(source);
+        typed.clone_into(&mut self.script.arguments);
+        // A new password is typed twice.
+        self.script.passwords_due = if may_prompt(tool, typed) { 2 } else { 0 };
+        Step::new(LineKind::Command(tool), format!("{}{typed}", prompt_of(tool)))
+    }
+
+    /// Returns a single command of `cloudhsm-cli`. If variables log it in, it has a turn and a session of its own.
+    fn single(&mut self, index: usize, typed: &str, prefix: Vec<(&str, String)>, source: Source) -> Step {
+        let mut variables = self.script.exported.clone();
+        assign(&mut variables, index, prefix);
+        if variables.is_empty() {
+            return self.command(index, (Tool::Cli, typed), Continued::Shell, source);
+        }
+        self.turns.end_turn();
+        let step = self.command(index, (Tool::Cli, typed), Continued::Shell, source);
+        self.turns.end_turn();
+        Step { variables, ..step }
+    }
+
+    /// Returns a line that is no command. Several words far from a command are more likely a mistake than a password.
+    fn input(&mut self, line: &str, source: Source) -> Step {
+        self.script.passwords_due = self.script.passwords_due.saturating_sub(1);
+        let may_answer = self.script.command == Some(source) || !line.trim().contains(char::is_whitespace);
+        Step::new(if may_answer { LineKind::Input } else { LineKind::Unrecognized }, line.trim())
+    }
+
+    fn continue_for_shell(&mut self, index: usize, line: &str) {
+        self.script.arguments = format!("{} {line}", self.script.arguments.trim_end_matches('\\'));
+        if shell_line::needs_shell(line) {
+            self.fail(index, FindingKind::NeedsShell);
+        } else if !line.ends_with('\\') && script::is_login(&self.script.arguments) {
+            self.fail(index, FindingKind::OneShotLogin);
+        }
+    }
+}
+
+fn assign(variables: &mut Vec<Assignment>, index: usize, assignments: Vec<(&str, String)>) {
+    for (name, value) in assignments {
+        variables.retain(|known| known.name != name);
+        variables.push(Assignment { index, name: name.to_owned(), value });
+    }
+}

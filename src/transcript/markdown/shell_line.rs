@@ -1,0 +1,143 @@
+//! The little that `check` understands of a line for a shell: `sudo`, assignments, and the start of a tool.
+
+use super::placeholders::{placeholders, with_sample_values};
+use crate::cli::{self, Quoting};
+use crate::shell::Tool;
+
+const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
+
+/// A tool's program, and what stands before and after its name.
+pub(super) struct Invocation<'a> {
+    /// The words `NAME=VALUE` before the name.
+    pub(super) assignments: Vec<&'a str>,
+    pub(super) tool: Tool,
+    pub(super) arguments: &'a str,
+}
+
+impl<'a> Invocation<'a> {
+    /// Parses a line without its prompt. `sudo` is dropped, with its options.
+    pub(super) fn parse(line: &'a str) -> Option<Self> {
+        let mut assignments = Vec::new();
+        let mut rest = line;
+        let mut has_sudo = false;
+        loop {
+            let (word, arguments) = first_word(rest);
+            rest = arguments;
+            match word {
+                "sudo" => has_sudo = true,
+                "-u" if has_sudo => rest = first_word(rest).1,
+                _ if has_sudo && word.starts_with('-') => {}
+                _ if assignment(word).is_some() => assignments.push(word),
+                _ => return Some(Self { assignments, tool: tool_of_program(word)?, arguments }),
+            }
+        }
+    }
+
+    /// Returns the options of a line that only starts its tool, or `None` if the line does more.
+    pub(super) fn start_options(&self) -> Option<Vec<&'a str>> {
+        let words = words(self.arguments);
+        let is_configuration = |word: &&str| word.contains(['.', '/', '<', '$']);
+        let options: Vec<&str> = match self.tool {
+            _ if before_operator(&words.join(" ")) != words.join(" ") => return None,
+            Tool::Cli if words.iter().find(|word| is_subcommand(word)) == Some(&"interactive") => {
+                words.into_iter().filter(|word| *word != "interactive").collect()
+            }
+            Tool::Cli => return None,
+            Tool::Console => words.into_iter().skip_while(is_configuration).collect(),
+            Tool::Keys => words,
+        };
+        let runs_commands = options.iter().any(|word| ["-c", "-f", "--command", "--file"].contains(word));
+        (options.first().is_none_or(|first| first.starts_with('-')) && !runs_commands).then_some(options)
+    }
+}
+
+/// Returns whether a line without any prompt is certainly meant for a shell, and is neither output nor a password.
+pub(super) fn is_for_shell(line: &str) -> bool {
+    let (word, arguments) = first_word(line);
+    (["sudo", "export"].contains(&word) && !arguments.is_empty())
+        || Invocation::parse(line).is_some_and(|it| it.start_options().is_some())
+}
+
+/// Returns whether a word names a command of `cloudhsm-cli`. Options may stand before it.
+pub(super) fn is_subcommand(word: &str) -> bool {
+    word == "interactive" || word == "help" || cli::is_command(word)
+}
+
+/// Returns the tool whose program a word names, also as Windows does.
+pub(super) fn tool_of_program(word: &str) -> Option<Tool> {
+    let name = word.trim_matches(['"', '\'']).rsplit('\\').next()?;
+    Tool::named(name.strip_suffix(".exe").unwrap_or(name))
+}
+
+/// Splits `NAME=VALUE`, and removes the value's quotation marks.
+pub(super) fn assignment(word: &str) -> Option<(&str, String)> {
+    let is_name =
+        |name: &str| !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+    let (name, _) = word.split_once('=').filter(|(name, _)| is_name(name))?;
+    // No text has a NUL, so one can keep the blanks of a placeholder from splitting the word.
+    let unquoted = shlex::split(&word.replace(' ', "\0"))?.concat().replace('\0', " ");
+    Some((name, unquoted.split_once('=')?.1.to_owned()))
+}
+
+/// Splits a line into its words, up to a comment.
+pub(super) fn words(mut line: &str) -> Vec<&str> {
+    let next = || {
+        let word;
+        (word, line) = first_word(line);
+        (!word.is_empty() && !word.starts_with('#')).then_some(word)
+    };
+    std::iter::from_fn(next).collect()
+}
+
+/// Returns the first word with its quotation marks, and the rest from the next word on.
+pub(super) fn first_word(line: &str) -> (&str, &str) {
+    let line = line.trim_start();
+    let end = bare_characters(line)
+        .find(|(_, character)| character.is_whitespace())
+        .map_or(line.len(), |(at, _)| at);
+    let (word, rest) = line.split_at(end);
+    (word, rest.trim_start())
+}
+
+/// Returns a line up to its first pipe, redirection or list.
+pub(super) fn before_operator(line: &str) -> &str {
+    let Some((end, _)) = bare_characters(line).find(|(_, character)| OPERATORS.contains(character)) else {
+        return line;
+    };
+    let before = line.get(..end).unwrap_or_default();
+    before.strip_suffix(" 2").unwrap_or(before)
+}
+
+/// Returns the characters that are not quoted, escaped or in a placeholder, with their offsets.
+fn bare_characters(line: &str) -> impl Iterator<Item = (usize, char)> {
+    let mut placeholders = placeholders(line).peekable();
+    let mut quoting = Quoting::default();
+    line.char_indices().filter(move |(at, character)| {
+        while placeholders.next_if(|range| range.end <= *at).is_some() {}
+        if placeholders.peek().is_some_and(|range| range.contains(at)) {
+            return false;
+        }
+        let is_bare = quoting == Quoting::default();
+        quoting = quoting.after(*character);
+        is_bare
+    })
+}
+
+/// Returns whether a command line has a pipe, a redirection, a list or an expansion.
+pub(super) fn needs_shell(line: &str) -> bool {
+    let line = with_sample_values(line);
+    let mut quoting = Quoting::default();
+    let mut previous = ' ';
+    for character in line.chars() {
+        match (quoting.mark, character) {
+            _ if quoting.is_escaped => {}
+            (None | Some('"'), '$' | '`') => return true,
+            (None, _) if OPERATORS.contains(&character) => return true,
+            (None, '#') if previous == ' ' => return false,
+            _ => {}
+        }
+        previous = if quoting.is_escaped { '\\' } else { character };
+        quoting = quoting.after(character);
+    }
+    false
+}
