@@ -1,20 +1,27 @@
 //! `check` and `record`, run as programs.
 
 mod containers;
+mod deletions;
 mod earlier_wording;
 mod forms;
 mod generated;
 mod golden;
 mod lasting;
+mod lost_steps;
 mod markdown;
 mod names;
 mod omissions;
 mod page;
 mod passwords;
 mod pipes;
+mod prose;
 mod reports;
 mod scenarios;
 mod sessions;
+mod shell_lines;
+mod skip;
+mod steps;
+mod unrepeatable;
 mod updates;
 mod world;
 

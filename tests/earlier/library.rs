@@ -55,6 +55,33 @@ mod paths {
     use cloudhsm::service::{account, check, control, failure, front, operation, run, shapes};
 }
 
+#[test]
+fn the_functions_for_transcripts_record_and_play() {
+    use cloudhsm::cmu::Caution;
+    use cloudhsm::testbed::{ClusterPlan, Preparation, SessionOptions, Testbed};
+    use cloudhsm::transcript::{as_saved, play, record, record_on, record_script, replay};
+    use std::rc::Rc;
+
+    let plan = ClusterPlan::development(Some(1), cloudhsm::dev::TypeArguments::default(), None);
+    let testbed = Testbed::start(plan, &Preparation::default()).unwrap();
+    let dials = testbed.dials(cloudhsm::shell::Tool::Console, None).unwrap();
+    let cluster = || Cluster::new(dials.clone(), Limits::default(), Interrupt::default());
+    let runtime = || Rc::new(tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap());
+    let script = "listUsers\nquit\n";
+    let text = record_script(script, &testbed, SessionOptions::default()).unwrap().text;
+    assert!(text.contains("aws-cloudhsm>listUsers\n") && text.contains("Number of users found:2"), "{text}");
+    assert_eq!(record(script, cluster(), Interrupt::default(), runtime()).text, text);
+    let staged = record_on(script, &testbed, Caution::Asked, cluster(), Interrupt::default(), runtime());
+    assert_eq!(staged.unwrap().text, text);
+    let wrong = text.replace("found:2", "found:3");
+    for (saved, differs) in [(&text, false), (&wrong, true)] {
+        let played = play(saved, &testbed, cluster(), Interrupt::default(), runtime()).unwrap();
+        let replayed = replay(saved, &testbed).unwrap();
+        assert_eq!([played.differs(), replayed.differs()], [differs; 2]);
+        assert_eq!([played.text, replayed.text, as_saved(saved, &text)], [text.as_str(); 3]);
+    }
+}
+
 /// Returns whether the dry run succeeded on all servers, and the names of their users.
 pub(crate) async fn list_users(path: &Path) -> Result<(bool, Vec<String>), Box<dyn std::error::Error>> {
     let config = Config::load(path)?;

@@ -57,7 +57,7 @@ fn new_copies_of_keys_that_an_earlier_release_trusted_are_marked() {
     stop(daemon);
 }
 
-/// The upgrade steps of docs/security.md.
+/// The changelog's upgrade steps from 1.0.0.
 #[test]
 fn compare_hsm_shows_a_copy_without_its_mark_and_sync_key_marks_it() {
     let [east, west] = [RELEASE; 2].map(Fixture::of);

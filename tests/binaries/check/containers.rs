@@ -54,7 +54,7 @@ fn inside(text: &str, (above, first, other, below): Container) -> String {
     format!("{above}{}{below}", text.lines().enumerate().map(margin).collect::<String>())
 }
 
-/// Checks all pages in one run, and returns the numbers of those that pass.
+/// Checks all pages in one run, and returns the numbers of those that pass without a warning.
 fn passing(bodies: &[String]) -> Vec<usize> {
     let home = tempfile::tempdir().unwrap();
     for (number, body) in bodies.iter().enumerate() {
@@ -68,7 +68,7 @@ fn passing(bodies: &[String]) -> Vec<usize> {
     let has_error = |number: &usize| ended.stderr.contains(&format!("./{number}.md:"));
     assert!(!ended.stderr.contains("skipped, as"), "{}", ended.stderr);
     let passing: Vec<usize> = (0..bodies.len()).filter(|number| !has_error(number)).collect();
-    assert_eq!(ended.code == Some(0), passing.len() == bodies.len());
+
     passing
 }
 
@@ -125,7 +125,7 @@ fn a_step_that_would_not_run_is_an_error_before_anything_runs() {
             "page.md:13: no tool has the prompt `server 0>`, so this step would not run; write `server0>`",
         ),
         (format!("<!-- never closed\n{FAILING}"), "page.md:13: this step is outside"),
-        ("Command: findKey".to_owned(), "page.md:12: this step is outside"),
+        (FAILING.to_owned(), "page.md:12: this step is outside"),
     ] {
         let report = Page::with(&format!("{GOOD}{text}")).report(&[], 2);
         assert_has(&report, message);
@@ -151,9 +151,7 @@ fn a_step_may_be_skipped_commented_out_or_mentioned() {
         let page = Page::new(format!("---\nCommand: findKey\n---\n{HEAD}{text}\n\n{GOOD}"));
         assert_has(&page.report(&[], 0), &format!("ran 1 command; left out {left_out}\n"));
     }
-    for skipped in ["<!-- #! skip -->\n<pre>$ ls</pre>", "!!! note\n    <!-- #! skip -->\n    Text."] {
-        Page::with(&format!("{skipped}\n\n{}", fenced(FAILING))).report(&[], 1);
-    }
+    Page::with(&format!("<!-- #! skip -->\n<pre>$ ls</pre>\n\n{}", fenced(FAILING))).report(&[], 1);
     // One `skip` covers one thing.
     Page::with(&format!("<!-- #! skip -->\n<pre>{FAILING}</pre>\n\n{}", fenced(FAILING))).report(&[], 1);
 }

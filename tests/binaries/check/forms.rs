@@ -28,8 +28,8 @@ const PRIVATE: [&str; 15] = [
     "[DIR]",
 ];
 
-/// The transcripts that need more than `check --dev` gives, each with what it needs.
-const EXPECTED: [(&str, &str); 0] = [];
+/// The transcripts that `check` fails, each with the reason.
+const EXPECTED: [(&str, &str); 1] = [("console_list_attributes", "it shows that its fault never fires")];
 
 /// Checks all files of a directory. Returns how many pass, and the names of those that fail, without their extension.
 fn verdicts(directory: &Path) -> (usize, BTreeSet<String>) {

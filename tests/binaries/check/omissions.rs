@@ -66,7 +66,7 @@ fn a_block_without_prompts_runs_as_a_script() {
             2,
             "page.md:11: a login by a single command",
         ),
-        ("$ sudo configure -m", 2, "page.md:10: this line needs a shell"),
+        ("$ configure -m", 2, "page.md:10: this line needs a shell"),
         (
             "$ cloudhsm-cli login --username admin --role admin",
             2,

@@ -113,3 +113,15 @@ fn cancelled(command: &mut Command, before: impl Fn()) -> String {
     assert_eq!((ended.status.signal(), entries(temporary.path()).count()), (Some(15), 0));
     String::from_utf8(ended.stdout).unwrap()
 }
+
+#[test]
+fn a_report_on_standard_output_is_all_that_is_there() {
+    let page = super::page::Page::of(&["aws-cloudhsm>listUsers\nWrong."]);
+    let ended = page.check(&["--junit", "-"]).with_code(1);
+    assert!(
+        ended.stdout.starts_with("<?xml") && ended.stdout.ends_with("</testsuite>\n"),
+        "{}",
+        ended.stdout
+    );
+    assert!(ended.stderr.ends_with("1 transcript differs\n") && !page.0.path().join("-").exists());
+}

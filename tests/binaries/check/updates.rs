@@ -45,8 +45,7 @@ proptest::proptest! {
     #[test]
     fn every_other_byte_survives_and_a_second_update_changes_nothing(steps in vec((select(&STEPS), select(&CONTAINERS)), 1..6)) {
         let [good, stale] = [false, true].map(|is_stale| {
-            let mut text = format!("{HEAD}<!-- #! run loginHSM CO admin password1 -->\n\n");
-            for (step, (above, margin)) in &steps {
+            let mut text = format!("{HEAD}{}", fenced("aws-cloudhsm>loginHSM CO admin password1")); for (step, (above, margin)) in &steps {
                 let lines: String = in_form(step, is_stale).lines().map(|line| format!("{margin}{line}\n")).collect();
                 text += &format!("{above}{lines}\nProse.\n\n");
             }

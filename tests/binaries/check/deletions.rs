@@ -1,0 +1,123 @@
+//! On a cluster that lasts, nothing is deleted below a step that has not run.
+
+use std::fs;
+
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Process, run, utf8};
+
+use super::page::{Page, assert_has, fenced};
+
+const LOGIN: &str = "Command: loginHSM -u CU -s alice -p crypto123";
+const GO_ON: [&str; 2] = ["--on-error", "continue"];
+
+/// A running cluster with the CU alice.
+struct Lasting(Cluster, Process);
+
+impl Lasting {
+    fn new() -> Self {
+        let cluster = Cluster::activated(1);
+        let daemon = cluster.run();
+        cluster
+            .play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto123\ny\n"))
+            .with_code(0);
+        Self(cluster, daemon)
+    }
+
+    /// Checks the files, the last of which ends by deleting a new user. Returns whether that ran, and the report.
+    fn deletes(&self, files: &[&str], deletion: &str, options: &[&str]) -> (bool, String) {
+        self.0.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU bob crypto123\ny\n"));
+        let home = Page::new("");
+        let mut command = testutils::process::console(&["check", "--config", utf8(&self.0.config())]);
+        for (number, text) in files.iter().enumerate() {
+            let last = if number + 1 == files.len() { fenced(deletion) } else { String::new() };
+            command.arg(format!("{number}.md"));
+            if *text != "missing" {
+                fs::write(home.0.path().join(format!("{number}.md")), format!("{text}{last}")).unwrap();
+            }
+        }
+        let ended = run(command.args(options).current_dir(home.0.path()), "");
+        (!self.0.play("listUsers\n").stdout.contains("bob"), ended.stdout + &ended.stderr)
+    }
+}
+
+fn deletion() -> String {
+    format!("aws-cloudhsm>loginHSM CO admin {CO_PASSWORD}\naws-cloudhsm>deleteUser CU bob")
+}
+
+#[test]
+fn only_the_command_line_lets_a_deletion_run_below_a_step_that_has_not() {
+    let cluster = Lasting::new();
+    let lost = fenced("exSymKey -k 6 -w 7 -out backup.key");
+    let promptless = fenced(&format!("{LOGIN}\n...\nCommand: listUsers\nexSymKey -k 6 -w 7 -out backup.key"));
+    let other_handle = fenced(&format!(
+        "{LOGIN}\nCommand: genSymKey -t 31 -s 32 -l a\n...\nSymmetric Key Created. Key Handle: 99\n..."
+    ));
+    let stated = |page: &str| format!("<!-- #! options --on-error continue -->\n{page}");
+    let invalid = fenced("aws-cloudhsm>loginHSM CO admin <password>");
+    for (files, options, message) in [
+        (&["missing", ""][..], &[][..], "1.md: not run, because 0.md has stopped the check"),
+        (&[&invalid, ""], &["--update", "--accept-failures"], "1.md: not run, because 0.md"),
+        (&[&lost], &[], "0.md:2: nothing was run, because this command does not run, and line 7 deletes"),
+        (&[&stated(&lost)], &[], "nothing was run"),
+        (&[&promptless], &["--update"], "0.md:10: this deletion did not run, because line 5"),
+        (&[&stated(&promptless)], &["--update", "--accept-failures"], "this deletion did not run"),
+        (&[&other_handle], &["--update"], "this deletion did not run, because line 5"),
+    ] {
+        let (has_run, report) = cluster.deletes(files, &deletion(), options);
+        assert!(!has_run && report.contains(message), "{files:?}\n{report}");
+        let (has_run, report) = cluster.deletes(files, &deletion(), &[options, &GO_ON].concat());
+        assert!(has_run, "{files:?}\n{report}");
+    }
+    let by_variables = format!(
+        "CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:{CO_PASSWORD} cloudhsm-cli user \\\n  delete --username bob --role crypto-user"
+    );
+    assert!(!cluster.deletes(&[&format!("{lost}<!-- #! run -->\n")], &by_variables, &[]).0);
+    assert!(cluster.deletes(&["<!-- #! run -->\n"], &by_variables, &[]).0);
+    let hidden = "<!-- #! run export CLOUDHSM_ROLE=admin -->\n";
+    assert_has(&cluster.deletes(&[hidden], &deletion(), &[]).1, "a hidden line needs a test cluster");
+}
+
+#[test]
+fn a_deletion_runs_if_nothing_above_it_is_in_doubt() {
+    let cluster = Lasting::new();
+    let generate = format!("{LOGIN}\nCommand: genSymKey -t 31 -s 32 -l a");
+    for (above, below, options) in [
+        (String::new(), "\n```\n\n```\nlistUsers", &[][..]),
+        (format!("<!-- #! skip -->\n{}", fenced("listUsers")), "", &[]),
+        (fenced("aws-cloudhsm>listUsers\nWrong."), "", &["--update"]),
+        (fenced(&format!("{generate}\nKey Handle: 6")), "", &["--update"]),
+        (fenced(&generate), "", &["--update"]),
+    ] {
+        let (has_run, report) = cluster.deletes(&[&above], &(deletion() + below), options);
+        assert!(has_run, "{above}\n{report}");
+    }
+}
+
+#[test]
+fn the_command_line_wins_over_the_options_of_a_file() {
+    let cluster = Lasting::new();
+    for (stated, given, goes_on) in
+        [("stop", &GO_ON[..], true), ("continue", &["--on-error", "stop"], false), ("continue", &[], true)]
+    {
+        let above = format!(
+            "<!-- #! options --on-error {stated} -->\n{}",
+            fenced("aws-cloudhsm>deleteUser CU nobody")
+        );
+        assert_eq!(cluster.deletes(&[&above], &deletion(), given).0, goes_on, "{stated} {given:?}");
+    }
+}
+
+#[test]
+fn a_key_that_lasts_is_exported_where_the_command_says() {
+    let Lasting(cluster, _daemon) = Lasting::new();
+    let page = Page::new(fenced(&format!(
+        "{LOGIN}\nCommand: genSymKey -t 31 -s 32 -l a\nCommand: genSymKey -t 31 -s 32 -l b\nCommand: exSymKey -k 7 -w 6 -out backup.key"
+    )));
+    let mut command = page.command();
+    run(
+        command.args(["--config", utf8(&cluster.config())]).env("CLOUDHSM_CLUSTER_DIR", cluster.path("")),
+        "",
+    )
+    .with_code(0);
+    assert_eq!(fs::read(page.0.path().join("backup.key")).unwrap().len(), 32);
+}
