@@ -10,7 +10,7 @@ use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
 use super::reason::{reason, remedy};
 use super::tolerance::random::Unrepeatable;
-use super::tolerance::{handles, hints};
+use super::tolerance::{handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, unchanged};
 use crate::outcome::Outcome;
 use crate::transcript::password::login_name;
@@ -224,9 +224,10 @@ impl Evaluation {
         if command.is_none() && is_whole_banner(&output.expected, &output.printed) {
             self.has_whole_banner = true;
         }
-        let lists_handles = matches!(command.and_then(Command::name), Some("findKey" | "findAllKeys"));
-        let printed =
-            if lists_handles { &handles::in_shown_order(expected, &output.printed) } else { &output.printed };
+        let printed = &match command.and_then(Command::name) {
+            Some("findKey" | "findAllKeys") => handles::in_shown_order(expected, &output.printed),
+            Some(_) | None => key_lengths::as_shown(expected, &output.printed),
+        };
         let unrepeatable =
             command.map(|it| Unrepeatable::of(it, &log.origins, self.is_on_test_cluster)).unwrap_or_default();
         let excerpt = Excerpt { expected, hsms: &self.hsms, omissions, unrepeatable: &unrepeatable };

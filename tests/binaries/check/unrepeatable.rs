@@ -138,6 +138,11 @@ fn numbers_ids_orders_and_help_of_another_cluster_pass() {
             "aws-cloudhsm>info server 0\n...\n0 10.0.0.1 10.0.0.1 2225 Connected hsm-udw0tkfg1ab Logged in as 'alice(CU)'",
             ("hsm-udw", "udw"),
         ),
+        (
+            "aws-cloudhsm > key generate-asymmetric-pair rsa --public-label p --private-label q --modulus-size-bits 2048 --public-exponent 65537\n\
+            ...\n\"class\": \"public-key\",\n...\n\"key-length-bytes\": 512,\n...\n\"key-length-bytes\": 1217,\n...",
+            ("512", "1216"),
+        ),
         ("Command: findKey\n...\n7, 262153,\n10, 6\n...", ("10, 6", "10, 7")),
         (
             "aws-cloudhsm>loginHSM CO admin password1\naws-cloudhsm>findAllKeys 3 0\n...\n262153(o),6(o),10(o),7(o)\n...",

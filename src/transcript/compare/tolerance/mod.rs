@@ -22,6 +22,7 @@
 //! | `PCO` for user 1; any numbers of nodes that succeed | a page | `Variations::varied` |
 //! | any text for a value that follows from a generated key | a page | [`random::Unrepeatable`] |
 //! | any number for a token's seconds and node, and a key's encoded length | a page | [`random::Unrepeatable`] |
+//! | any `key-length-bytes` of a private RSA key | a page | [`key_lengths::as_shown`] |
 //! | any HSM ID | a page on a test cluster | [`random::Unrepeatable`] |
 //! | any order of the handles of `findKey` and `findAllKeys` | a page | [`handles::in_shown_order`] |
 //! | any text of help | a page | `Command::is_help` |
@@ -31,6 +32,7 @@ pub(crate) mod advice;
 pub(super) mod earlier_wording;
 pub(super) mod handles;
 pub(super) mod hints;
+pub(super) mod key_lengths;
 pub(crate) mod random;
 pub(crate) mod release;
 pub(super) mod variation;
