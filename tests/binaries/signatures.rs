@@ -64,7 +64,8 @@ impl Fixture {
             lines.push_str(&command.replace("{}", &self.dir.display().to_string()));
             lines.push('\n');
         }
-        run(&mut kmu(&["--dev-dir", &self.dev.dir()]), &lines).with_code(code).stdout
+        // On a busy machine, an unoptimised search for primes can take longer than the default timeout.
+        run(&mut kmu(&["--dev-dir", &self.dev.dir(), "--timeout", "300"]), &lines).with_code(code).stdout
     }
 
     fn openssl(&self, arguments: &[&str]) -> String {
