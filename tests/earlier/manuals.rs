@@ -37,11 +37,15 @@ const NOT_RUN: [&str; 11] = [
 ];
 
 /// Text of the pages, and what it stands for here.
-const ADAPTATIONS: [(&str, &str); 3] = [
+const ADAPTATIONS: [(&str, &str); 6] = [
     // The library under test.
     ("target/release/lib", "target/debug/lib"),
     // A bundle has gained files.
     ("cloudhsm-cli.cfg\ncloudhsm-pkcs11.cfg\n", "cloudhsm-cli.cfg\n…\ncloudhsm-pkcs11.cfg\n"),
+    // The reports of `check` have gained hints and warnings.
+    ("above it\nshare.md:28: getKeyInfo", "above it\n…\nshare.md:28: getKeyInfo"),
+    ("to this operation\ndiffers: share.md", "to this operation\n…\ndiffers: share.md"),
+    ("a block without a prompt\ndiffers: share.md", "a block without a prompt\n…\ndiffers: share.md"),
     // Newer releases of libp11 need this with any token.
     ("nginx -e /tmp/web/", "OPENSSL_CONF=$CHECKOUT/examples/libp11.cnf nginx -e /tmp/web/"),
 ];
