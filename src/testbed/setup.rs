@@ -7,9 +7,9 @@ use std::path::Path;
 
 use super::setup_session::SetupSession;
 use super::{Directive, Testbed, TestbedError, directive};
+use crate::console;
 use crate::outcome::{Account, Effect};
 use crate::shell::{Tool, masked};
-use crate::{console, sanitize};
 use hsm::{FIRST_PASSWORD, Hsm};
 use protocol::Secret;
 use protocol::user::UserType;
@@ -243,10 +243,9 @@ impl Testbed {
         let generates = matches!(words[..], ["key", "generate-symmetric" | "generate-asymmetric-pair"]);
         let is_for_session =
             |word: &String| word == "--session" || word.to_lowercase().ends_with("token=false");
-        // A backslash may continue the line, and an error cannot be found below a line that is echoed with escapes.
-        let is_plain = !line.ends_with('\\') && sanitize::printed(line) == line;
+
         generates
-            && is_plain
+            && !line.ends_with('\\')
             && self.injected.borrow().is_empty()
             && shlex::split(line).is_some_and(|words| !words.iter().any(is_for_session))
     }

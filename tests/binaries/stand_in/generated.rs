@@ -97,7 +97,7 @@ impl Plan {
         let filter = |half: &Half| format!("--filter key-reference={}", half.handle);
         match self.halves.get(self.deleted) {
             Some(half) if is_pair && half.is_destroyable() => {
-                lines += &format!("\nkey delete {}", filter(half))
+                lines += &format!("\nkey delete {}", filter(half));
             }
             _ if self.is_trusted => {
                 lines += "\nloginHSM CO carol password1";
