@@ -160,6 +160,10 @@ pub(crate) enum FindingKind {
     NeedsLogin(&'static str),
     #[error("hint: if this key exists already, generate it in a setup, below <!-- #! next key HANDLE -->")]
     NeedsKey,
+    #[error("hint: this command asks for no confirmation; remove this line")]
+    NeverAsked,
+    #[error("warning: the page shows this value twice, and the two now differ")]
+    TextDiffers,
     #[error("warning: this command does not run; {LOST_STEP_REMEDY}")]
     LostStep,
     #[error("warning: this line looks like a step, but is outside a code block, and does not run")]
@@ -255,8 +259,11 @@ impl FindingKind {
             | Self::WouldLose
             | Self::ChangedOnDisk => Severity::Refusal,
             Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
-            Self::NotActivated(_) | Self::NeedsLogin(_) | Self::NeedsKey => Severity::Explanation,
-            Self::LostStep
+            Self::NotActivated(_) | Self::NeedsLogin(_) | Self::NeedsKey | Self::NeverAsked => {
+                Severity::Explanation
+            }
+            Self::TextDiffers
+            | Self::LostStep
             | Self::LikeStep
             | Self::DistantSkip(_)
             | Self::UnreadDirective

@@ -48,6 +48,11 @@ impl Form {
         self == Self::Page
     }
 
+    /// Returns whether an author has written the commands, perhaps with placeholders, comments or a program's name.
+    pub(super) fn is_written_by_hand(self) -> bool {
+        self == Self::Page
+    }
+
     /// Returns whether a setup alone is a test. The author of a page has meant its blocks to run.
     pub(super) fn counts_setup(self) -> bool {
         self != Self::Page

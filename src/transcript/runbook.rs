@@ -98,8 +98,7 @@ impl Runbook {
 
     /// Reports a lost step above a deletion, which may rely on it.
     pub(crate) fn deletion_below_lost_step(&self) -> Option<Finding> {
-        let warnings = self.page.as_ref()?.warnings.iter();
-        let lost = warnings.filter(|it| it.kind == FindingKind::LostStep).filter_map(|it| it.line).min()?;
+        let lost = self.page.as_ref()?.first_lost?;
         let mut below = self.layout.lines.iter().map(|line| &line.step);
         below.nth(lost - 1);
         let mut number = lost;

@@ -4,14 +4,18 @@ use protocol::key::KeyHandle;
 
 use super::tolerance::advice;
 use super::whole::{Change, removed_lines};
+use crate::transcript::form::Form;
 use crate::transcript::journal::{Command, Output};
 use crate::transcript::line::{LineKind, lacks_prompt};
+use crate::transcript::markdown::begins_command;
 
 /// Returns the number of the first line that lacks its prompt, or shows another handle than a new key has.
 pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &[Change]) -> Option<usize> {
     let handles: Vec<KeyHandle> = command.iter().flat_map(|it| it.result.new_keys()).collect();
-    let is_doubtful =
-        |line: &str| is_promptless(line, output) || (!handles.is_empty() && has_other_handle(line, &handles));
+    // In doubt, even a transcript may have a command that was added by hand.
+    let is_doubtful = |line: &str| {
+        is_promptless(line, output, Form::Page) || (!handles.is_empty() && has_other_handle(line, &handles))
+    };
     removed_lines(output.number, changes)
         .into_iter()
         .find(|(_, line)| is_doubtful(line))
@@ -19,8 +23,10 @@ pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &
 }
 
 /// Returns whether an expected line that was not printed is a command.
-pub(crate) fn is_promptless(line: &str, output: &Output) -> bool {
-    LineKind::of(line) == LineKind::Output && lacks_prompt(line) && !advice::lists(&output.expected, line)
+pub(crate) fn is_promptless(line: &str, output: &Output, form: Form) -> bool {
+    LineKind::of(line) == LineKind::Output
+        && (lacks_prompt(line) || (form.is_written_by_hand() && begins_command(line)))
+        && !advice::lists(&output.expected, line)
 }
 
 fn has_other_handle(line: &str, handles: &[KeyHandle]) -> bool {

@@ -204,9 +204,12 @@ impl Evaluation {
         // Help is worded differently at AWS, but must not swallow a step.
         for (number, line) in (output.number..).zip(output.expected.lines()) {
             let has_arguments = line.split_whitespace().count() > 1;
-            if has_arguments && is_promptless(line, output) && !words(&output.printed).contains(&words(line))
+            if has_arguments
+                && is_promptless(line, output, Form::Session)
+                && !words(&output.printed).contains(&words(line))
             {
                 self.findings.push(FindingKind::LostStep.at(number));
+                self.first_doubt.get_or_insert(number);
             }
         }
         true

@@ -45,7 +45,9 @@ impl Bindings {
 
     /// Lets a page's own text stand for a value. Returns `false` if either is paired with another already.
     pub(super) fn pair(&mut self, text: &str, value: &str) -> bool {
-        let names = [(format!("{PAIRED}text {text}"), value), (format!("{PAIRED}value {value}"), text)];
+        let text = &text.to_lowercase();
+        let names =
+            [(format!("{PAIRED}text {text}"), value), (format!("{PAIRED}value {value}"), text.as_str())];
         if names.iter().any(|(name, partner)| self.get(name).is_some_and(|known| known != *partner)) {
             return false;
         }
@@ -55,6 +57,10 @@ impl Bindings {
             }
         }
         true
+    }
+
+    pub(crate) fn is_paired(&self, text: &str) -> bool {
+        self.values.contains_key(&format!("{PAIRED}text {}", text.to_lowercase()))
     }
 
     /// Keeps the names that `work` binds only if it succeeds.

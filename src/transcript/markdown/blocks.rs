@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
 
-use super::comments::is_unread_directive;
+use super::directive::is_unread_directive;
 use super::element::{CodeBlock, Element, Span, Stray};
 use super::stray::{self, Place};
 

@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use super::blocks::{Parsed, Region};
-use super::directive::PageDirective;
+use super::directive::{PageDirective, is_unread_directive};
 use super::element::Element;
-use crate::testbed::{Directive, directive};
+use crate::testbed::directive;
 
 const HTML: (&str, &str) = ("<!--", "-->");
 const JSX: (&str, &str) = ("{/*", "*/}");
@@ -74,18 +74,6 @@ impl Region<'_> {
             }
         }
     }
-}
-
-/// Returns whether a line that is not read as a directive has a valid one, other than in inline code. It may stand in a
-/// comment of another language, or behind other text.
-pub(super) fn is_unread_directive(line: &str) -> bool {
-    let Some((before, rest)) = line.split_once("#!") else { return false };
-    let is_code = before.matches('`').count() % 2 == 1 || before.matches("code>").count() % 2 == 1;
-    let text = format!(
-        "#! {}",
-        rest.split(['*', '%', '#', ')', '"', '\'', ']', '}']).next().unwrap_or_default().trim()
-    );
-    !is_code && (PageDirective::parse(&text).is_some() || Directive::in_line(&text).is_some())
 }
 
 /// Returns whether a text ends with the mark that opens a comment.

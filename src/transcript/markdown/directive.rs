@@ -1,5 +1,7 @@
 //! The directives that only a page has. They tell how to read it, and never reach the testbed.
 
+use crate::testbed::Directive;
+
 /// The keyword and its arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PageDirective<'a> {
@@ -36,4 +38,16 @@ impl<'a> PageDirective<'a> {
             _ => None,
         }
     }
+}
+
+/// Returns whether a line that is not read as a directive has a valid one, other than in inline code. It may stand in a
+/// comment of another language, or behind other text.
+pub(super) fn is_unread_directive(line: &str) -> bool {
+    let Some((before, rest)) = line.split_once("#!") else { return false };
+    let is_code = before.matches('`').count() % 2 == 1 || before.matches("code>").count() % 2 == 1;
+    let text = format!(
+        "#! {}",
+        rest.split(['*', '%', '#', ')', '"', '\'', ']', '{', '}', '<']).next().unwrap_or_default().trim()
+    );
+    !is_code && (PageDirective::parse(&text).is_some() || Directive::in_line(&text).is_some())
 }

@@ -8,8 +8,9 @@ use super::LeftOut;
 use super::element::CodeBlock;
 use super::placeholders::accepts_with_samples;
 use super::reader::Reader;
-use super::shell_line::{before_operator, tool_of_program};
+use super::shell_line::{Invocation, before_operator, tool_of_program};
 use super::stray::{Place, without_markers};
+use crate::cli;
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{LineKind, shell_command};
@@ -30,6 +31,19 @@ impl Reader {
         }
     }
 
+    /// Warns of a line of prose that resembles a step. If it has a valid command, no deletion may rely on that either.
+    pub(super) fn warn_of_prose(&mut self, index: usize) {
+        self.page.warnings.push(FindingKind::LikeStep.at(index + 1));
+        if self
+            .layout
+            .lines
+            .get(index)
+            .is_some_and(|line| is_command_line(&line.saved.replace('`', ""), Place::Prose))
+        {
+            self.page.first_lost.get_or_insert(index + 1);
+        }
+    }
+
     /// Warns of a lost step, and counts it unless it is counted as a shell command or with its block.
     pub(super) fn lose_step(&mut self, index: usize, block: usize) {
         let mut counted = self.page.left_out.iter().rev().take_while(|(number, _)| *number > block);
@@ -37,6 +51,7 @@ impl Reader {
             self.page.left_out.push((index + 1, LeftOut::Step));
         }
         self.page.warnings.push(FindingKind::LostStep.at(index + 1));
+        self.page.first_lost.get_or_insert(index + 1);
         self.last_lost = Some(index);
     }
 }
@@ -70,7 +85,7 @@ pub(super) fn has_command_line(block: &CodeBlock) -> bool {
 
 /// Returns whether a line is a whole valid command, perhaps behind any prompt or the name of its tool.
 pub(super) fn is_command_line(line: &str, place: Place) -> bool {
-    let line = without_markers(line);
+    let line = &with_placeholders_for_variables(without_markers(line));
     let line =
         shell_command(line).or(line.strip_prefix("# ")).or(line.strip_prefix("% ")).unwrap_or(line).trim();
     // In YAML, a colon follows a key.
@@ -80,6 +95,28 @@ pub(super) fn is_command_line(line: &str, place: Place) -> bool {
     (is_command(line) && !AMBIGUOUS.contains(&line))
         || line.split_once(marks).filter(is_prompt).is_some_and(|(_, typed)| is_command(typed))
         || is_single_command(line)
+        // Another program may run the tool, as `sh -c` and `ssh` do, or write its input.
+        || line.split(['"', '\'']).any(is_single_command)
+        || line.rsplit_once('|').is_some_and(|(_, last)| Invocation::parse(last).is_some())
+}
+
+/// Returns whether a line that stands among output is a command, or the first line of one.
+pub(crate) fn begins_command(line: &str) -> bool {
+    let word = line.split_whitespace().next().unwrap_or_default();
+    is_command_line(line, Place::Code)
+        || (line.trim_end().ends_with('\\') && (cli::is_command(word) || Invocation::parse(line).is_some()))
+}
+
+/// Returns a line with a placeholder for each `$NAME` and `${NAME}`, since both stand for a value.
+fn with_placeholders_for_variables(line: &str) -> String {
+    let mut pieces = line.split('$');
+    let mut text = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let name = piece.trim_start_matches('{');
+        let rest = name.trim_start_matches(|it: char| it.is_ascii_alphanumeric() || it == '_');
+        text.extend(if rest == name { ["$", piece] } else { ["<value>", rest.trim_start_matches('}')] });
+    }
+    text
 }
 
 fn is_command(text: &str) -> bool {
@@ -91,7 +128,7 @@ fn is_command(text: &str) -> bool {
     let is_of = |tool: Tool| tool.command(text).is_some_and(is_named) && accepts_with_samples(tool, text);
     is_of(Tool::Console)
         || is_of(Tool::Keys)
-        || (crate::cli::is_command(word) && accepts_with_samples(Tool::Cli, text))
+        || (cli::is_command(word) && accepts_with_samples(Tool::Cli, text))
 }
 
 /// Returns whether a line for a shell runs a command of a tool, wherever the tool's name stands.

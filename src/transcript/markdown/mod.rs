@@ -33,6 +33,7 @@ pub use blocks::code_blocks;
 pub(super) use comments::{before_comment_end, opens_comment};
 pub(super) use directive::PageDirective;
 pub use element::CodeBlock;
+pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;
 
@@ -41,6 +42,8 @@ pub(super) use reader::read;
 pub(crate) struct Page {
     /// What does not run, with the number of its first line.
     pub(crate) left_out: Vec<(usize, LeftOut)>,
+    /// The number of the first line with a valid command that does not run, in code or in prose.
+    pub(super) first_lost: Option<usize>,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,
     pub(super) variables: Vec<Assignment>,

@@ -308,9 +308,10 @@ pub(super) fn unused_variables(stated: &[Assignment], layout: &Layout) -> Vec<Fi
     unused.map(|it| FindingKind::UnusedVariable(it.name.clone()).at(it.index + 1)).collect()
 }
 
-/// Returns whether a line is a valid command of a tool, with a number, a user type, a role or a filter in its placeholders.
+/// Returns whether a line is a valid command of a tool, with a number, a reference, a user type, a role or a filter in its placeholders.
 pub(super) fn accepts_with_samples(tool: Tool, line: &str) -> bool {
-    let samples: &[&str] = if has_placeholder(line) { &["1", "CU", "admin", "attr.label=a"] } else { &[""] };
+    let samples: &[&str] =
+        if has_placeholder(line) { &["1", "0x1", "CU", "admin", "attr.label=a"] } else { &[""] };
     samples.iter().any(|sample| tool.accepts(replaced(line, |_, _| Some((*sample).to_owned())).trim()))
 }
 

@@ -5,7 +5,7 @@ use std::ops::Range;
 use pulldown_cmark::{Event, Options, Parser, Tag};
 
 use super::blocks::{Parsed, Region};
-use super::comments::is_unread_directive;
+use super::directive::is_unread_directive;
 use super::element::{Element, Stray};
 use super::html::{Context, Renderer};
 use super::lost_step::is_command_line;

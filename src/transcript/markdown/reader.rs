@@ -4,7 +4,7 @@ use super::blocks::elements;
 use super::directive::PageDirective;
 use super::element::{CodeBlock, Element, Stray};
 use super::placeholders::{has_placeholder, unused_variables};
-use super::script_lines::ScriptState;
+use super::script::ScriptState;
 use super::shell_line;
 use super::stray::{self, Place};
 use super::turns::Turns;
@@ -161,9 +161,7 @@ impl Reader {
                     }
                     match finding {
                         Some(FindingKind::LostStep) => self.lose_step(index, index),
-                        Some(warning @ FindingKind::LikeStep) => {
-                            self.page.warnings.push(warning.at(index + 1));
-                        }
+                        Some(FindingKind::LikeStep) => self.warn_of_prose(index),
                         Some(error) => self.fail(index, error),
                         None => {}
                     }

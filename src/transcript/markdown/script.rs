@@ -6,6 +6,7 @@ use super::shell_line::{Invocation, assignment, first_word, is_subcommand, needs
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, shell_command, tool_of};
+use crate::transcript::step::{Assignment, Source};
 
 /// The variables by which a single command of `cloudhsm-cli` logs in.
 const LOGIN_VARIABLES: [&str; 4] =
@@ -29,6 +30,21 @@ pub(super) enum ScriptLine<'a> {
     Shell,
     /// Anything else, which can only answer a prompt.
     Input,
+}
+
+/// What the lines of scripts so far mean for the next one.
+#[derive(Default)]
+pub(super) struct ScriptState {
+    /// The number of next lines that may be a password.
+    pub(super) passwords_due: usize,
+    /// The arguments of `cloudhsm-cli` so far, while a line for a shell is continued.
+    pub(super) arguments: String,
+    /// A line for a shell so far, while it is continued before the name of a tool.
+    pub(super) unfinished: String,
+    /// The login variables, each with its last value.
+    pub(super) exported: Vec<Assignment>,
+    /// The source of the last command, if it is in the current block or hidden.
+    pub(super) command: Option<Source>,
 }
 
 /// Reads a line that is no comment. If several tools accept it, the current one gets it.

@@ -5,7 +5,7 @@ use std::mem;
 use super::LeftOut;
 use super::block_lines::{continuation, without_blanks_after_backslash};
 use super::reader::{Continued, Reader};
-use super::script::{self, ScriptLine};
+use super::script::{self, ScriptLine, ScriptState};
 use super::shell_line;
 use crate::cmu;
 use crate::shell::Tool;
@@ -14,21 +14,6 @@ use crate::transcript::line::{LineKind, is_continued, is_spaced_comment, prompt_
 use crate::transcript::password::may_prompt;
 use crate::transcript::read::layout::Role;
 use crate::transcript::step::{Assignment, Source, Step};
-
-/// What the lines of scripts so far mean for the next one.
-#[derive(Default)]
-pub(super) struct ScriptState {
-    /// The number of next lines that may be a password.
-    passwords_due: usize,
-    /// The arguments of `cloudhsm-cli` so far, while a line for a shell is continued.
-    arguments: String,
-    /// A line for a shell so far, while it is continued before the name of a tool.
-    unfinished: String,
-    /// The login variables, each with its last value.
-    exported: Vec<Assignment>,
-    /// The source of the last command, if it is in the current block or hidden.
-    pub(super) command: Option<Source>,
-}
 
 impl Reader {
     pub(super) fn read_script_line(&mut self, index: usize, line: &str, source: Source) {

@@ -8,13 +8,14 @@ use super::diff::{first_difference, unified};
 use super::mask::Mask;
 use super::stabilize::Wildcards;
 use crate::outcome::{CommandResult, Unstable};
-use crate::testbed::{Testbed, Unused};
+use crate::testbed::{Testbed, Unused, is_encoded};
 use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::pattern::{Bindings, names};
 use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines};
 use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::LineKind;
 use crate::transcript::step::Source;
@@ -80,7 +81,7 @@ impl Playback {
         for (entry, compared) in log.entries.iter().zip(compared) {
             if let Entry::Output(output) = entry {
                 for (number, text) in removed_lines(output.number, &compared) {
-                    unplayed.extend(without_prompt(number, text, output));
+                    unplayed.extend(without_prompt(number, text, output, form));
                     findings.extend(changed_name(text, &compared, bindings).map(|it| it.at(number)));
                 }
                 if let Some(command) = output.command.and_then(|index| log.commands.get(index)) {
@@ -222,16 +223,19 @@ fn never_fired(log: &Log) -> Vec<UnplayedLine> {
 }
 
 /// Reports a removed line if it is a command: an update would drop it.
-fn without_prompt(number: usize, text: &str, output: &Output) -> Option<UnplayedLine> {
-    is_promptless(text, output).then(|| UnplayedLine {
+fn without_prompt(number: usize, text: &str, output: &Output, form: Form) -> Option<UnplayedLine> {
+    is_promptless(text, output, form).then(|| UnplayedLine {
         number,
         reason: UnplayedReason::NoPrompt,
         line: text.trim().to_owned(),
     })
 }
 
-/// Reports a removed line if it was printed, but with another value than one of its names has elsewhere.
+/// Reports a removed line if it was printed, but with another value than one of its names or texts has elsewhere.
 fn changed_name(text: &str, changes: &[Change], bindings: &Bindings) -> Option<FindingKind> {
+    if text.split(|it: char| !is_encoded(it)).any(|word| bindings.is_paired(word.trim_start_matches("0x"))) {
+        return Some(FindingKind::TextDiffers);
+    }
     names(text).next()?;
     let added =
         changes.iter().filter_map(|change| if let Change::Added(line) = change { Some(line) } else { None });

@@ -61,6 +61,12 @@ fn only_the_command_line_lets_a_deletion_run_below_a_step_that_has_not() {
         (&[&stated(&lost)], &[], "nothing was run"),
         (&[&promptless], &["--update"], "0.md:10: this deletion did not run, because line 5"),
         (&[&stated(&promptless)], &["--update", "--accept-failures"], "this deletion did not run"),
+        (
+            &[&fenced("aws-cloudhsm>help\nexSymKey -k 6 -w 7 -out backup.key")],
+            &[],
+            "this deletion did not run",
+        ),
+        (&["Command: exSymKey -k 6 -w 7 -out backup.key\n\n"], &[], "0.md:1: nothing was run"),
         (&[&other_handle], &["--update"], "this deletion did not run, because line 5"),
     ] {
         let (has_run, report) = cluster.deletes(files, &deletion(), options);
@@ -87,6 +93,7 @@ fn a_deletion_runs_if_nothing_above_it_is_in_doubt() {
         (fenced("aws-cloudhsm>listUsers\nWrong."), "", &["--update"]),
         (fenced(&format!("{generate}\nKey Handle: 6")), "", &["--update"]),
         (fenced(&generate), "", &["--update"]),
+        ("Server 0 > Server 1 is the direction\n\n".to_owned(), "", &[]),
     ] {
         let (has_run, report) = cluster.deletes(&[&above], &(deletion() + below), options);
         assert!(has_run, "{above}\n{report}");

@@ -4,7 +4,11 @@ use super::page::{Page, assert_has, fenced};
 
 const LOGIN: &str = "aws-cloudhsm>loginHSM CO admin password1";
 
-const LOST: [&str; 12] = [
+const LOST: [&str; 16] = [
+    "exSymKey -k $KEY -w ${WRAPPING} -out backup.key",
+    "$ cloudhsm-cli key delete --filter key-reference=$REFERENCE",
+    "$ echo listUsers | key_mgmt_util",
+    "ssh host 'sudo cloudhsm-cli key list'",
     "createUser CU bob secret456",
     "deleteUser <type> <name>  # Only once.",
     "$ createUser CU bob secret456",
@@ -83,6 +87,16 @@ fn the_output_of_a_lost_step_is_not_overwritten() {
 }
 
 #[test]
+fn an_update_keeps_a_command_that_stands_among_output() {
+    for step in LOST.into_iter().filter(|step| !step.starts_with(['$', '#', '['])) {
+        let page = Page::of(&[&format!("{LOGIN}\n{step}")]);
+        let before = page.text();
+        assert!(!page.report(&["--update"], 1).contains("secret456"));
+        assert_eq!(page.text(), before);
+    }
+}
+
+#[test]
 fn an_ellipsis_carries_no_row_into_the_table_of_another_server() {
     let row = "3 CU alice [..]";
     for (shown, lacking, code) in [
@@ -108,7 +122,10 @@ fn a_confirmation_that_is_never_asked_for_differs() {
     let prompt = "Do you want to continue(y/n)?";
     for shown in ["PROMPT", "PROMPT\nDeleting user alice(CU) on 2 nodes", "...\nPROMPT\n..."] {
         let block = format!("aws-cloudhsm>deleteUser CU alice\n{}", shown.replace("PROMPT", prompt));
-        assert_has(&Page::of(&[LOGIN, &block]).report(&[], 1), &format!("not played: {prompt}"));
+        assert_has(
+            &Page::of(&[LOGIN, &block]).report(&[], 1),
+            "hint: this command asks for no confirmation; remove this line",
+        );
     }
     let create = fenced(&format!("{LOGIN}\naws-cloudhsm>createUser CU bob crypto456\n{prompt}"));
     Page::with(&format!("{create}<!-- #! output -->\n{}", fenced(&format!("{prompt}y")))).report(&[], 0);

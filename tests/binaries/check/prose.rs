@@ -119,6 +119,7 @@ fn the_comments_of_every_dialect_have_directives_and_hide_steps() {
 fn a_directive_without_effect_gets_a_warning() {
     for (text, warning) in [
         ("[//]: # (#! server 1 is down)", "this directive is not read"),
+        ("{% comment %} #! skip {% endcomment %}", "this directive is not read"),
         ("{# #! skip #}", "this directive is not read"),
         ("<!-- For CI: #! setup listUsers -->", "this directive is not read"),
         ("<!-- #!run listUsers -->", "this directive is not read"),

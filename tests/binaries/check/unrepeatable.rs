@@ -85,7 +85,10 @@ proptest::proptest! {
         };
         let is_true = shown.iter().all(|one| shown.iter().all(|other| (one.0 == other.0) == one.1.eq_ignore_ascii_case(other.1)));
         let blocks: String = shown.iter().map(|it| fenced(&block(it))).collect();
-        Page::with(&format!("{KEYS}{blocks}")).report(&[], i32::from(!is_true));
+        let report = Page::with(&format!("{KEYS}{blocks}")).report(&[], i32::from(!is_true));
+        if shown.len() == 2 && shown[0].0 != shown[1].0 && !is_true {
+            assert_has(&report, "warning: the page shows this value twice, and the two now differ");
+        }
     }
 }
 
@@ -157,6 +160,7 @@ fn numbers_ids_orders_and_help_of_another_cluster_pass() {
     }
     let report = Page::of(&["aws-cloudhsm>help\nSome text.\ndeleteUser CU bob"]).report(&[], 0);
     assert_has(&report, "page.md:11: warning: this command does not run");
+    assert_has(&report, "left out 1 command without its prompt");
 }
 
 #[test]

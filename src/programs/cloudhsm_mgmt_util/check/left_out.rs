@@ -2,9 +2,10 @@
 
 use crate::plural::counted;
 use crate::transcript::markdown::{LeftOut, Page};
+use crate::transcript::{FindingKind, Playback};
 
 /// Says how many commands have run, and counts what was left out by kind. If `is_verbose`, a line for each follows.
-pub(super) fn account(name: &str, page: &Page, commands: usize, is_verbose: bool) -> String {
+pub(super) fn account(name: &str, page: &Page, played: &Playback, is_verbose: bool) -> String {
     let mut counts = [
         (0, "block", " without a prompt"),
         (0, "shell command", ""),
@@ -12,7 +13,10 @@ pub(super) fn account(name: &str, page: &Page, commands: usize, is_verbose: bool
         (0, "skipped part", ""),
     ];
     let mut list = String::new();
-    for (number, left_out) in &page.left_out {
+    // What help has hidden is known only after the run.
+    let lost = played.findings.iter().filter(|it| it.kind == FindingKind::LostStep).filter_map(|it| it.line);
+    for (number, left_out) in page.left_out.iter().cloned().chain(lost.map(|number| (number, LeftOut::Step)))
+    {
         let [blocks, shell, steps, skipped] = &mut counts;
         let ((count, ..), what) = match left_out {
             LeftOut::Block(Some(language)) => (blocks, format!("a block without a prompt ({language})")),
@@ -32,5 +36,5 @@ pub(super) fn account(name: &str, page: &Page, commands: usize, is_verbose: bool
         .map(|(count, noun, rest)| counted(*count, noun) + rest);
     let kinds = kinds.collect::<Vec<_>>().join(", ");
     let kinds = if kinds.is_empty() { "nothing" } else { &kinds };
-    format!("{name}: ran {}; left out {kinds}\n{list}", counted(commands, "command"))
+    format!("{name}: ran {}; left out {kinds}\n{list}", counted(played.commands, "command"))
 }

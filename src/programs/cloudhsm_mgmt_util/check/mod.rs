@@ -93,7 +93,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  every transcript passed, or was updated
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
-  2  usage or configuration error, or an invalid transcript or set-up; on a test cluster, other files still run";
+  2  usage or configuration error, or an invalid transcript or set-up";
 
 /// The result of one file, before anything is printed or written.
 struct Checked {
@@ -189,7 +189,7 @@ impl CheckArguments {
         let mut findings = verdict::findings(&played);
         if let Some(page) = file.page() {
             findings.extend(page.warnings.iter().cloned());
-            checked.account = left_out::account(&file.name, page, played.commands, self.verbose);
+            checked.account = left_out::account(&file.name, page, &played, self.verbose);
         }
         if played.differs() {
             findings.extend(file.obstacle_to_update(&played.text));

@@ -95,8 +95,7 @@ impl Unrepeatable {
         // The value of a key that was not generated is compared, so its text cannot stand for another.
         has_form
             && self.origins.is_generated(text) != Some(false)
-            && (value.len() < SHORTEST_DISTINCT
-                || bindings.pair(&format!("{kind} {}", text.to_lowercase()), value))
+            && (value.len() < SHORTEST_DISTINCT || bindings.pair(text, value))
     }
 }
 

@@ -21,7 +21,7 @@ use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Journal, Mark};
 use crate::transcript::line::{
-    LineKind, command, is_open_confirmation, lacks_prompt, redacted, shell_command,
+    LineKind, command, is_confirmation, is_open_confirmation, lacks_prompt, redacted, shell_command,
 };
 use crate::transcript::stage::Stage;
 use crate::transcript::step::Step;
@@ -332,6 +332,12 @@ impl<S: Stage> Player<S> {
             self.next,
             if kind.is_scripted_input() { UNUSED_INPUT.to_owned() } else { redacted(line) },
         );
+        if self.form.is_written_by_hand()
+            && step.answer().is_some_and(|(prompt, _)| is_confirmation(prompt))
+            && log.current().is_some_and(|it| it.result.outcome.is_success() && !it.has_confirmation)
+        {
+            log.findings.push(FindingKind::NeverAsked.at(self.next));
+        }
         if let Some((written, typed)) = step.prompted()
             && let Some(prompt) = self.prompt.take()
         {
