@@ -1,5 +1,6 @@
 //! The key management tool.
 
+use std::ffi::OsString;
 use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -62,8 +63,9 @@ struct Arguments {
 impl Arguments {
     /// Parses the command line. clap treats all arguments after the first positional one as the command's.
     fn read() -> Self {
-        let mut arguments = Self::try_parse_from(with_bare_dev(arguments(password)))
-            .unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
+        let mut line = with_bare_dev(arguments(password));
+        let mut arguments = Self::parse_line(&line);
+        line.truncate(line.len().saturating_sub(arguments.words.len()));
         let own = &mut arguments.words;
         let command = own.split_off(own.iter().position(|word| word == SINGLE).unwrap_or(own.len()));
         if own.iter().any(|word| word == NO_HISTORY) {
@@ -74,8 +76,29 @@ impl Arguments {
             own.pop_if(|word| ORIGINAL_NAMES.contains(&word.as_str()));
         }
         own.extend(command);
-        arguments
+        match arguments.words.as_slice() {
+            // Options may follow the configuration file, as in the console. Without the file, clap finds them.
+            [config, rest @ ..]
+                if is_config(config) && rest.first().is_some_and(|it| it.starts_with("--")) =>
+            {
+                line.extend(rest.iter().map(OsString::from));
+                let mut again = Self::parse_line(&line);
+                again.words.insert(0, config.clone());
+                again.terminal.no_history |= arguments.terminal.no_history;
+                again
+            }
+            _ => arguments,
+        }
     }
+
+    fn parse_line(line: &[OsString]) -> Self {
+        Self::try_parse_from(line).unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage))
+    }
+}
+
+/// Returns whether the first positional argument names a configuration file.
+fn is_config(word: &str) -> bool {
+    ![SINGLE, FILE].contains(&word)
 }
 
 /// Returns the password in a command-line argument after `singlecmd loginHSM`, if it has one.
@@ -95,7 +118,7 @@ const FILE: &str = "scriptfile";
 /// The program's other names, which AWS's guide writes before [`SINGLE`].
 const ORIGINAL_NAMES: [&str; 2] = ["Cfm3Util", "Cfm2Util"];
 
-/// An option that may also follow the configuration file.
+/// An option that may stand anywhere before [`SINGLE`], and more than once.
 const NO_HISTORY: &str = "--no-history";
 
 const USAGE: &str = "\
@@ -237,9 +260,8 @@ impl Source {
 fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitError> {
     let words = arguments.words.as_slice();
     let (config, rest) = match words {
-        [] => (None, words),
-        [first, ..] if [SINGLE, FILE].contains(&first.as_str()) => (None, words),
-        [first, rest @ ..] => (Some(Path::new(first)), rest),
+        [first, rest @ ..] if is_config(first) => (Some(Path::new(first)), rest),
+        _ => (None, words),
     };
     if config.is_some() && arguments.dev.is_given() {
         return Err(usage_error("either a configuration file or a development cluster, not both"));

@@ -32,6 +32,7 @@ mod import_export;
 mod interrupt;
 mod keys;
 mod kill;
+mod kmu_options;
 mod lenient_config;
 mod library;
 mod lifecycle;
