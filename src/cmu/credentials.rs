@@ -1,7 +1,7 @@
 //! The arguments `<user-type> <user-name> <password |-hpswd |…> [-2fa </path/to/authdata>]`.
 
+use super::arguments::password::{PASSWORD, Password};
 use super::arguments::{USER_NAME, USER_TYPE};
-use super::password::{PASSWORD, Password};
 use super::second_factor::{AUTH_FILE, AuthFile};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 

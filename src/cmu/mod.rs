@@ -3,43 +3,36 @@
 //! A [`Command`] declares its name, arguments and action. Help, completion, redaction and usage errors are all derived
 //! from that declaration.
 //!
-//! Most commands send one operation to every server in scope: `read` prints each server's response, `report` can also
-//! write them to a file, and `change` does a dry run and then commits. A command that ends early returns a [`Stop`],
-//! which [`Session::run`] prints.
+//! Most commands send one operation to every server in scope. A command that ends early returns a [`Stop`], which
+//! [`Session::run`] prints. The files of this directory are what all commands share; the rest is grouped:
+//!
+//! | Directory | Contents |
+//! | --- | --- |
+//! | `commands` | one file for each command |
+//! | `arguments` | the arguments that several commands take |
+//! | `fan_out` | the ways to reach every server: read, report and change |
+//! | `advice` | the hints after a failure |
+//! | `compare`, `transfer` | finding the differences between servers, and copying users and keys |
+//! | `json` | the output of `--output json` |
 
 mod advice;
 mod arguments;
-mod attribute;
 mod caution;
-mod change;
-mod change_wording;
-mod clusters;
 mod command;
 mod commands;
 mod compare;
 mod credentials;
-mod data;
 mod failure;
 mod failure_summary;
-mod key_source;
-mod members;
-mod password;
+mod fan_out;
+mod json;
 mod prompt;
-mod read;
-mod record;
-mod repair;
-mod report;
-mod rules;
 mod run;
 mod second_factor;
 mod session;
-mod steps;
 mod stop;
-mod supervision;
-mod sync;
 mod tally;
 mod transfer;
-mod user_ref;
 
 pub use crate::outcome::Outcome;
 pub use command::{Action, Command};

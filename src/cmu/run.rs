@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use super::advice::{for_limited_server, missing_type, show_advice};
 use super::arguments::USER_TYPE;
+use super::arguments::password::PASSWORD;
 use super::commands::sync_key;
 use super::failure_summary::summarize_failure;
-use super::password::PASSWORD;
 use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
 use crate::command::{PROMPTED, Permission, UsageError};

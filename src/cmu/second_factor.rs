@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 
-use super::change::Change;
 use super::failure::print_failure;
+use super::fan_out::change::Change;
 use super::{COMMANDS, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError, split};
 use crate::console::Input;

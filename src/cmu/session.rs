@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
+use super::arguments::key_source::KeySource;
+use super::arguments::password::FdOffsets;
 use super::commands::enable_e2e::limited_lines;
 use super::compare::RecentUsers;
-use super::key_source::KeySource;
-use super::password::FdOffsets;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
 use crate::common::IssuedToken;

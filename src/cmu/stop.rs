@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt::Display;
 
-use super::password::PasswordError;
+use super::arguments::password::PasswordError;
 use crate::command::LookupError;
 use crate::common::OutputFileError;
 use crate::outcome::Outcome;

@@ -87,7 +87,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("cargo install cargo-mutants --locked", "changes the machine"),
     ("cargo mutants --re crates/hsm/src/quorum.rs", "takes an hour"),
     (
-        "cargo mutants --re cmu/change.rs -- --test binaries --test unauthenticated --test terminal",
+        "cargo mutants --re cmu/fan_out/change.rs -- --test binaries --test unauthenticated --test terminal",
         "takes an hour",
     ),
     ("git diff main >target/change.diff", "a clone for tests has no main"),

@@ -7,7 +7,7 @@
 //!    key.
 //! 2. Append a row to the table. In `since.rs`, list the fields of its struct and its reply that hold enums.
 //! 3. In `<noun>.rs` of the `hsm` crate, implement `Decide`.
-//! 4. In `src/cmu/data.rs`, implement `Data` for its reply, unless another operation has the same reply type.
+//! 4. In `src/cmu/json/data.rs`, implement `Data` for its reply, unless another operation has the same reply type.
 //!
 //! The compiler reports any step that is missing. A new audit opcode also needs a name in `audit/text.rs` of
 //! the `hsm` crate, which a test checks.

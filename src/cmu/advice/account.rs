@@ -2,9 +2,9 @@
 
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
+use super::steps::{Steps, as_officer, current_user, on_each};
+use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::compare::servers;
-use crate::cmu::steps::{Steps, as_officer, current_user, on_each};
-use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Command, Row, Session};
 use crate::command::{Kind, PROMPTED, Permission};
 use crate::common::did_you_mean;

@@ -1,8 +1,8 @@
 //! Advice for an operation that lacks quorum approvals.
 
 use super::failed_command::FailedCommand;
+use super::steps::Steps;
 use crate::cmu::Session;
-use crate::cmu::steps::Steps;
 use crate::common::ApprovalStatus;
 use crate::sanitize::shown;
 use protocol::key::{DescribeKey, KeyHandle};

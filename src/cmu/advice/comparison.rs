@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::steps::{Steps, on_each};
 use crate::cmu::Session;
 use crate::cmu::compare::others::OtherDifference;
 use crate::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, servers};
-use crate::cmu::steps::{Steps, on_each};
 use crate::plural::counted;
 use protocol::key::KeyHandle;
 

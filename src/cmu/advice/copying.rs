@@ -1,9 +1,9 @@
 //! Advice about users and keys that some servers have and others lack.
 
 use super::failed_command::FailedCommand;
+use super::steps::{Steps, as_officer};
+use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::compare::servers;
-use crate::cmu::steps::{Steps, as_officer};
-use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::cmu::{Row, Session};
 
 /// The line before a copy whose direction the operator has not chosen. A server cannot tell what it has missed from

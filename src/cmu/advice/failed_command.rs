@@ -1,7 +1,7 @@
 //! The users, key and server that a failed command line refers to.
 
+use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{KEY_HANDLE, SERVER, SOURCE_SERVER, USER_NAME, USER_TYPE};
-use crate::cmu::user_ref::UserRef;
 use crate::cmu::{COMMANDS, Command};
 use crate::command::{Argument, Kind, ParsedArgs};
 use protocol::Access;

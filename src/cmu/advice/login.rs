@@ -2,11 +2,11 @@
 
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
+use super::steps::{Steps, current_user, has_login, login_line, on_each, suitable_user};
 use crate::cmu::Session;
+use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::commands::help::who;
 use crate::cmu::compare::servers;
-use crate::cmu::steps::{Steps, current_user, has_login, login_line, on_each, suitable_user};
-use crate::cmu::user_ref::{UserLists, UserRef};
 use crate::command::Permission;
 use crate::common;
 use client::cluster::LoggedInUser;

@@ -1,7 +1,8 @@
 //! Advice after a failure, which AWS's CMU leaves to its user guide.
 //!
 //! The advice depends on the error, the servers that returned it, and the mode. [`remedy`](mod@remedy) maps each HSM
-//! error to a remedy, and [`Steps`](super::steps::Steps) adds the mode changes that the suggested lines need.
+//! error to a remedy, and [`Steps`](steps::Steps) adds the mode changes that the suggested lines need. [`repair`]
+//! builds the lines for a server that has missed a change.
 //!
 //! Some advice depends on the HSMs' contents. It is gathered with read-only requests that the same user could send with
 //! a command. It never involves a login, so it cannot use up a login attempt.
@@ -15,7 +16,9 @@ mod login;
 mod own_cluster;
 mod owner;
 mod remedy;
+pub(super) mod repair;
 mod sharing;
+pub(super) mod steps;
 
 pub(super) use self::account::missing_type;
 pub(super) use self::comparison::{Comparison, NO_SOURCE};

@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::comparison::{Comparison, KEYS_FIRST, Surplus, deletion};
+use super::steps::Steps;
 use crate::cmu::Session;
 use crate::cmu::compare::{Items, Name, servers};
-use crate::cmu::steps::Steps;
 
 impl Comparison<'_> {
     /// Returns the hints for the surplus in the source's cluster. The way out that destroys nothing comes first.

@@ -2,7 +2,7 @@
 
 use super::copying::copy_users;
 use super::{FailedCommand, Session};
-use crate::cmu::user_ref::UserRef;
+use crate::cmu::arguments::user_ref::UserRef;
 use protocol::key::{DescribeKey, KeyClass, ReadAttributes};
 use protocol::user::{ListUsers, UserType};
 

@@ -1,6 +1,6 @@
 //! The `approveToken` command.
 
-use crate::cmu::read::success;
+use crate::cmu::fan_out::read::success;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::signing::approval::Approvals;

@@ -1,9 +1,9 @@
 //! The `changePswd` command.
 
+use crate::cmu::arguments::rules::{check_password, check_type};
 use crate::cmu::caution::confirm;
-use crate::cmu::change::Change;
 use crate::cmu::credentials::{self, Credentials};
-use crate::cmu::rules::{check_password, check_type};
+use crate::cmu::fan_out::change::Change;
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Row, Session, Stop};
 use crate::command::Permission;

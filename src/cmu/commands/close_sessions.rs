@@ -1,7 +1,7 @@
 //! The `closeSessions` command.
 
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
-use crate::cmu::change::Change;
+use crate::cmu::fan_out::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use protocol::user::{EndSessions, UserType};

@@ -9,7 +9,7 @@ use crate::cmu::compare::{
     self, CopyPlan, Difference, Inventories, Items, Labels, Name, Selection, Skipped, brief, differences,
     gather, plan, servers, text,
 };
-use crate::cmu::members::warn_of_unlisted;
+use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, ParsedArgs, Permission};

@@ -1,9 +1,9 @@
 //! The `createUser` command.
 
+use crate::cmu::arguments::rules::{check_name, check_password, check_type};
 use crate::cmu::caution::confirm;
-use crate::cmu::change::{AlreadyDone, Change};
 use crate::cmu::credentials::{self, Credentials};
-use crate::cmu::rules::{check_name, check_password, check_type};
+use crate::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;

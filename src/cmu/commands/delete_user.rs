@@ -1,9 +1,9 @@
 //! The `deleteUser` command.
 
+use crate::cmu::arguments::rules::check_type;
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
-use crate::cmu::change::{AlreadyDone, Change};
+use crate::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
-use crate::cmu::rules::check_type;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use protocol::Refusal;

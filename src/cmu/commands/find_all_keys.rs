@@ -4,10 +4,10 @@ use std::ops::RangeInclusive;
 
 use data_encoding::HEXLOWER;
 
+use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::arguments::{OUTPUT_FILE, USER_ID};
-use crate::cmu::read::{filter_responses, success};
-use crate::cmu::report::Report;
-use crate::cmu::user_ref::{UserLists, UserRef};
+use crate::cmu::fan_out::read::{filter_responses, success};
+use crate::cmu::fan_out::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::common::OutputFile;

@@ -1,9 +1,9 @@
 //! The `getAttribute` command.
 
+use crate::cmu::arguments::attribute::{ATTRIBUTE, AttributeSelection, wanted};
 use crate::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
-use crate::cmu::attribute::{ATTRIBUTE, AttributeSelection, wanted};
-use crate::cmu::read::send_to_all;
-use crate::cmu::report::Report;
+use crate::cmu::fan_out::read::send_to_all;
+use crate::cmu::fan_out::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::common::{OutputFile, printed, random_attributes, wrap_digits};

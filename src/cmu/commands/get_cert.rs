@@ -1,7 +1,7 @@
 //! The `getCert` command.
 
 use crate::cmu::failure::print_failure;
-use crate::cmu::read::send_to_all;
+use crate::cmu::fan_out::read::send_to_all;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};

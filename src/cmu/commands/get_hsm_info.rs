@@ -1,6 +1,6 @@
 //! The `getHSMInfo` command.
 
-use crate::cmu::read::read;
+use crate::cmu::fan_out::read::read;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::common::hsm_info;

@@ -1,7 +1,7 @@
 //! The `getKeyInfo` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
-use crate::cmu::report::Report;
+use crate::cmu::fan_out::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Permission};
 use crate::common::OutputFile;

@@ -1,7 +1,7 @@
 //! The `getMValue` command.
 
 use crate::cmu::arguments::{SERVICE, service};
-use crate::cmu::read::read;
+use crate::cmu::fan_out::read::read;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use protocol::quorum;

@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, service};
 use crate::cmu::failure::print_failure;
-use crate::cmu::read::success;
+use crate::cmu::fan_out::read::success;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::sanitize::shown;

@@ -2,7 +2,7 @@
 
 use super::get_token::show;
 use crate::cmu::failure::print_failure;
-use crate::cmu::read::send_to_all;
+use crate::cmu::fan_out::read::send_to_all;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::sanitize::shown;

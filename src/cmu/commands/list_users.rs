@@ -1,6 +1,6 @@
 //! The `listUsers` command.
 
-use crate::cmu::read::{filter_responses, list, read, send_to_all};
+use crate::cmu::fan_out::read::{filter_responses, list, read, send_to_all};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::sanitize::shown;

@@ -1,7 +1,7 @@
 //! The `loginHSM` command.
 
 use crate::cmu::credentials::{self, Credentials};
-use crate::cmu::read::{Responses, list, send_to_all, success};
+use crate::cmu::fan_out::read::{Responses, list, send_to_all, success};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;

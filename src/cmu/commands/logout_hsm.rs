@@ -1,6 +1,6 @@
 //! The `logoutHSM` command.
 
-use crate::cmu::read::{read, success};
+use crate::cmu::fan_out::read::{read, success};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use protocol::session::Logout;

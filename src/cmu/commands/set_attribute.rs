@@ -1,9 +1,9 @@
 //! The `setAttribute` command.
 
 use crate::cmu::arguments::KEY_HANDLE;
-use crate::cmu::attribute::{SETTABLE, settable};
+use crate::cmu::arguments::attribute::{SETTABLE, settable};
 use crate::cmu::caution::confirm;
-use crate::cmu::change::Change;
+use crate::cmu::fan_out::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::length_advice;

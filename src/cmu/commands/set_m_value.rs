@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::{SERVICE, service};
 use crate::cmu::caution::confirm;
-use crate::cmu::change::Change;
+use crate::cmu::fan_out::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use protocol::quorum;

@@ -1,9 +1,9 @@
 //! The `shareKey` command.
 
 use crate::cmu::arguments::KEY_HANDLE;
+use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::caution::confirm;
-use crate::cmu::change::Change;
-use crate::cmu::user_ref::{UserLists, UserRef};
+use crate::cmu::fan_out::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::sanitize::shown;

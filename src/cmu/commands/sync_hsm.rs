@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm;
 use crate::cmu::compare::{
@@ -11,10 +12,9 @@ use crate::cmu::compare::{
     warn_before_plan,
 };
 use crate::cmu::failure::{default_context, failure_lines};
-use crate::cmu::members::warn_of_unlisted;
+use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
 use crate::cmu::transfer::{ObjectCounts, TransferProgress, TransferResult, transfer};
-use crate::cmu::user_ref::UserRef;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Permission};
 use crate::plural::counted;

@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::cmu::compare::warn_after_key_copy;
-use crate::cmu::sync::{CopyRoute, SyncCommand, copy};
+use crate::cmu::transfer::route::{CopyRoute, SyncCommand, copy};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use client::cluster::ServerError;

@@ -1,9 +1,9 @@
 //! The `syncUser` command.
 
+use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{SERVER, USER_ID};
-use crate::cmu::members::warn_of_missing_user;
-use crate::cmu::sync::{CopyPhase, CopyRoute, SyncCommand, copy};
-use crate::cmu::user_ref::UserRef;
+use crate::cmu::fan_out::members::warn_of_missing_user;
+use crate::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::sanitize::shown;

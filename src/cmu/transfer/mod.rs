@@ -1,6 +1,10 @@
-//! Makes the copies for `syncHSM`: users first, then their keys.
+//! Copies users and keys between servers.
+//!
+//! This file makes the copies for `syncHSM`: users first, then their keys. [`route`] copies one object, for `syncKey`
+//! and `syncUser`.
 
 mod progress;
+pub(super) mod route;
 
 use std::collections::{BTreeMap, BTreeSet};
 

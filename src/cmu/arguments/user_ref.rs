@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{Session, Stop};
+use crate::cmu::{Session, Stop};
 use crate::command::{Argument, ParsedArgs, UsageError};
 use crate::common::did_you_mean;
 use client::cluster::PreparedRequest;
@@ -17,7 +17,7 @@ const MISSING_USER: UserId = UserId(0);
 
 /// A user as typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum UserRef {
+pub(in crate::cmu) enum UserRef {
     /// A number, which always means an ID.
     Id(UserId),
     /// A name such as `bob`, optionally with a type, as in `bob(CU)`.
@@ -25,16 +25,19 @@ pub(super) enum UserRef {
 }
 
 /// The user lists of the servers that responded, each with its server's number.
-pub(super) struct UserLists(pub(super) Vec<(usize, Vec<UserRow>)>);
+pub(in crate::cmu) struct UserLists(pub(in crate::cmu) Vec<(usize, Vec<UserRow>)>);
 
 impl UserRef {
     /// Parses an argument that names one user.
-    pub(super) fn parse(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Self, UsageError> {
+    pub(in crate::cmu) fn parse(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Self, UsageError> {
         Self::parse_word(args, argument, args.word(argument)?)
     }
 
     /// Parses an argument that is a comma-separated list of users.
-    pub(super) fn parse_list(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Vec<Self>, UsageError> {
+    pub(in crate::cmu) fn parse_list(
+        args: &ParsedArgs<'_>,
+        argument: &Argument,
+    ) -> Result<Vec<Self>, UsageError> {
         args.word(argument)?.split(',').map(|word| Self::parse_word(args, argument, word)).collect()
     }
 
@@ -52,7 +55,7 @@ impl UserRef {
     }
 
     /// Returns the shortest reference by name that is unambiguous among `users`.
-    pub(super) fn naming(user: &UserRow, users: &[UserRow]) -> Self {
+    pub(in crate::cmu) fn naming(user: &UserRow, users: &[UserRow]) -> Self {
         let bare = Self::Name(user.name.clone(), None);
         let is_unique = users.iter().filter(|other| bare.matches(other)).count() == 1;
         let is_number = user.name.bytes().all(|byte| byte.is_ascii_digit());
@@ -60,12 +63,12 @@ impl UserRef {
     }
 
     /// Returns the reference to the user of this type and name.
-    pub(super) fn exactly(user_type: UserType, name: &str) -> Self {
+    pub(in crate::cmu) fn exactly(user_type: UserType, name: &str) -> Self {
         Self::Name(name.to_owned(), Some(user_type))
     }
 
     /// Adds this type to a name that has none.
-    pub(super) fn or_of_type(self, user_type: UserType) -> Self {
+    pub(in crate::cmu) fn or_of_type(self, user_type: UserType) -> Self {
         match self {
             Self::Name(name, None) => Self::Name(name, Some(user_type)),
             Self::Name(_, Some(_)) | Self::Id(_) => self,
@@ -73,12 +76,12 @@ impl UserRef {
     }
 
     /// Finds the user in one server's list.
-    pub(super) fn find<'u>(&self, users: &'u [UserRow]) -> Option<&'u UserRow> {
+    pub(in crate::cmu) fn find<'u>(&self, users: &'u [UserRow]) -> Option<&'u UserRow> {
         users.iter().find(|user| self.matches(user))
     }
 
     /// Returns the user's ID among the users of one server.
-    pub(super) fn id_in(&self, users: &[UserRow]) -> UserId {
+    pub(in crate::cmu) fn id_in(&self, users: &[UserRow]) -> UserId {
         match self {
             Self::Id(id) => *id,
             Self::Name(..) => self.find(users).map_or(MISSING_USER, |user| user.id),
@@ -86,7 +89,7 @@ impl UserRef {
     }
 
     /// Returns the user's ID on one server. An ID needs no request.
-    pub(super) fn id_on(&self, session: &mut Session<'_>, number: usize) -> Result<UserId, Stop> {
+    pub(in crate::cmu) fn id_on(&self, session: &mut Session<'_>, number: usize) -> Result<UserId, Stop> {
         if let Self::Id(id) = self {
             return Ok(*id);
         }
@@ -118,17 +121,17 @@ impl fmt::Display for UserRef {
 
 impl UserLists {
     /// Lists the users of these servers. Failures are ignored here, because the command itself reports them.
-    pub(super) fn read(session: &mut Session<'_>, scope: &[usize]) -> Self {
+    pub(in crate::cmu) fn read(session: &mut Session<'_>, scope: &[usize]) -> Self {
         Self(session.replies(scope, ListUsers))
     }
 
     /// Returns the users of one server, or an empty list if it did not respond.
-    pub(super) fn of(&self, number: usize) -> &[UserRow] {
+    pub(in crate::cmu) fn of(&self, number: usize) -> &[UserRow] {
         self.0.iter().find(|(other, _)| *other == number).map_or(&[], |(_, users)| users)
     }
 
     /// Rejects a name that no server has, or that users of different types share.
-    pub(super) fn check(&self, session: &mut Session<'_>, user: &UserRef) -> Result<(), Stop> {
+    pub(in crate::cmu) fn check(&self, session: &mut Session<'_>, user: &UserRef) -> Result<(), Stop> {
         let UserRef::Name(name, _) = user else { return Ok(()) };
         let found = self.0.iter().flat_map(|(_, users)| users).filter(|row| user.matches(row));
         let candidates: BTreeSet<_> =
@@ -150,7 +153,7 @@ impl UserLists {
     }
 
     /// Builds a request with a separate operation for each server, which `make` creates from that server's users.
-    pub(super) fn request<O: Operation>(
+    pub(in crate::cmu) fn request<O: Operation>(
         &self,
         make: impl Fn(&[UserRow]) -> O,
     ) -> Result<PreparedRequest<O>, Stop> {

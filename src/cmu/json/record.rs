@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::data::data;
-use super::{COMMANDS, Outcome, Row, Session};
+use crate::cmu::{COMMANDS, Outcome, Row, Session};
 use crate::console::entered;
 use client::cluster::{Server, ServerError};
 

@@ -1,11 +1,11 @@
 //! Builds suggested command lines, with the `server` and `exit` lines that the current mode requires.
 
-use super::Session;
+use crate::cmu::Session;
 use client::cluster::{LoggedInUser, Server};
 use protocol::user::UserType;
 
 /// A sequence of lines to enter, which ends in the mode in which it began.
-pub(super) struct Steps {
+pub(in crate::cmu) struct Steps {
     start: Option<usize>,
     /// The selected server after the lines so far, or `None` in global mode.
     mode: Option<usize>,
@@ -13,19 +13,19 @@ pub(super) struct Steps {
 }
 
 impl Steps {
-    pub(super) fn new(session: &Session<'_>) -> Self {
+    pub(in crate::cmu) fn new(session: &Session<'_>) -> Self {
         Self { start: session.pinned, mode: session.pinned, lines: Vec::new() }
     }
 
     /// Appends a line that runs in the server mode of `server`, or in global mode for `None`.
-    pub(super) fn in_mode(mut self, server: Option<usize>, line: impl Into<String>) -> Self {
+    pub(in crate::cmu) fn in_mode(mut self, server: Option<usize>, line: impl Into<String>) -> Self {
         self.switch(server);
         self.lines.push(line.into());
         self
     }
 
     /// Appends a line that must reach these servers, and is harmless on others.
-    pub(super) fn reaching(self, servers: &[usize], line: impl Into<String>) -> Self {
+    pub(in crate::cmu) fn reaching(self, servers: &[usize], line: impl Into<String>) -> Self {
         let server = match servers {
             [only] if self.mode.is_some() => Some(*only),
             _ => None,
@@ -34,13 +34,13 @@ impl Steps {
     }
 
     /// Returns all lines.
-    pub(super) fn lines(mut self) -> Vec<String> {
+    pub(in crate::cmu) fn lines(mut self) -> Vec<String> {
         self.switch(self.start);
         self.lines
     }
 
     /// Joins the lines for use in a sentence.
-    pub(super) fn text(self) -> String {
+    pub(in crate::cmu) fn text(self) -> String {
         self.lines().join(", then ")
     }
 
@@ -53,7 +53,7 @@ impl Steps {
 }
 
 /// Returns steps that begin with the login of a CO, unless these servers have one.
-pub(super) fn as_officer(session: &Session<'_>, servers: &[usize]) -> Steps {
+pub(in crate::cmu) fn as_officer(session: &Session<'_>, servers: &[usize]) -> Steps {
     let lacking: Vec<_> =
         servers.iter().copied().filter(|number| !has_login(session, *number, UserType::Co)).collect();
     if lacking.is_empty() {
@@ -64,7 +64,7 @@ pub(super) fn as_officer(session: &Session<'_>, servers: &[usize]) -> Steps {
 }
 
 /// Returns the steps that run these lines on these servers and on no other.
-pub(super) fn on_each(session: &Session<'_>, servers: &[usize], lines: &[String]) -> String {
+pub(in crate::cmu) fn on_each(session: &Session<'_>, servers: &[usize], lines: &[String]) -> String {
     let modes = if servers == session.scope() {
         vec![session.pinned]
     } else {
@@ -78,17 +78,20 @@ pub(super) fn on_each(session: &Session<'_>, servers: &[usize], lines: &[String]
 }
 
 /// Returns the user who is logged in on a server's current connection.
-pub(super) fn current_user<'s>(session: &'s Session<'_>, number: usize) -> Option<&'s LoggedInUser> {
+pub(in crate::cmu) fn current_user<'s>(session: &'s Session<'_>, number: usize) -> Option<&'s LoggedInUser> {
     session.server(number).filter(|server| server.is_connected()).and_then(Server::login)
 }
 
-pub(super) fn has_login(session: &Session<'_>, number: usize, user_type: UserType) -> bool {
+pub(in crate::cmu) fn has_login(session: &Session<'_>, number: usize, user_type: UserType) -> bool {
     current_user(session, number).is_some_and(|user| user.user_type == user_type)
 }
 
 /// Returns a user, of this type if one is given, who is logged in on some server or was until its connection was lost.
 /// Servers in scope are preferred.
-pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) -> Option<LoggedInUser> {
+pub(in crate::cmu) fn suitable_user(
+    session: &Session<'_>,
+    user_type: Option<UserType>,
+) -> Option<LoggedInUser> {
     let numbers = session.scope().into_iter().chain(session.cluster.server_numbers());
     let user =
         |number| session.server(number)?.login().cloned().or_else(|| session.cluster.kept_login(number));
@@ -97,7 +100,7 @@ pub(super) fn suitable_user(session: &Session<'_>, user_type: Option<UserType>) 
 
 /// Returns the login line for a user, or with placeholders for any user of a type. It prompts for the password, which
 /// advice never shows.
-pub(super) fn login_line(user: Option<&LoggedInUser>, user_type: Option<UserType>) -> String {
+pub(in crate::cmu) fn login_line(user: Option<&LoggedInUser>, user_type: Option<UserType>) -> String {
     match (user, user_type) {
         (Some(user), _) => format!("loginHSM {} {} -hpswd", user.user_type, user.name),
         (None, Some(user_type)) => format!("loginHSM {user_type} <user-name> -hpswd"),

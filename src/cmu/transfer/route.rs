@@ -3,12 +3,12 @@
 //! The source only extracts a masked object, which changes nothing there. As the destination is the only server that
 //! changes, no dry run is needed.
 
-use super::caution::confirmed;
-use super::failure::{default_context, failure_lines};
-use super::repair::{hint_at_outage, repair};
-use super::session::no_such_server;
-use super::user_ref::UserRef;
-use super::{Session, Stop};
+use crate::cmu::advice::repair::{hint_at_outage, repair};
+use crate::cmu::arguments::user_ref::UserRef;
+use crate::cmu::caution::confirmed;
+use crate::cmu::failure::{default_context, failure_lines};
+use crate::cmu::session::no_such_server;
+use crate::cmu::{Session, Stop};
 use client::cluster::{PreparedRequest, ServerError, ServerResult};
 use client::copying::Copyable;
 use protocol::Operation;
@@ -17,7 +17,7 @@ use protocol::masked::{Difference, InsertOutcome, KeyCopy, MaskedObject, OnConfl
 use protocol::user::{ListUsers, UserRow, UserType};
 
 /// A command that copies one object, and the wording of its messages.
-pub(super) trait SyncCommand {
+pub(in crate::cmu) trait SyncCommand {
     /// The kind of object that the command copies.
     type Kind: Copyable;
 
@@ -44,20 +44,20 @@ pub(super) trait SyncCommand {
 
 /// The two phases of a copy.
 #[derive(Clone, Copy)]
-pub(super) enum CopyPhase {
+pub(in crate::cmu) enum CopyPhase {
     Extract,
     Insert,
 }
 
 /// The source and destination of a copy.
 #[derive(Clone, Copy)]
-pub(super) struct CopyRoute {
-    pub(super) source: usize,
-    pub(super) destination: usize,
+pub(in crate::cmu) struct CopyRoute {
+    pub(in crate::cmu) source: usize,
+    pub(in crate::cmu) destination: usize,
 }
 
 /// Copies an object, prints the result, and returns what the destination did with it.
-pub(super) fn copy<T: SyncCommand>(
+pub(in crate::cmu) fn copy<T: SyncCommand>(
     session: &mut Session<'_>,
     route: CopyRoute,
     command: &T,
@@ -84,7 +84,7 @@ pub(super) fn copy<T: SyncCommand>(
 
 impl CopyRoute {
     /// Creates the route from the selected server to `destination`, and reconnects to both.
-    pub(super) fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
+    pub(in crate::cmu) fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
         let Some(source) = session.pinned else {
             return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
         };
@@ -99,7 +99,7 @@ impl CopyRoute {
     }
 
     /// Returns the key's owner and the users it is shared with, as far as the destination lacks them.
-    pub(super) fn missing_users(self, session: &mut Session<'_>, handle: KeyHandle) -> Vec<UserRow> {
+    pub(in crate::cmu) fn missing_users(self, session: &mut Session<'_>, handle: KeyHandle) -> Vec<UserRow> {
         let (Some(source_users), Some(destination_users)) =
             (session.reply(self.source, ListUsers), session.reply(self.destination, ListUsers))
         else {

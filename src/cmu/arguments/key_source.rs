@@ -24,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Lists keys on behalf of the line editor. Clones share their state.
 #[derive(Clone)]
-pub(super) struct KeySource {
+pub(in crate::cmu) struct KeySource {
     runtime: Rc<Runtime>,
     state: Rc<RefCell<KeySourceState>>,
 }
@@ -40,12 +40,17 @@ struct KeySourceState {
 type PendingRequest = JoinHandle<Vec<CompletedCall<KeySummaries>>>;
 
 impl KeySource {
-    pub(super) fn new(runtime: Rc<Runtime>) -> Self {
+    pub(in crate::cmu) fn new(runtime: Rc<Runtime>) -> Self {
         Self { runtime, state: Rc::default() }
     }
 
     /// Lets [`labels`](Self::labels) use the cluster while `read` runs.
-    pub(super) fn lend<T>(&self, cluster: &mut Cluster, scope: Vec<usize>, read: impl FnOnce() -> T) -> T {
+    pub(in crate::cmu) fn lend<T>(
+        &self,
+        cluster: &mut Cluster,
+        scope: Vec<usize>,
+        read: impl FnOnce() -> T,
+    ) -> T {
         let empty = Cluster::new(Vec::new(), Limits::default(), Interrupt::default());
         self.state.borrow_mut().loan = Some((mem::replace(cluster, empty), scope));
         let result = read();
@@ -56,7 +61,7 @@ impl KeySource {
     }
 
     /// Returns the key labels from the first server in scope that has a login, or as many as arrive in time.
-    pub(super) fn labels(&self) -> BTreeMap<KeyHandle, String> {
+    pub(in crate::cmu) fn labels(&self) -> BTreeMap<KeyHandle, String> {
         let mut labels = BTreeMap::new();
         let KeySourceState { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
             return labels;
@@ -85,7 +90,7 @@ impl KeySource {
     }
 
     /// Takes the requests to these servers that Tab has stopped waiting for.
-    pub(super) fn take_overdue(&self, scope: &[usize]) -> Vec<PendingRequest> {
+    pub(in crate::cmu) fn take_overdue(&self, scope: &[usize]) -> Vec<PendingRequest> {
         let overdue = &mut self.state.borrow_mut().overdue;
         scope.iter().filter_map(|number| overdue.remove(number)).collect()
     }

@@ -1,13 +1,13 @@
 //! Builds the instructions that repair a server which has missed a change.
 
 use super::steps::{Steps, login_line, suitable_user};
-use super::{Row, Session};
+use crate::cmu::{Row, Session};
 use client::cluster::ServerError;
 use protocol::quorum::Service;
 
 /// Returns the lines, ready to paste, that make a change on the server `lacking`. `command` runs in the server mode of
 /// `entered`, which for a copy is the source.
-pub(super) fn repair(session: &Session<'_>, lacking: usize, entered: usize, command: &str) -> String {
+pub(in crate::cmu) fn repair(session: &Session<'_>, lacking: usize, entered: usize, command: &str) -> String {
     let mut steps = Steps::new(session);
     if let Some(login) = login(session, [lacking, entered], command) {
         // A copy needs a login on both servers.
@@ -18,7 +18,7 @@ pub(super) fn repair(session: &Session<'_>, lacking: usize, entered: usize, comm
 }
 
 /// Says that the lines of a repair have to wait, if the server did not respond to the command.
-pub(super) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
+pub(in crate::cmu) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
     let Some(Row::Failed(failure)) = session.tally.row(number) else { return };
     let outage = match failure {
         ServerError::NotReached(_) => format!("Server {number} is down, so"),
@@ -31,7 +31,7 @@ pub(super) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
 
 /// Returns a reminder that the repair may need approvals. Only the HSM knows whether it does, except that activation
 /// never does.
-pub(super) fn approvals(service: Service, name: &str, command: &str) -> String {
+pub(in crate::cmu) fn approvals(service: Service, name: &str, command: &str) -> String {
     if activated_user(command).is_some() {
         return String::new();
     }

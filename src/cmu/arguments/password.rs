@@ -4,20 +4,21 @@
 use std::collections::BTreeMap;
 use std::env;
 
-use super::{Session, Stop};
+use crate::cmu::{Session, Stop};
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
 use crate::console::{Input, ask_password};
 use files::{AccessError, is_standard_input, read_line};
 use protocol::Secret;
 
-pub(super) const PASSWORD: Argument = Argument::word("password", Kind::Password).or(&[PROMPT, ENV, FILE, FD]);
+pub(in crate::cmu) const PASSWORD: Argument =
+    Argument::word("password", Kind::Password).or(&[PROMPT, ENV, FILE, FD]);
 
 const ENV: Argument = Argument::flag("-env", "NAME", Kind::Text, "name of the environment variable");
 const FILE: Argument = Argument::flag("-file", "PATH", Kind::File, "path of the password file");
 const FD: Argument = Argument::flag("-fd", "N", Kind::Number, "number of the open file");
 
 /// The source of a password.
-pub(super) enum Password {
+pub(in crate::cmu) enum Password {
     /// Typed in the command line.
     Typed(Secret),
     /// Entered at a prompt, without echo.
@@ -31,11 +32,11 @@ pub(super) enum Password {
 }
 
 /// The offset of the next line in each open file, by descriptor number.
-pub(super) type FdOffsets = BTreeMap<u32, u64>;
+pub(in crate::cmu) type FdOffsets = BTreeMap<u32, u64>;
 
 /// An error in reading a password.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum PasswordError {
+pub(in crate::cmu) enum PasswordError {
     #[error("environment variable {0} is unset, empty or not UTF-8")]
     Env(String),
     #[error("{path}: {reason}")]
@@ -50,7 +51,7 @@ pub(super) enum PasswordError {
 
 impl Password {
     /// Parses [`PASSWORD`] or one of its alternatives.
-    pub(super) fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
+    pub(in crate::cmu) fn parse(args: &ParsedArgs<'_>) -> Result<Self, UsageError> {
         Ok(if args.has(&PROMPT) {
             Self::Prompted
         } else if args.has(&ENV) {
@@ -65,7 +66,11 @@ impl Password {
     }
 
     /// Obtains an existing user's password, prompting once if necessary.
-    pub(super) fn read_existing(self, session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
+    pub(in crate::cmu) fn read_existing(
+        self,
+        session: &mut Session<'_>,
+        prompt: &str,
+    ) -> Result<Secret, Stop> {
         match self {
             Self::Prompted => prompt_for(session, prompt),
             other => {
@@ -78,7 +83,7 @@ impl Password {
     }
 
     /// Obtains a new password, prompting twice if necessary.
-    pub(super) fn read_new(
+    pub(in crate::cmu) fn read_new(
         self,
         session: &mut Session<'_>,
         prompt: &str,

@@ -1,24 +1,24 @@
 //! Runs a command that reads from every server, and prints the responses or writes them to a file.
 
-use super::failure::{default_context, failure_lines};
 use super::read::{Responses, send_to_all};
-use super::{Session, Stop};
+use crate::cmu::failure::{default_context, failure_lines};
+use crate::cmu::{Session, Stop};
 use crate::common::OutputFile;
 use client::cluster::Server;
 use protocol::Operation;
 
 /// The presentation of a command's responses.
-pub(super) struct Report {
-    pub(super) name: &'static str,
+pub(in crate::cmu) struct Report {
+    pub(in crate::cmu) name: &'static str,
     /// The text between the responses of two servers.
-    pub(super) between: &'static str,
+    pub(in crate::cmu) between: &'static str,
     /// The file that receives the responses instead of the console.
-    pub(super) file: Option<OutputFile>,
+    pub(in crate::cmu) file: Option<OutputFile>,
 }
 
 impl Report {
     /// Sends the operation to every server in scope, and shows the responses.
-    pub(super) fn read<O: Operation>(
+    pub(in crate::cmu) fn read<O: Operation>(
         self,
         session: &mut Session<'_>,
         operation: O,
@@ -31,7 +31,7 @@ impl Report {
     /// Prints or writes the responses. Failures are always printed, and the file is written if any server responded.
     ///
     /// `show` fails if a response lacks the requested information.
-    pub(super) fn show<R>(
+    pub(in crate::cmu) fn show<R>(
         self,
         session: &mut Session<'_>,
         responses: Responses<R>,

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::Session;
-use super::compare::servers;
-use super::sync::CopyRoute;
-use super::user_ref::UserRef;
+use crate::cmu::Session;
+use crate::cmu::arguments::user_ref::UserRef;
+use crate::cmu::compare::servers;
+use crate::cmu::transfer::route::CopyRoute;
 use client::cluster::{
     Dial, Peers, Server, UnlistedMembers, all_unlisted, authenticated_users, peers, peers_of_each,
 };
@@ -38,7 +38,7 @@ impl Session<'_> {
 }
 
 /// Warns about members that have joined since the console started, and so lack the change that `done` have made.
-pub(super) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done: &[usize]) {
+pub(in crate::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done: &[usize]) {
     if !session.wants_diagnostics() {
         return;
     }
@@ -61,7 +61,7 @@ pub(super) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done
 }
 
 /// Warns about members that are not in the configuration. `verdict` says what the command has not done on them.
-pub(super) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
+pub(in crate::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
     if !session.wants_diagnostics() {
         return;
     }
@@ -87,7 +87,7 @@ pub(super) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
 
 /// Warns about other members of the destination's cluster that still lack a copied user. `id` is the user's ID on the
 /// source.
-pub(super) fn warn_of_missing_user(
+pub(in crate::cmu) fn warn_of_missing_user(
     session: &mut Session<'_>,
     route: CopyRoute,
     id: UserId,

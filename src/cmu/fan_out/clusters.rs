@@ -1,7 +1,7 @@
 //! Tells which servers belong to which cluster, for a configuration that lists a cluster and its clones.
 
-use super::Session;
-use super::compare::servers;
+use crate::cmu::Session;
+use crate::cmu::compare::servers;
 use client::cluster::Server;
 
 impl Session<'_> {
@@ -19,7 +19,7 @@ impl Session<'_> {
 
     /// Groups the servers by cluster. A server that has not authenticated is in none. HSMs of early releases do not tell a
     /// clone from its original, so they count as one cluster.
-    pub(super) fn clusters(&self) -> Vec<Vec<usize>> {
+    pub(in crate::cmu) fn clusters(&self) -> Vec<Vec<usize>> {
         let mut clusters: Vec<Vec<&Server>> = Vec::new();
         for server in self.cluster.servers().iter().filter(|server| server.is_trusted()) {
             match clusters

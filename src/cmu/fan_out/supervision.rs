@@ -6,43 +6,43 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::change_wording::Change;
-use super::failure::failure_lines;
-use super::session::{logged_in_again, reconnected_lines};
-use super::{OnRefusal, Tally};
+use crate::cmu::failure::failure_lines;
+use crate::cmu::session::{logged_in_again, reconnected_lines};
+use crate::cmu::{OnRefusal, Tally};
 use crate::console::Console;
 use client::cluster::{Choice, LoggedInUser, ReconnectOutcome, Server, ServerError, Supervisor};
 use client::interrupt::Interrupt;
 use protocol::{Operation, Refusal};
 
 /// The [`Supervisor`] of a change in the console.
-pub(super) struct ChangeSupervisor<'a, 'b> {
-    pub(super) console: &'a RefCell<&'b mut dyn Console>,
-    pub(super) tally: &'a mut Tally,
-    pub(super) interrupt: &'a Interrupt,
-    pub(super) change: &'a Change,
-    pub(super) success: &'a dyn Fn(&Server) -> String,
-    pub(super) is_pinned: bool,
-    pub(super) prompt_state: &'a mut PromptState,
-    pub(super) dry_run: DryRunResults,
+pub(in crate::cmu) struct ChangeSupervisor<'a, 'b> {
+    pub(in crate::cmu) console: &'a RefCell<&'b mut dyn Console>,
+    pub(in crate::cmu) tally: &'a mut Tally,
+    pub(in crate::cmu) interrupt: &'a Interrupt,
+    pub(in crate::cmu) change: &'a Change,
+    pub(in crate::cmu) success: &'a dyn Fn(&Server) -> String,
+    pub(in crate::cmu) is_pinned: bool,
+    pub(in crate::cmu) prompt_state: &'a mut PromptState,
+    pub(in crate::cmu) dry_run: DryRunResults,
 }
 
 /// The state of the failure prompt, which lasts for all rounds of one change.
-pub(super) struct PromptState {
-    pub(super) on_refusal: OnRefusal,
+pub(in crate::cmu) struct PromptState {
+    pub(in crate::cmu) on_refusal: OnRefusal,
     /// Set once the operator has aborted or cannot answer. No more prompts are shown.
-    pub(super) is_stopped: bool,
-    pub(super) has_failed: bool,
+    pub(in crate::cmu) is_stopped: bool,
+    pub(in crate::cmu) has_failed: bool,
     /// The servers for which the operator has answered Retry.
-    pub(super) retried: BTreeSet<usize>,
+    pub(in crate::cmu) retried: BTreeSet<usize>,
     /// The line that logs in again.
-    pub(super) login: String,
-    pub(super) unanimous: UnanimousRejection,
+    pub(in crate::cmu) login: String,
+    pub(in crate::cmu) unanimous: UnanimousRejection,
 }
 
 /// The handling of a dry run that all servers reject for the same reason. Advice needs the cluster, which is busy while
 /// the supervisor runs. So to show advice first, the supervisor ends the dry run and leaves the prompt to its caller.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum UnanimousRejection {
+pub(in crate::cmu) enum UnanimousRejection {
     /// The supervisor prompts, as for any other failure.
     Prompt,
     /// The supervisor stops without a prompt.
@@ -53,7 +53,7 @@ pub(super) enum UnanimousRejection {
 
 /// The results of the dry run. If all servers reject it for the same reason, the operator is prompted only once.
 #[derive(Default)]
-pub(super) struct DryRunResults {
+pub(in crate::cmu) struct DryRunResults {
     /// Each server's failure and the lines that report it, or `None` if it accepted.
     results: BTreeMap<usize, Option<(ServerError, String)>>,
     /// The decisions already made for servers whose turn has not come yet.
@@ -174,7 +174,7 @@ impl ChangeSupervisor<'_, '_> {
     }
 
     /// Shows the prompt, unless it is answered already.
-    pub(super) fn prompt_operator(&mut self) -> Choice {
+    pub(in crate::cmu) fn prompt_operator(&mut self) -> Choice {
         // An interrupt answers this prompt and all later ones. It does not skip the report, because servers that
         // received the commit may have made the change.
         if !self.prompt_state.is_stopped && !self.interrupt.is_raised() {

@@ -4,21 +4,25 @@
 use std::collections::BTreeSet;
 use std::mem::replace;
 
-use super::advice::show_advice;
-pub(super) use super::change_wording::{AlreadyDone, Change};
+pub(in crate::cmu) use super::change_wording::{AlreadyDone, Change};
 use super::members::warn_of_new_members;
 use super::read::success;
-use super::repair::{approvals, hint_at_outage, repair};
-use super::session::NOTHING_CHANGED;
-use super::steps::{login_line, suitable_user};
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
-use super::{OnRefusal, Session, Stop};
+use crate::cmu::advice::repair::{approvals, hint_at_outage, repair};
+use crate::cmu::advice::show_advice;
+use crate::cmu::advice::steps::{login_line, suitable_user};
+use crate::cmu::session::NOTHING_CHANGED;
+use crate::cmu::{OnRefusal, Session, Stop};
 use client::cluster::{ChangeOutcome, Choice, Cluster, PreparedChange, PreparedRequest, ServerError};
 use protocol::Operation;
 
 impl Change {
     /// Does a dry run on every server in scope, and commits on those that accept it, unless the operator aborts.
-    pub(super) fn run<O: Operation>(self, session: &mut Session<'_>, operation: O) -> Result<(), Stop> {
+    pub(in crate::cmu) fn run<O: Operation>(
+        self,
+        session: &mut Session<'_>,
+        operation: O,
+    ) -> Result<(), Stop> {
         let mut run = PendingChange::new(session, self);
         let request = PreparedRequest::new(operation)?;
         let scope = run.start();
@@ -30,7 +34,7 @@ impl Change {
 
     /// Like [`run`](Self::run), for a change that needs a signature for each server. `complete` obtains the signatures
     /// and returns the full operation.
-    pub(super) fn run_completed<O: Operation>(
+    pub(in crate::cmu) fn run_completed<O: Operation>(
         self,
         session: &mut Session<'_>,
         operation: O,
@@ -44,7 +48,7 @@ impl Change {
 
     /// Like [`run`](Self::run), for a change that depends on which servers take part. A dry run of `probe` determines
     /// those servers, and `prepare` then builds the request for them.
-    pub(super) fn run_prepared<P: Operation, O: Operation>(
+    pub(in crate::cmu) fn run_prepared<P: Operation, O: Operation>(
         self,
         session: &mut Session<'_>,
         probe: P,

@@ -4,20 +4,20 @@ use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute};
 
 /// An attribute that can be read.
-pub(super) const ATTRIBUTE: Argument = Argument::word("attribute-id", Kind::Attribute);
+pub(in crate::cmu) const ATTRIBUTE: Argument = Argument::word("attribute-id", Kind::Attribute);
 
 /// An attribute that can be set.
-pub(super) const SETTABLE: Argument = Argument::word("attribute-id", Kind::SettableAttribute);
+pub(in crate::cmu) const SETTABLE: Argument = Argument::word("attribute-id", Kind::SettableAttribute);
 
 /// The attributes that `getAttribute` should show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum AttributeSelection {
+pub(in crate::cmu) enum AttributeSelection {
     One(Attribute),
     All,
 }
 
 /// Parses the [`ATTRIBUTE`] argument.
-pub(super) fn wanted(args: &ParsedArgs<'_>) -> Result<AttributeSelection, UsageError> {
+pub(in crate::cmu) fn wanted(args: &ParsedArgs<'_>) -> Result<AttributeSelection, UsageError> {
     let is_all =
         args.word(&ATTRIBUTE)? == ALL_ATTRIBUTES_NAME || args.number(&ATTRIBUTE) == Ok(ALL_ATTRIBUTES);
     if is_all {
@@ -28,7 +28,7 @@ pub(super) fn wanted(args: &ParsedArgs<'_>) -> Result<AttributeSelection, UsageE
 }
 
 /// Parses the [`SETTABLE`] argument. The HSM decides whether the attribute can really be set.
-pub(super) fn settable(args: &ParsedArgs<'_>) -> Result<Attribute, UsageError> {
+pub(in crate::cmu) fn settable(args: &ParsedArgs<'_>) -> Result<Attribute, UsageError> {
     parse_single(args, &SETTABLE)
 }
 

@@ -3,13 +3,13 @@
 //! No dry run is needed, because a failure on one server does not affect the others. The command takes one round trip,
 //! however many servers there are.
 
-use super::failure::{default_context, failure_lines};
-use super::{Session, Stop};
+use crate::cmu::failure::{default_context, failure_lines};
+use crate::cmu::{Session, Stop};
 use client::cluster::{PreparedRequest, Server, ServerResult};
 use protocol::Operation;
 
 /// Sends the operation to every server in scope, and prints each response or failure in server order.
-pub(super) fn read<O: Operation>(
+pub(in crate::cmu) fn read<O: Operation>(
     session: &mut Session<'_>,
     command: &str,
     operation: O,
@@ -20,7 +20,7 @@ pub(super) fn read<O: Operation>(
 }
 
 /// Prints each response or failure in server order.
-pub(super) fn list<R>(
+pub(in crate::cmu) fn list<R>(
     session: &mut Session<'_>,
     command: &str,
     responses: Responses<R>,
@@ -48,10 +48,10 @@ pub(super) fn list<R>(
 }
 
 /// The responses of the servers in scope, each with its server's number.
-pub(super) type Responses<R> = Vec<(usize, ServerResult<R>)>;
+pub(in crate::cmu) type Responses<R> = Vec<(usize, ServerResult<R>)>;
 
 /// Sends the operation to all servers in scope, after reconnecting any that have lost their connection.
-pub(super) fn send_to_all<O: Operation>(
+pub(in crate::cmu) fn send_to_all<O: Operation>(
     session: &mut Session<'_>,
     operation: O,
 ) -> Result<Responses<O::Reply>, Stop> {
@@ -63,7 +63,7 @@ pub(super) fn send_to_all<O: Operation>(
 }
 
 /// Filters each response in place, so that `--output json` shows the same subset as the text.
-pub(super) fn filter_responses<O: Operation>(
+pub(in crate::cmu) fn filter_responses<O: Operation>(
     session: &mut Session<'_>,
     mut responses: Responses<O::Reply>,
     keep: impl Fn(&mut O::Reply),
@@ -78,7 +78,7 @@ pub(super) fn filter_responses<O: Operation>(
 }
 
 /// Returns a function that formats the success line, which names the server in global mode.
-pub(super) fn success(session: &Session<'_>, command: &str) -> impl Fn(&Server) -> String + use<> {
+pub(in crate::cmu) fn success(session: &Session<'_>, command: &str) -> impl Fn(&Server) -> String + use<> {
     let command = command.to_owned();
     let is_global = session.pinned.is_none();
     move |server| {

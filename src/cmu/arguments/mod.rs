@@ -1,4 +1,12 @@
-//! Arguments that several commands take.
+//! Arguments that several commands take: how each is declared, parsed, checked and completed.
+//!
+//! The plain ones are here. An argument with rules of its own, such as a password, has a file.
+
+pub(super) mod attribute;
+pub(super) mod key_source;
+pub(super) mod password;
+pub(super) mod rules;
+pub(super) mod user_ref;
 
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use protocol::quorum::Service;

@@ -3,12 +3,12 @@
 //! The checks are skipped for programs written for AWS's CMU, which expect its prompts first and the error from the
 //! HSMs afterwards.
 
-use super::{Session, Stop};
+use crate::cmu::{Session, Stop};
 use protocol::user::{MAX_NAME, PASSWORD_LENGTHS, UserType, is_name};
 use protocol::{Refusal, Secret};
 
 /// Rejects the user types that cannot be created, changed or deleted.
-pub(super) fn check_type(session: &Session<'_>, user_type: UserType) -> Result<(), Stop> {
+pub(in crate::cmu) fn check_type(session: &Session<'_>, user_type: UserType) -> Result<(), Stop> {
     match user_type {
         UserType::Co | UserType::Cu | UserType::PreCo => Ok(()),
         UserType::Unknown | UserType::Au => reject(session, Refusal::InvalidUserType, || {
@@ -18,7 +18,7 @@ pub(super) fn check_type(session: &Session<'_>, user_type: UserType) -> Result<(
 }
 
 /// Rejects an invalid name for a new user.
-pub(super) fn check_name(session: &Session<'_>, name: &str) -> Result<(), Stop> {
+pub(in crate::cmu) fn check_name(session: &Session<'_>, name: &str) -> Result<(), Stop> {
     if is_name(name) {
         return Ok(());
     }
@@ -28,7 +28,7 @@ pub(super) fn check_name(session: &Session<'_>, name: &str) -> Result<(), Stop> 
 }
 
 /// Rejects a new password of invalid length.
-pub(super) fn check_password(session: &Session<'_>, password: &Secret) -> Result<(), Stop> {
+pub(in crate::cmu) fn check_password(session: &Session<'_>, password: &Secret) -> Result<(), Stop> {
     if PASSWORD_LENGTHS.contains(&password.expose().chars().count()) {
         return Ok(());
     }
