@@ -13,6 +13,15 @@ pub(crate) enum Form {
     Page,
 }
 
+/// Which lines without a prompt are taken for commands.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Guess {
+    /// Only a valid command with its full name, such as `deleteUser CU bob`. A tool's output may resemble anything less.
+    Narrow,
+    /// Also what an author writes: `deleteU CU bob`, `getKeyInfo <handle>` and `cloudhsm-cli user list`.
+    Broad,
+}
+
 impl Form {
     pub(super) fn of(transcript: &str) -> Self {
         if transcript.lines().any(|line| line.trim() == AS_SCRIPT) { Self::Script } else { Self::Session }
@@ -51,6 +60,11 @@ impl Form {
     /// Returns whether an author has written the commands, perhaps with placeholders, comments or a program's name.
     pub(super) fn is_written_by_hand(self) -> bool {
         self == Self::Page
+    }
+
+    /// Returns which of the file's lines `--update` refuses to remove, since they may be commands.
+    pub(super) fn guess(self) -> Guess {
+        if self.is_written_by_hand() { Guess::Broad } else { Guess::Narrow }
     }
 
     /// Returns whether a setup alone is a test. The author of a page has meant its blocks to run.

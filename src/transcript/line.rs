@@ -219,12 +219,14 @@ pub(super) fn is_fence(line: &str) -> bool {
     ["```", "~~~"].iter().any(|fence| line.trim_start().starts_with(fence))
 }
 
-/// Returns whether a line that was read at this prompt begins a command.
-pub(super) fn is_command(prompt: &str, typed: &str) -> bool {
+/// Returns whether a line that was read at this prompt begins a command, valid or not. Accepts `lsitUsers`; rejects
+/// `# listUsers`, and any line at the prompt of a continued command.
+pub(super) fn is_command_input(prompt: &str, typed: &str) -> bool {
     prompt != CONTINUATION_PROMPT && !LineKind::of(typed).is_lead()
 }
 
-/// Returns whether a line of a transcript is a valid command whose prompt is missing, indented or misspelt.
+/// Returns whether a line of a transcript is a valid command whose prompt is missing, indented or misspelt. Accepts
+/// `cloudhsm> deleteUser CU bob`; rejects the abbreviated `deleteU CU bob`.
 pub(super) fn lacks_prompt(line: &str) -> bool {
     let is_prompt = |(before, _): &(&str, &str)| !before.trim().contains(char::is_whitespace);
     let typed = line.split_once(['>', ':', '$']).filter(is_prompt).map_or(line, |(_, typed)| typed).trim();
@@ -232,6 +234,7 @@ pub(super) fn lacks_prompt(line: &str) -> bool {
 }
 
 /// Returns whether a line that is read as output may be an operator's input all the same, in a form that no tool shows.
+/// Accepts `hsm> deleteUser` and `y`; rejects `deleteUser success on server 0`.
 pub(super) fn resembles_input(line: &str) -> bool {
     let line = line.trim();
     let is_short = |prompt: &str| prompt.split_whitespace().count() <= 2;

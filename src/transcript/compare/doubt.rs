@@ -4,7 +4,7 @@ use protocol::key::KeyHandle;
 
 use super::tolerance::advice;
 use super::whole::{Change, removed_lines};
-use crate::transcript::form::Form;
+use crate::transcript::form::Guess;
 use crate::transcript::journal::{Command, Output};
 use crate::transcript::line::{LineKind, lacks_prompt};
 use crate::transcript::markdown::begins_command;
@@ -14,7 +14,7 @@ pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &
     let handles: Vec<KeyHandle> = command.iter().flat_map(|it| it.result.new_keys()).collect();
     // In doubt, even a transcript may have a command that was added by hand.
     let is_doubtful = |line: &str| {
-        is_promptless(line, output, Form::Page) || (!handles.is_empty() && has_other_handle(line, &handles))
+        is_promptless(line, output, Guess::Broad) || (!handles.is_empty() && has_other_handle(line, &handles))
     };
     removed_lines(output.number, changes)
         .into_iter()
@@ -22,10 +22,11 @@ pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &
         .map(|(number, _)| number)
 }
 
-/// Returns whether an expected line that was not printed is a command.
-pub(crate) fn is_promptless(line: &str, output: &Output, form: Form) -> bool {
+/// Returns whether an expected line that was not printed is a command. Accepts `deleteUser CU bob`; rejects
+/// `deleteUser success on server 0`, and a command that a hint lists.
+pub(crate) fn is_promptless(line: &str, output: &Output, guess: Guess) -> bool {
     LineKind::of(line) == LineKind::Output
-        && (lacks_prompt(line) || (form.is_written_by_hand() && begins_command(line)))
+        && (lacks_prompt(line) || (guess == Guess::Broad && begins_command(line)))
         && !advice::lists(&output.expected, line)
 }
 

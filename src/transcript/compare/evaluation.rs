@@ -17,7 +17,7 @@ use crate::transcript::password::login_name;
 
 use crate::transcript::failure::{Failure, FailureKind};
 use crate::transcript::finding::{Finding, FindingKind};
-use crate::transcript::form::Form;
+use crate::transcript::form::{Form, Guess};
 use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation};
 use crate::transcript::step::{Source, Step};
@@ -205,7 +205,7 @@ impl Evaluation {
         for (number, line) in (output.number..).zip(output.expected.lines()) {
             let has_arguments = line.split_whitespace().count() > 1;
             if has_arguments
-                && is_promptless(line, output, Form::Session)
+                && is_promptless(line, output, Guess::Narrow)
                 && !words(&output.printed).contains(&words(line))
             {
                 self.findings.push(FindingKind::LostStep.at(number));

@@ -25,7 +25,7 @@ impl Reader {
             let steps = self.layout.lines.get(lines.indices.clone()).unwrap_or_default();
             let is_unread =
                 steps.iter().all(|line| matches!(line.step.kind, LineKind::Blank | LineKind::Comment));
-            if is_unread && is_command_line(&lines.text, block.place()) {
+            if is_unread && is_command_in_any_form(&lines.text, block.place()) {
                 self.lose_step(lines.indices.start, block.start);
             }
         }
@@ -38,7 +38,7 @@ impl Reader {
             .layout
             .lines
             .get(index)
-            .is_some_and(|line| is_command_line(&line.saved.replace('`', ""), Place::Prose))
+            .is_some_and(|line| is_command_in_any_form(&line.saved.replace('`', ""), Place::Prose))
         {
             self.page.first_lost.get_or_insert(index + 1);
         }
@@ -78,13 +78,15 @@ fn joined_lines(block: &CodeBlock) -> Vec<Joined> {
     joined
 }
 
-/// Returns whether a block has a valid command, with or without a prompt.
-pub(super) fn has_command_line(block: &CodeBlock) -> bool {
-    joined_lines(block).iter().any(|lines| is_command_line(&lines.text, block.place()))
+/// Returns whether [`is_command_in_any_form`] holds for a line of the block, with its continued lines. Accepts a block
+/// with `listUsers`; rejects one with only `ls`.
+pub(super) fn has_command_in_any_form(block: &CodeBlock) -> bool {
+    joined_lines(block).iter().any(|lines| is_command_in_any_form(&lines.text, block.place()))
 }
 
-/// Returns whether a line is a whole valid command, perhaps behind any prompt or the name of its tool.
-pub(super) fn is_command_line(line: &str, place: Place) -> bool {
+/// Returns whether a line is a whole valid command, perhaps behind any prompt or the name of its tool. Accepts
+/// `$ cloudhsm-cli user list`; rejects the incomplete `deleteUser CU`, and `exit`, which a shell has too.
+pub(super) fn is_command_in_any_form(line: &str, place: Place) -> bool {
     let line = &with_placeholders_for_variables(without_markers(line));
     let line =
         shell_command(line).or(line.strip_prefix("# ")).or(line.strip_prefix("% ")).unwrap_or(line).trim();
@@ -92,18 +94,19 @@ pub(super) fn is_command_line(line: &str, place: Place) -> bool {
     let marks: &[char] = if place == Place::Yaml { &['>'] } else { &['>', ':', '$'] };
     let is_prompt =
         |(prompt, _): &(&str, &str)| prompt.split_whitespace().count() <= 2 && !prompt.contains('<');
-    (is_command(line) && !AMBIGUOUS.contains(&line))
-        || line.split_once(marks).filter(is_prompt).is_some_and(|(_, typed)| is_command(typed))
+    (is_valid_command(line) && !AMBIGUOUS.contains(&line))
+        || line.split_once(marks).filter(is_prompt).is_some_and(|(_, typed)| is_valid_command(typed))
         || is_single_command(line)
         // Another program may run the tool, as `sh -c` and `ssh` do, or write its input.
         || line.split(['"', '\'']).any(is_single_command)
         || line.rsplit_once('|').is_some_and(|(_, last)| Invocation::parse(last).is_some())
 }
 
-/// Returns whether a line that stands among output is a command, or the first line of one.
+/// Returns whether a line that stands among output is a command, or the first line of one. Accepts `key delete \`;
+/// rejects `key deleted`.
 pub(crate) fn begins_command(line: &str) -> bool {
     let word = line.split_whitespace().next().unwrap_or_default();
-    is_command_line(line, Place::Code)
+    is_command_in_any_form(line, Place::Code)
         || (line.trim_end().ends_with('\\') && (cli::is_command(word) || Invocation::parse(line).is_some()))
 }
 
@@ -119,7 +122,9 @@ fn with_placeholders_for_variables(line: &str) -> String {
     text
 }
 
-fn is_command(text: &str) -> bool {
+/// Returns whether a text without a prompt is a whole valid command. Accepts `deleteU CU <name> # why`; rejects
+/// `deleteUser removes a user`.
+fn is_valid_command(text: &str) -> bool {
     let text = text.trim();
     let text = text.split_once(" #").map_or(text, |(command, _)| command);
     let word = text.split_whitespace().next().unwrap_or_default();
@@ -131,7 +136,8 @@ fn is_command(text: &str) -> bool {
         || (cli::is_command(word) && accepts_with_samples(Tool::Cli, text))
 }
 
-/// Returns whether a line for a shell runs a command of a tool, wherever the tool's name stands.
+/// Returns whether a line for a shell runs a command of a tool, wherever the tool's name stands. Accepts
+/// `sudo cloudhsm-cli user list`; rejects `cloudhsm_mgmt_util my.cfg`, which only starts the tool.
 fn is_single_command(line: &str) -> bool {
     let mut rest = line;
     while let Some((word, arguments)) = rest.trim_start().split_once(char::is_whitespace) {

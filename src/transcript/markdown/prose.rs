@@ -8,7 +8,7 @@ use super::blocks::{Parsed, Region};
 use super::directive::is_unread_directive;
 use super::element::{Element, Stray};
 use super::html::{Context, Renderer};
-use super::lost_step::is_command_line;
+use super::lost_step::is_command_in_any_form;
 use super::stray::{self, Place};
 use crate::transcript::finding::FindingKind;
 
@@ -85,7 +85,7 @@ impl Region<'_> {
 fn stray_in(index: usize, rendered: &[(String, Context)]) -> Option<Stray> {
     let stray = |(line, context): &(String, Context)| {
         let finding = match (stray::in_prose(line), context) {
-            (None, Context::Preformatted) if is_command_line(line, Place::Code) => {
+            (None, Context::Preformatted) if is_command_in_any_form(line, Place::Code) => {
                 Some(FindingKind::LostStep)
             }
             (None, _) => return None,

@@ -96,7 +96,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         last_lost: None,
         last_skipped: None,
         last_directive: None,
-        has_commands: elements.iter().any(has_command),
+        has_commands: elements.iter().any(has_prompt_or_run),
         is_inside: false,
         lacks_output: false,
         continued: None,
@@ -126,7 +126,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
 
 impl Reader {
     fn read(&mut self, element: Element) {
-        if has_command(&element) {
+        if has_prompt_or_run(&element) {
             self.page.has_prompt = true;
         }
         if self.skips(&element) {
@@ -261,7 +261,8 @@ impl Reader {
                 return self.fail(index, FindingKind::OutputOfLostStep(lost + 1));
             }
         }
-        let has_start = block.text.lines().any(|line| banner::tool(line).is_some()) || shows_command(block);
+        let has_start =
+            block.text.lines().any(|line| banner::tool(line).is_some()) || has_command_prompt(block);
         if mode == Mode::Output && self.turns.is_empty() && !self.is_inside && !has_start {
             self.fail(index, FindingKind::NothingToContinue);
         }
@@ -279,7 +280,7 @@ impl Reader {
         let is_directive = |line: &str| LineKind::of(line) == LineKind::Directive;
         // Other programs prompt for passwords, too.
         let is_answer = |line: &str| answer(line).is_some_and(|(prompt, _)| !is_password_prompt(prompt));
-        shows_command(block)
+        has_command_prompt(block)
             || lines().any(is_answer)
             || (lines().next().is_some() && lines().all(is_directive))
             || (lines().any(banner::is_failed_start) && (!self.has_commands || lines().any(is_directive)))
@@ -330,10 +331,11 @@ impl CodeBlock {
     }
 }
 
-/// Returns whether an element has a command, whether that runs or not.
-fn has_command(element: &Element) -> bool {
+/// Returns whether an element has a command that is meant to run, whether it does or not. Accepts
+/// `aws-cloudhsm>listUsers` and `#! run`; rejects a block with only `listUsers`.
+fn has_prompt_or_run(element: &Element) -> bool {
     match element {
-        Element::Code(block) => shows_command(block),
+        Element::Code(block) => has_command_prompt(block),
         Element::Directive(_, line) => {
             matches!(PageDirective::parse(line), Some(PageDirective::Run(_) | PageDirective::RunBlock))
         }
@@ -342,7 +344,7 @@ fn has_command(element: &Element) -> bool {
         | Element::Heading(_)
         | Element::Preformatted(_) => false,
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
-        Element::Container(_, elements) => elements.iter().any(has_command),
+        Element::Container(_, elements) => elements.iter().any(has_prompt_or_run),
     }
 }
 
@@ -356,7 +358,9 @@ fn begins_anew(block: &CodeBlock) -> bool {
     })
 }
 
-pub(super) fn shows_command(block: &CodeBlock) -> bool {
+/// Returns whether a line of the block begins with a tool's prompt, whatever follows. Accepts `aws-cloudhsm>lsitUsers`;
+/// rejects `listUsers` and `Command: ["sh"]`.
+pub(super) fn has_command_prompt(block: &CodeBlock) -> bool {
     block.text.lines().any(|line| match command(line.trim_start()) {
         // Configuration files have a key `Command:`, too, but rarely with a plain word after it.
         Some((prompt, typed)) if tool_of(prompt) == Tool::Keys => {

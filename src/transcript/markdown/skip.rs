@@ -3,8 +3,8 @@
 use super::LeftOut;
 use super::directive::PageDirective;
 use super::element::{Element, Stray};
-use super::lost_step::has_command_line;
-use super::reader::{Mode, Reader, shows_command};
+use super::lost_step::has_command_in_any_form;
+use super::reader::{Mode, Reader, has_command_prompt};
 use crate::transcript::finding::FindingKind;
 
 impl Reader {
@@ -23,7 +23,7 @@ impl Reader {
         }
         self.pending = None;
         self.leave_out_skipped(element.start());
-        if has_any_command(element) {
+        if has_command_to_skip(element) {
             self.last_skipped = Some(element.start());
         }
         true
@@ -47,7 +47,7 @@ impl Reader {
 fn has_code_or_step(element: &Element) -> bool {
     match element {
         // The body of a note in a quotation is indented, and so is taken for code.
-        Element::Code(block) => block.info.is_some() || !block.is_doubtful || has_any_command(element),
+        Element::Code(block) => block.info.is_some() || !block.is_doubtful || has_command_to_skip(element),
         Element::Preformatted(_) => true,
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
         Element::Container(_, elements) => {
@@ -64,12 +64,13 @@ fn is_hidden_step(element: &Element) -> bool {
     matches!(element, Element::Directive(_, line) if matches!(PageDirective::parse(line), None | Some(PageDirective::Run(_))))
 }
 
-/// Returns whether an element shows a command, with or without a prompt.
-fn has_any_command(element: &Element) -> bool {
+/// Returns whether an element shows a command, with or without a prompt. Accepts a block with `listUsers`; rejects one
+/// with only `ls`, and `#! run listUsers`.
+fn has_command_to_skip(element: &Element) -> bool {
     match element {
-        Element::Code(block) => shows_command(block) || has_command_line(block),
+        Element::Code(block) => has_command_prompt(block) || has_command_in_any_form(block),
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
-        Element::Container(_, elements) => elements.iter().any(has_any_command),
+        Element::Container(_, elements) => elements.iter().any(has_command_to_skip),
         Element::Directive(..)
         | Element::ClusterComment(_)
         | Element::UnreadDirective(_)

@@ -45,7 +45,7 @@ pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
         return at_start(span, Place::Prose);
     }
     let is_prompt = command(span).is_some_and(|(_, typed)| typed.trim().is_empty());
-    (is_prompt && is_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
+    (is_prompt && resembles_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
 }
 
 /// Turns the error for a line of prose into a warning, unless the line is certainly a step. Sentences and menus can
@@ -82,8 +82,9 @@ pub(super) fn find(line: &str, place: Place) -> Option<FindingKind> {
         .find_map(|(line, _)| at_start(without_markers(line), place))
 }
 
-/// Returns whether a text is a valid command, or begins with a name that is no ordinary word, such as `deleteUser`.
-fn is_command(text: &str) -> bool {
+/// Returns whether a text is a valid command, or begins with a name that is no ordinary word. Accepts the incomplete
+/// `deleteUser CU`; rejects `server is down`.
+fn resembles_command(text: &str) -> bool {
     let is_unusual = |name: &str| name.contains(char::is_uppercase);
     named_tool(text).is_some_and(|tool| tool.accepts(text) || tool.command(text).is_some_and(is_unusual))
 }
@@ -117,7 +118,7 @@ fn misspelt(line: &str, place: Place) -> Option<FindingKind> {
     let (written, typed) = line.split_once(char::is_whitespace)?;
     let meant = nearest_prompt(written)?;
     let is_step =
-        (written.starts_with(['a', 'A']) || written.contains(char::is_numeric)) && is_command(typed);
+        (written.starts_with(['a', 'A']) || written.contains(char::is_numeric)) && resembles_command(typed);
     is_step.then(|| FindingKind::MisspeltPrompt { written: written.to_owned(), meant })
 }
 

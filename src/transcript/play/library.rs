@@ -130,7 +130,8 @@ pub(super) fn record_with(
     if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
-    let mut evaluation = Evaluation::new(&[], Form::Script, Strictness::Exact);
+    let form = if has_skipped_prompts { Form::Script } else { Form::Session };
+    let mut evaluation = Evaluation::new(&[], form, Strictness::Exact);
     let mut played = Playback::of_run(&journal, &mut evaluation, testbed);
     // The whole transcript is new text, so the diff shows all of it.
     played.changes = vec![Change::Added(played.text.clone())];

@@ -9,7 +9,7 @@ use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::Stage;
 use crate::transcript::journal::{Command, Journal, Mark};
-use crate::transcript::line::{LineKind, is_command, redacted};
+use crate::transcript::line::{LineKind, is_command_input, redacted};
 use protocol::Secret;
 
 /// Wraps a [`Script`], which reads its lines as from a pipe, and records them after their prompts.
@@ -153,7 +153,7 @@ impl Console for Recorder<'_> {
             return Input::Ended;
         }
         if let Input::Given(line) = &input
-            && is_command(prompt, line)
+            && is_command_input(prompt, line)
         {
             self.journal.log().begin_command(Command::typed(self.offset + self.recorded, self.tool, line));
         }

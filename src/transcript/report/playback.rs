@@ -224,7 +224,7 @@ fn never_fired(log: &Log) -> Vec<UnplayedLine> {
 
 /// Reports a removed line if it is a command: an update would drop it.
 fn without_prompt(number: usize, text: &str, output: &Output, form: Form) -> Option<UnplayedLine> {
-    is_promptless(text, output, form).then(|| UnplayedLine {
+    is_promptless(text, output, form.guess()).then(|| UnplayedLine {
         number,
         reason: UnplayedReason::NoPrompt,
         line: text.trim().to_owned(),

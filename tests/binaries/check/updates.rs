@@ -192,3 +192,25 @@ fn a_short_number_is_not_written_back_and_a_name_is_not_masked() {
     assert_has(&report, "<!-- #! setup createUser CO officer2 ******** -->");
     assert!(report.matches("officer2").count() == 3 && !report.contains("secret123"), "{report}");
 }
+
+/// The guesses differ on purpose: a transcript's output may resemble a command, but a page is written by hand.
+#[test]
+fn an_update_takes_more_lines_for_commands_in_a_page_than_in_a_transcript() {
+    for (line, is_removed_from_transcript) in [
+        ("deleteUser CU bob", false),
+        ("deleteU CU bob", true),
+        ("getKeyInfo <handle>", true),
+        ("cloudhsm-cli user list", true),
+    ] {
+        let session = format!("aws-cloudhsm>server 0\nServer is in 'E2' mode...\n{line}\nserver0>exit");
+        let page = Page::of(&[&session]);
+        assert_ne!(page.check(&["--update"]).code, Some(0), "{line}");
+        assert_has(&page.text(), line);
+
+        let transcript = page.0.path().join("session.transcript");
+        fs::write(&transcript, format!("#! cluster 1\n{session}\n")).unwrap();
+        let updated = run(console(&["check", "--update"]).arg(&transcript), "");
+        assert_eq!(updated.code == Some(0), is_removed_from_transcript, "{line}: {}", updated.stderr);
+        assert_eq!(fs::read_to_string(&transcript).unwrap().contains(line), !is_removed_from_transcript);
+    }
+}

@@ -13,7 +13,7 @@ use crate::transcript::compare::part::Strictness;
 use crate::transcript::finding::NO_PASSWORD;
 use crate::transcript::journal::Command;
 use crate::transcript::line::{
-    CONTINUATION_PROMPT, LineKind, is_command, is_confirmation, is_password_prompt, option_answer,
+    CONTINUATION_PROMPT, LineKind, is_command_input, is_confirmation, is_password_prompt, option_answer,
     strip_prompt, tool_of,
 };
 use crate::transcript::step::Source;
@@ -222,7 +222,7 @@ impl<S: Stage> Console for Player<S> {
             return Input::Ended;
         };
         if let Input::Given(line) = &input
-            && is_command(prompt, line)
+            && is_command_input(prompt, line)
         {
             self.command = self.next - 1;
             let source = self.steps.get(self.command).map_or(Source::Prompted, |step| step.source);
