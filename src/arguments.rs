@@ -1,5 +1,6 @@
 //! Reads the command line, and hides its passwords from the process list.
 
+use std::collections::BTreeMap;
 use std::env;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -18,42 +19,50 @@ const HIDDEN: &str = "********";
 #[must_use]
 pub fn arguments(secret: impl Fn(&[String], &str) -> Option<String>) -> Vec<OsString> {
     let arguments: Vec<OsString> = env::args_os().collect();
-    let Some(mut texts) =
+    let Some(words) =
         arguments.iter().map(|word| word.to_str().map(str::to_owned)).collect::<Option<Vec<String>>>()
     else {
         return arguments;
     };
-    let id = process::id();
-    let inherited = env::var(VARIABLE).ok().and_then(|value| serde_json::from_str(&value).ok());
-    let masked = |texts: &[String], index: usize| {
-        let before = texts.get(..index)?;
-        let word = texts.get(index)?;
-        let secret = secret(before, word).filter(|secret| !secret.is_empty() && secret != HIDDEN)?;
-        Some(format!("{}{HIDDEN}", word.strip_suffix(&secret)?))
-    };
-    // Child processes inherit the variable too, but have a different ID.
-    if let Some((_, hidden)) = inherited.filter(|(owner, _): &(u32, Vec<(usize, String)>)| *owner == id) {
-        for (index, word) in hidden {
-            if let Some(masked) = texts.get_mut(index) {
-                *masked = word;
-            }
-        }
-        return texts.into_iter().map(OsString::from).collect();
+    if let Some(originals) = restored(&words) {
+        return originals;
     }
-    let hidden: Vec<_> = (1..texts.len()).filter_map(|index| Some((index, masked(&texts, index)?))).collect();
-    if hidden.is_empty() {
-        return arguments;
-    }
-    let mut secrets = Vec::new();
-    for (index, masked) in hidden {
-        if let Some(word) = texts.get_mut(index) {
-            secrets.push((index, std::mem::replace(word, masked)));
-        }
-    }
-    if let (Ok(program), Ok(value)) = (env::current_exe(), serde_json::to_string(&(id, secrets))) {
-        let (name, rest) = texts.split_first().map_or(("", &[][..]), |(name, rest)| (name, rest));
-        // `exec` returns only on failure. The program then continues with its arguments visible.
-        let _ = Command::new(program).arg0(name).args(rest).env(VARIABLE, value).exec();
-    }
+    exec_masked(&words, secret);
     arguments
+}
+
+/// Returns the original arguments, if this process has re-executed itself with masked ones.
+fn restored(words: &[String]) -> Option<Vec<OsString>> {
+    let (owner, originals): (u32, Vec<(usize, String)>) =
+        serde_json::from_str(&env::var(VARIABLE).ok()?).ok()?;
+    // Child processes inherit the variable too, but have a different ID.
+    if owner != process::id() {
+        return None;
+    }
+    let mut originals: BTreeMap<usize, String> = originals.into_iter().collect();
+    let original = |(index, word): (usize, &String)| originals.remove(&index).unwrap_or_else(|| word.clone());
+    Some(words.iter().enumerate().map(original).map(OsString::from).collect())
+}
+
+/// Re-executes the program with its secrets masked. Returns if there are none, or if that fails: the program then
+/// continues with its arguments visible.
+fn exec_masked(words: &[String], secret: impl Fn(&[String], &str) -> Option<String>) {
+    let Some(name) = words.first() else { return };
+    let mut visible = Vec::new();
+    let mut originals = Vec::new();
+    for (index, word) in words.iter().enumerate().skip(1) {
+        let suffix = secret(words.split_at(index).0, word).filter(|it| !it.is_empty() && it != HIDDEN);
+        if let Some(prefix) = suffix.and_then(|suffix| word.strip_suffix(&suffix)) {
+            visible.push(format!("{prefix}{HIDDEN}"));
+            originals.push((index, word));
+        } else {
+            visible.push(word.clone());
+        }
+    }
+    if !originals.is_empty()
+        && let Ok(program) = env::current_exe()
+        && let Ok(value) = serde_json::to_string(&(process::id(), originals))
+    {
+        let _ = Command::new(program).arg0(name).args(visible).env(VARIABLE, value).exec();
+    }
 }
