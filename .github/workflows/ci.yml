@@ -3,6 +3,9 @@ name: ci
 on: [push, pull_request]
 permissions:
   contents: read
+env:
+  # Each job builds once, so a cache for the next build would only cost time.
+  CARGO_INCREMENTAL: 0
 jobs:
   ci:
     runs-on: ubuntu-24.04

@@ -5,6 +5,9 @@ on:
     tags: ["v*"]
 permissions:
   contents: write
+env:
+  # Each job builds once, so a cache for the next build would only cost time.
+  CARGO_INCREMENTAL: 0
 jobs:
   release:
     runs-on: ubuntu-24.04

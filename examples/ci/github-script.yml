@@ -11,6 +11,9 @@ name: script
 on: push
 permissions:
   contents: read
+env:
+  # Each job builds once, so a cache for the next build would only cost time.
+  CARGO_INCREMENTAL: 0
 jobs:
   run:
     runs-on: ubuntu-24.04

@@ -10,6 +10,9 @@ name: runbooks
 on: push
 permissions:
   contents: read
+env:
+  # Each job builds once, so a cache for the next build would only cost time.
+  CARGO_INCREMENTAL: 0
 jobs:
   check:
     runs-on: ubuntu-24.04
