@@ -28,6 +28,12 @@ PASSWORD = "password1"
 USER_TYPES = {"admin": "CO", "crypto-user": "CU"}
 # In the order in which they are set: once `quorum` is above 1, any further change needs approvals.
 SERVICES = ("user", "cluster", "quorum")
+USER_IDS = "user IDs are not the real cluster's; to choose one, write `#! next user ID` above that user's createUser"
+
+# AWS lists this word in place of a value that differs between HSMs.
+INCONSISTENT = "inconsistent"
+# A label may be that very word, and the other members get notes of their own.
+KEPT_IF_INCONSISTENT = ("label", "class", "key-type", "cluster-coverage")
 
 # What the HSMs accept.
 USER_NAME = re.compile(r"[A-Za-z0-9_]{1,31}")
@@ -65,6 +71,8 @@ def main() -> None:
 
     commands = list(Setup(listings).lines())
     lines = [f"# A stand-in for a real cluster. Key material is new, and every password is {PASSWORD}."]
+    lines.append(f"# The {USER_IDS}.")
+    print(f"{parser.prog}: {USER_IDS}", file=sys.stderr)
     for note, subjects in listings.notes.items():
         summary = f"{note}: {len(subjects)}"
         print(f"{parser.prog}: {summary}", file=sys.stderr)
@@ -144,10 +152,9 @@ class Listings:
                     self.merge(self.quorum_values, service, member(data, service, int, 1), service)
 
     def add_user(self, row: object) -> None:
-        # Each of these is the word "inconsistent" if the HSMs differ.
         states = {state: member(row, state, object, []) for state in ("locked", "mfa", "quorum", "cluster-coverage")}
         user = User(user_name(row), member(row, "role", str), is_enabled(states["quorum"]))
-        if "inconsistent" in json.dumps(states) or states["cluster-coverage"] not in ("full", []):
+        if INCONSISTENT in json.dumps(states) or states["cluster-coverage"] not in ("full", []):
             self.note("users with partial coverage, treated as full", user)
         if states["locked"] in ("true", True):
             self.note("locked users, created unlocked", user)
@@ -167,13 +174,16 @@ class Listings:
             self.key_listings.append(KeyListing(file, total, references))
 
     def add_key(self, row: object) -> Key:
+        inconsistent = remove_inconsistent(row)
         key = parse_key(row)
+        for name in inconsistent:
+            self.note("values of keys that differ between HSMs, left out", f"{key} ({name})")
         known = self.keys.get(key.reference, key)
         check_values = {known.check_value, key.check_value} - {""}
         if len(check_values) > 1 or (known.key_type, known.key_class) != (key.key_type, key.key_class):
             raise InputError(f"{key} was listed before with another check value or type; list one cluster, at one time")
         info = member(row, "key-info", dict)
-        coverages = [user.get("key-coverage") for user in info["key-owners"] + info.get("shared-users", [])]
+        coverages = [user.get("key-coverage") for user in info.get("key-owners", []) + info.get("shared-users", [])]
         if any(coverage not in ("full", "session", None) for coverage in [info.get("cluster-coverage"), *coverages]):
             self.note("keys with partial coverage, treated as full", key)
         self.merge(self.keys, key.reference, key, key)
@@ -232,12 +242,22 @@ def is_enabled(strategies: object) -> bool:
     return isinstance(strategies, list) and any(member(it, "status", str) == "enabled" for it in strategies)
 
 
+def remove_inconsistent(parent: object) -> list[str]:
+    """Removes the members of a key, at any depth, that differ between HSMs. Returns their names."""
+    if not isinstance(parent, dict):
+        return []
+    names = [name for name, value in parent.items() if value == INCONSISTENT and name not in KEPT_IF_INCONSISTENT]
+    for name in names:
+        del parent[name]
+    return names + [name for value in parent.values() for name in remove_inconsistent(value)]
+
+
 def parse_key(row: object) -> Key:
     reference = member(row, "key-reference", str)
     if not isinstance(row, dict) or "key-info" not in row:
         raise InputError("a key has no key-info; run `key list --verbose` as a crypto user")
     info, attributes = member(row, "key-info", dict), member(row, "attributes", dict)
-    owners = [user_name(user) for user in member(info, "key-owners", list)]
+    owners = [user_name(user) for user in member(info, "key-owners", list, [])]
     quorum = member(info, "key-quorum-values", dict, {})
     manage, use = (max(member(quorum, f"{it}-key-quorum-value", int, 1), 1) for it in ("manage", "use"))
     return Key(
@@ -265,7 +285,7 @@ def hexadecimal(text: str) -> int:
 def size_options(attributes: dict[str, Any]) -> str:
     key_type, key_class = attributes["key-type"], attributes["class"]
     if key_class == "secret-key":
-        length = member(attributes, "key-length-bytes", int)
+        length = member(attributes, "key-length-bytes", int, 0)
         if (key_type == "aes" and length in (16, 24, 32)) or (key_type == "generic-secret" and 1 <= length <= 3584):
             return f"--key-length-bytes {length}"
     elif key_class in ("public-key", "private-key"):

@@ -161,7 +161,7 @@ fn assert_same_again(source: &str, real: &[&str], rebuilt: &[&str]) {
     needs!("python");
     let listed = list(source, real, &CRYPTO_USERS);
     let setup = stand_in(&[&listed]).with_code(0);
-    assert_eq!(setup.stderr, "", "{source}");
+    assert!(setup.stderr.lines().all(|note| note.contains("user IDs")), "{source}\n{}", setup.stderr);
     assert_eq!(stand_in(&[&listed]).stdout, setup.stdout);
     let mut expected = Inventory::of(&listed);
     let again = Inventory::of(&list(&setup.stdout, rebuilt, &CRYPTO_USERS));

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use testutils::needs;
+use testutils::process::{console, run};
 
 use super::{ALICE, Inventory, USERS, list, stand_in};
 
@@ -72,6 +73,53 @@ fn each_difference_of_a_key_is_named() {
     {
         assert_eq!(setup.stderr.matches(&format!("{note}: {count}\n")).count(), 1, "{}", setup.stderr);
     }
+}
+
+#[test]
+fn any_value_of_a_key_may_be_inconsistent() {
+    needs!("python");
+    let mut cases = Vec::new();
+    for index in [AES, PRIVATE] {
+        for parent in ["/attributes", "/key-info", "/key-info/key-quorum-values"] {
+            let original = key(index, 0, &json!({}));
+            let names = original.pointer(parent).unwrap().as_object().unwrap().keys();
+            cases.extend(names.map(|name| (index, format!("{parent}/{name}"))));
+        }
+    }
+    let changed = |(number, (index, pointer)): (usize, &(usize, String))| {
+        key(*index, number, &json!({ pointer: "inconsistent" }))
+    };
+    let keys: Vec<_> = (100..).zip(&cases).map(changed).collect();
+    let setup = stand_in(&[USERS, &response(&json!({ "matched_keys": keys }))]).with_code(0).stdout;
+    let again = Inventory::of(&list(&setup, &FIPS, &["alice"]));
+    for (number, (index, pointer)) in (100..).zip(cases) {
+        let reference = format!("0x{number:016x}");
+        let name = pointer.rsplit('/').next().unwrap();
+        match name {
+            "label" => assert_eq!(again.keys[&reference]["attributes"]["label"], "inconsistent"),
+            "class" | "key-type" => assert!(note_on(&setup, &reference).contains("cannot be generated")),
+            "cluster-coverage" => assert!(note_on(&setup, &reference).contains("partial coverage")),
+            _ => assert!(note_on(&setup, &format!("{reference} ({name})")).contains("differ between HSMs")),
+        }
+        let is_essential = ["class", "key-type", "key-owners", "curve"].contains(&name)
+            || (index, name) == (AES, "key-length-bytes");
+        assert_eq!(again.keys.contains_key(&reference), !is_essential, "{pointer}: {setup}");
+    }
+}
+
+#[test]
+fn the_note_on_user_ids_leads_to_the_real_ones() {
+    needs!("python");
+    let setup = stand_in(&[USERS, ALICE]).with_code(0);
+    let advice = "write `#! next user ID` above that user's createUser";
+    assert!(setup.stderr.contains(advice) && setup.stdout.contains(advice), "{}", setup.stderr);
+
+    let home = tempfile::tempdir().unwrap();
+    let edited = setup.stdout.replace("\ncreateUser CU bob ", "\n#! next user 9\ncreateUser CU bob ");
+    std::fs::write(home.path().join("setup.txt"), edited).unwrap();
+    let mut program = console(&["--dev", "1", "--setup", "setup.txt"]);
+    let users = run(program.current_dir(home.path()), "listUsers\n").with_code(0).stdout;
+    assert!(users.lines().any(|row| row.split_whitespace().take(3).eq(["9", "CU", "bob"])), "{users}");
 }
 
 #[test]
