@@ -1,4 +1,5 @@
 //! Runs the shell steps of the example CI workflows as a runner does after a cache hit, with a local Git address.
+//! Also runs the recipe of docs/scripts.md, which is one of them.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -91,13 +92,50 @@ exit 7
 
 #[test]
 fn the_manual_has_the_recipe_of_the_third_workflow() {
-    let page = fs::read_to_string("docs/scripts.md").unwrap();
-    for name in [INSTALL, RUN_SCRIPT] {
+    let [_, install, _, _, run_script] = recipe();
+    for (name, block) in [(INSTALL, install), (RUN_SCRIPT, run_script)] {
         let text = Job::new("github-script.yml").text_of(name);
         let (_, script) = text.split_once("        run: |\n").unwrap();
-        let block: String = script.lines().map(|line| format!("{}\n", &line[6..])).collect();
-        assert!(page.contains(&format!("\n\n{block}\n")), "{block}");
+        assert_eq!(script.lines().map(|line| format!("{}\n", &line[10..])).collect::<String>(), block);
     }
+}
+
+#[test]
+fn the_recipe_of_the_manual_runs_twice_in_a_container_with_or_without_service() {
+    needs!("ip", "jq", "unshare");
+    let [own_directories, install, replace_systemd, write_setup, run_script] = recipe();
+    let service = Path::new("/usr/sbin/service");
+    for has_service in [false, service.exists()] {
+        let mut job = Job::new("github-script.yml");
+        job.copy("examples/old_script/script.sh", "script.sh");
+        job.fetch("");
+        job.isolate_as_container();
+        if has_service {
+            fs::copy(service, job.path("sbin/service")).unwrap();
+        }
+        for _ in 0..2 {
+            for block in [&install, &own_directories, &replace_systemd] {
+                run(job.command(block).current_dir(job.path("temp/cloudhsm")), "").with_code(0);
+            }
+            run(&mut job.command(&write_setup), "").with_code(0);
+            let ran = run(&mut job.command(&run_script), "").with_code(0);
+            assert!(ran.stdout.contains("syncKey success"), "{}", ran.stdout);
+        }
+        if has_service {
+            assert_eq!(fs::read(job.path("sbin/service")).unwrap(), fs::read(service).unwrap());
+        }
+        let login =
+            "cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c 'loginHSM CO admin co12345'";
+        fs::write(job.path("work/script.sh"), login).unwrap();
+        run(&mut job.command(&run_script), "").with_code(0);
+    }
+}
+
+/// Returns the `bash` blocks of the manual as a reader copies them from its source.
+fn recipe() -> [String; 5] {
+    let page = fs::read_to_string("docs/scripts.md").unwrap();
+    let blocks = page.split("```bash\n").skip(1).map(|rest| rest.split_once("```").unwrap().0.to_owned());
+    blocks.collect::<Vec<_>>().try_into().unwrap()
 }
 
 #[test]
@@ -137,6 +175,19 @@ mount --bind "$RUNNER_TEMP/../systemd" /etc/systemd
 PATH=$PATH:/usr/sbin
 ip link set lo up
 trap 'service cloudhsm-client stop' EXIT
+bash -ec "$0"
+"#;
+
+/// Runs a script as [`ISOLATED`] does, but without systemd, and with only the job's init scripts and system programs.
+const CONTAINER: &str = r#"
+mount --bind "$RUNNER_TEMP/../opt" /opt
+mount --bind "$RUNNER_TEMP/../systemd" /etc/systemd
+mount --bind "$RUNNER_TEMP/../init.d" /etc/init.d
+[ ! -d /run/systemd ] || mount -t tmpfs none /run/systemd
+PATH=$PATH:/usr/sbin
+cp "$(command -v ip)" "$RUNNER_TEMP/../sbin"
+mount --bind "$RUNNER_TEMP/../sbin" /usr/sbin
+ip link set lo up
 bash -ec "$0"
 "#;
 
@@ -220,6 +271,16 @@ impl Job {
         self.shell = vec!["unshare", "--map-root-user", "--mount", "--net", "bash", "-ec", ISOLATED];
     }
 
+    /// Works like [`isolate`](Self::isolate), but nothing stands in for systemd.
+    fn isolate_as_container(&mut self) {
+        self.isolate();
+        fs::remove_file(self.path("bin/service")).unwrap();
+        for directory in ["init.d", "sbin"] {
+            fs::create_dir(self.path(directory)).unwrap();
+        }
+        *self.shell.last_mut().unwrap() = CONTAINER;
+    }
+
     /// Returns the lines of a step below its name, without comments.
     fn text_of(&self, name: &str) -> String {
         let (_, rest) = self.workflow.split_once(&format!("      - name: {name}\n")).unwrap();
@@ -236,11 +297,7 @@ impl Job {
         }
         assert!(!text.contains("${{"), "{text}");
         let (settings, script) = text.split_once("        run: ").unwrap();
-        let mut shell = Command::new(self.shell[0]);
-        shell
-            .args(&self.shell[1..])
-            .arg(script.replace("\n          ", "\n").trim_start_matches('|'))
-            .current_dir(self.path("work"));
+        let mut shell = self.command(script.replace("\n          ", "\n").trim_start_matches('|'));
         for line in settings.lines() {
             if let Some(directory) = line.strip_prefix("        working-directory: ") {
                 shell.current_dir(directory);
@@ -251,9 +308,16 @@ impl Job {
                 shell.env(variable, value);
             }
         }
-        let added = fs::read_to_string(self.path("path")).unwrap().replace('\n', ":");
-        shell.env("PATH", added + &std::env::var("PATH").unwrap()).env("RUNNER_TEMP", &temp);
-        shell.env("GITHUB_PATH", self.path("path")).env("GITHUB_OUTPUT", self.path("output"));
         run(&mut shell, "")
+    }
+
+    /// Returns the command that runs a script in the user's checkout, with the runner's variables.
+    fn command(&self, script: &str) -> Command {
+        let mut shell = Command::new(self.shell[0]);
+        shell.args(&self.shell[1..]).arg(script).current_dir(self.path("work"));
+        let added = fs::read_to_string(self.path("path")).unwrap().replace('\n', ":");
+        shell.env("PATH", added + &std::env::var("PATH").unwrap()).env("RUNNER_TEMP", self.path("temp"));
+        shell.env("GITHUB_PATH", self.path("path")).env("GITHUB_OUTPUT", self.path("output"));
+        shell
     }
 }
