@@ -5,7 +5,8 @@
 //! as the library under test does for `/opt/cloudhsm/lib/libcloudhsm_pkcs11.so`.
 //!
 //! A page's `sh` blocks run in order, in one shell. A `text` block is the output of the block above it, where a line
-//! `…` stands for omitted lines. A `console` block is an interactive session.
+//! `…` stands for omitted lines. A `console` block is an interactive session. A `bash` block
+//! changes the machine, and never runs here.
 //!
 //! An attribute after a block's language, which readers do not see, keeps test code out of the examples:
 //!
@@ -112,9 +113,10 @@ fn main() {
     let pages = Page::all();
     let runnable = pages.iter().enumerate().filter(|(_, page)| !page.blocks.is_empty());
     let mut trials: Vec<_> = runnable.map(|(number, page)| page_trial(number, page.clone())).collect();
-    let checks: [Check; 7] = [
+    let checks: [Check; 8] = [
         ("every exception is needed", every_exception_is_needed),
         ("links lead somewhere", links_lead_somewhere),
+        ("former links lead somewhere", former_links_lead_somewhere),
         ("the readme leads to every page", the_readme_leads_to_every_page),
         ("programs have the options that pages name", programs_have_the_options),
         ("lines are short", lines_are_short),
@@ -168,6 +170,16 @@ fn links_lead_somewhere(pages: &[Page]) {
             let is_there = anchor.is_empty() || target.is_some_and(|page| page.anchors().contains(anchor));
             assert!(is_there, "{}: {link}", page.path);
         }
+    }
+}
+
+/// Readers keep links to earlier releases' headings. A heading that is renamed or removed leaves an `<a id>` behind.
+fn former_links_lead_somewhere(pages: &[Page]) {
+    for line in include_str!("anchors.txt").lines().filter(|line| !line.starts_with('#')) {
+        let (path, former) = line.split_once(' ').unwrap();
+        let anchors = pages.iter().find(|page| page.path == path).map(Page::anchors).unwrap_or_default();
+        let lost: Vec<_> = former.split(' ').filter(|anchor| !anchors.contains(*anchor)).collect();
+        assert!(lost.is_empty(), "{path}: {lost:?}");
     }
 }
 
