@@ -126,7 +126,7 @@ fn the_repair_of_a_server_that_is_down_is_for_when_it_is_back() {
 }
 
 #[test]
-fn a_session_with_a_replaced_hint_passes_where_its_successor_is_given() {
+fn a_session_with_a_retired_hint_passes() {
     let saved = fs::read_to_string("tests/earlier/b0d915c3-hints.transcript").unwrap();
     let home = tempfile::tempdir().unwrap();
     let check = |text: &str| {
@@ -135,11 +135,9 @@ fn a_session_with_a_replaced_hint_passes_where_its_successor_is_given() {
         run(&mut console(&["check", utf8(&path)]), "")
     };
     check(&saved).with_code(0);
-    let (before, end) = saved.rsplit_once("aws-cloudhsm>compareHSM 1").unwrap();
+    let (before, _) = saved.rsplit_once("aws-cloudhsm>compareHSM 1").unwrap();
     let hint = &before[before.find("There is more on").unwrap()..];
     check(&saved.replace(hint, &hint.repeat(2))).with_code(1);
     check(&saved.replace("a removal", "a copy")).with_code(1);
-    // No server has more than server 1.
-    let moved = end.replace("aws-cloudhsm>quit", &format!("{hint}aws-cloudhsm>quit"));
-    check(&saved.replace(hint, "").replace(end, &moved)).with_code(1);
+    check(&saved.replace(hint, &format!("{hint}compareHSM failed on server 1\n"))).with_code(1);
 }

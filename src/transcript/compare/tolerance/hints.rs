@@ -2,49 +2,61 @@
 //! and stay in the file.
 
 use std::borrow::Cow;
+use std::sync::LazyLock;
 
 use super::addresses::readdressed;
-use crate::transcript::compare::part::words;
+use super::earlier_wording::with_earlier_wording;
 use crate::transcript::compare::whole::Change;
 
-/// The beginning of a hint, and the earlier hint that it has replaced. Add an entry before you reword one.
-const REPLACED: [(&str, &str); 1] = [(
-    "Unlike server ",
-    "There is more on [..] [..] in the same cluster as server [..] which a removal could change.\n\
-     If a deletion was missed there, repeat it. If server [..] has missed a creation, choose another source.",
-)];
+/// The sentences that earlier releases gave as hints, one on each line. The file's comments describe the notation.
+const RETIRED: &str = include_str!("retired_hints.txt");
 
-/// Stands for one word of an earlier hint.
+/// Stands for one word of a retired sentence.
 const ANY_WORD: &str = "[..]";
 
-/// Returns the expected text with blank lines in place of the hints that this run has given, or of those that they have
-/// replaced, each at most once. A hint may be wrapped at any word, and have its commands on lines of their own. `hsms`
-/// may have other addresses there.
+/// Stands for the step that changes the console's mode, which a hint has only where it is needed.
+const ANY_MODE: &str = "[mode]";
+
+static RETIRED_WORDINGS: LazyLock<Vec<String>> =
+    LazyLock::new(|| RETIRED.lines().filter(|line| !line.starts_with('#')).flat_map(in_each_mode).collect());
+
+/// Returns the expected text with blank lines in place of the hints that this run has given, and of the retired ones,
+/// each at most once. A hint may be wrapped at any word, and have its commands on lines of their own. `hsms` may have
+/// other addresses there.
 pub(crate) fn blanked<'e>(
     expected: &'e str,
     printed: &str,
     hints: &[String],
     hsms: &[String],
 ) -> Cow<'e, str> {
-    if hints.is_empty() {
-        return expected.into();
-    }
+    let printed: Vec<String> = with_earlier_wording(expected, printed).lines().map(wording).collect();
     let mut lines: Vec<&str> = expected.lines().collect();
     let mut texts: Vec<String> = lines.iter().map(|line| wording(line)).collect();
-    let replaced = REPLACED.iter().filter(|(start, _)| hints.iter().any(|hint| hint.starts_with(start)));
-    let accepted = hints.iter().map(String::as_str).chain(replaced.map(|(_, earlier)| *earlier));
-    for sentence in accepted.flat_map(str::lines) {
+    let given: Vec<String> = hints.iter().flat_map(|hint| hint.lines()).map(wording).collect();
+    for sentence in given.iter().chain(&*RETIRED_WORDINGS) {
+        let Some((start, length)) = find(&texts, sentence, hsms) else { continue };
         // A line that was printed, too, is compared as output.
-        if printed.lines().any(|line| words(line) == words(sentence)) {
+        if find(&printed, sentence, &[]).is_some() {
             continue;
         }
-        let Some((start, length)) = find(&texts, &wording(sentence), hsms) else { continue };
         for (line, text) in lines.iter_mut().zip(&mut texts).skip(start).take(length) {
             *line = "";
             text.clear();
         }
     }
+    if expected.lines().eq(lines.iter().copied()) {
+        return expected.into();
+    }
     lines.iter().flat_map(|line| [*line, "\n"]).collect::<String>().into()
+}
+
+/// Returns the wordings of a retired sentence, the longest first.
+fn in_each_mode(sentence: &str) -> Vec<String> {
+    let Some((before, after)) = sentence.split_once(ANY_MODE) else { return vec![wording(sentence)] };
+    ["server [..]", "exit", ""]
+        .iter()
+        .flat_map(|step| in_each_mode(&format!("{before}{step}{after}")))
+        .collect()
 }
 
 /// Returns the words of a hint, without those that only separate its steps.
@@ -57,7 +69,8 @@ fn wording(line: &str) -> String {
 fn find(lines: &[String], sentence: &str, hsms: &[String]) -> Option<(usize, usize)> {
     let first_word = sentence.split(' ').next().filter(|word| !word.is_empty())?;
     let count = sentence.split(' ').count();
-    for (start, _) in lines.iter().enumerate().filter(|(_, line)| line.starts_with(first_word)) {
+    let may_begin = |line: &str| line.starts_with(first_word) || (first_word == ANY_WORD && !line.is_empty());
+    for (start, _) in lines.iter().enumerate().filter(|(_, line)| may_begin(line)) {
         let mut shown: Vec<&str> = Vec::new();
         for (length, line) in (1..).zip(lines.iter().skip(start).take(2 * count)) {
             shown.extend(line.split_whitespace());
@@ -98,4 +111,20 @@ pub(crate) fn restored(changes: Vec<Change>, expected: &str, blanked: &str) -> V
         }
     }
     restored
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ANY_WORD, RETIRED_WORDINGS, blanked};
+
+    #[test]
+    fn a_retired_sentence_is_blanked_but_no_line_of_a_failure_beside_it() {
+        for sentence in RETIRED_WORDINGS.iter().filter(|sentence| !sentence.is_empty()) {
+            let sentence = sentence.replace(ANY_WORD, "1");
+            for failure in ["failed on server 1", "listUsers failed on server 1(hsm)", "listUsers failed"] {
+                let rest = blanked(&format!("{failure}\n{sentence}\n{failure}\n"), "", &[], &[]).into_owned();
+                assert_eq!(rest, format!("{failure}\n\n{failure}\n"), "{sentence}");
+            }
+        }
+    }
 }

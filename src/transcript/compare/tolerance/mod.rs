@@ -11,7 +11,7 @@
 //! | the firmware's release number | any file | [`release::without_release`] |
 //! | the wording of repair advice | any file | [`advice::reworded`] |
 //! | earlier help and messages; the width of `cloudhsm-cli`'s help | any file | [`earlier_wording::with_earlier_wording`] |
-//! | the hints that this run gives a person | any file | [`hints::blanked`] |
+//! | the hints that this run gives a person, and retired ones | any file | [`hints::blanked`] |
 //! | the labels and the fewer prompts that a person gets | any file | a second play, by `PlayedAs::Person` |
 //! | a startup banner without its beginning, or none | a transcript | `banner::trim` |
 //! | the same, and no last line | a page | `Form::may_omit_banner`, `Omissions::Beginning` |
