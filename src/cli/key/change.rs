@@ -54,6 +54,7 @@ pub(super) struct Message {
 
 impl Delete {
     pub(super) fn run(&self, session: &mut Session<'_>) -> CliResult {
+        Condition::require_any(&self.key_filter.filter)?;
         let key = Condition::single(session, &self.key_filter.filter)?;
         session.run(async |cluster| cluster.delete(&key).await)?;
         success(Message { message: "Key deleted successfully" })
@@ -62,6 +63,7 @@ impl Delete {
 
 impl SetAttribute {
     pub(super) fn run(&self, session: &mut Session<'_>) -> CliResult {
+        Condition::require_any(&self.key_filter.filter)?;
         if let Some(amendment) = attributes::amendment(&self.name, &self.value)? {
             let key = self.approved_key(session)?;
             session.run(async |cluster| cluster.amend(&key, amendment).await)?;
@@ -84,6 +86,7 @@ impl SetAttribute {
 
 impl Share {
     pub(super) fn run(&self, session: &mut Session<'_>, sharing: Sharing) -> CliResult {
+        Condition::require_any(&self.key_filter.filter)?;
         if self.role != Role::CryptoUser {
             return Err(CliError::new("A key is shared with crypto-users only"));
         }

@@ -54,6 +54,16 @@ impl FromStr for Condition {
 }
 
 impl Condition {
+    /// Rejects a filter without conditions, which is what a script's unset variable leaves, and which matches any key.
+    pub(super) fn require_any(conditions: &[Self]) -> Result<(), CliError> {
+        if conditions.is_empty() {
+            return Err(CliError::new(
+                "--filter needs a value, such as attr.label=NAME or key-reference=0x…",
+            ));
+        }
+        Ok(())
+    }
+
     /// Returns the only key that matches the conditions.
     pub(in crate::cli) fn single(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, CliError> {
         let (found, missed) = Self::find(session, conditions)?;

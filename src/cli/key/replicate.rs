@@ -29,6 +29,7 @@ impl Replicate {
     }
 
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        Condition::require_any(&self.filter)?;
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
         let key = Condition::single(session, &self.filter)?;
