@@ -1,7 +1,7 @@
 //! `hsmd run`: serves every HSM in a directory until a signal arrives.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use tokio::runtime::Handle;
@@ -48,6 +48,12 @@ pub(super) enum DaemonError {
         directory = .0.display()
     )]
     AddressInUse(PathBuf, SocketAddr),
+    #[error(
+        "{directory}: {1}; if 127.0.0.1 is this host's only loopback address, as on macOS, create the cluster with \
+         `hsmd cluster init --host 127.0.0.1 --dir NEW_DIR`",
+        directory = .0.display()
+    )]
+    NoLoopback(PathBuf, RunError),
     #[error("--metrics: cannot listen on {0}: {error}", error = os_error_text(.1))]
     Metrics(SocketAddr, io::Error),
     #[error("--fault {0}: {1}")]
@@ -146,6 +152,13 @@ fn start_error(directory: &Path, error: RunError) -> DaemonError {
         RunError::Folder(error) => error.into(),
         RunError::Listen(address, error) if error.kind() == io::ErrorKind::AddrInUse => {
             DaemonError::AddressInUse(directory.to_owned(), address)
+        }
+        RunError::Listen(SocketAddr::V4(address), ref cause)
+            if cause.kind() == io::ErrorKind::AddrNotAvailable
+                && address.ip().is_loopback()
+                && *address.ip() != Ipv4Addr::LOCALHOST =>
+        {
+            DaemonError::NoLoopback(directory.to_owned(), error)
         }
         error => DaemonError::Hsm(directory.to_owned(), error),
     }

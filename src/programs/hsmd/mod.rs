@@ -286,7 +286,13 @@ fn check_backup(file: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
 }
 
 fn read_backup(file: &Path, key_file: Option<PathBuf>) -> Result<Backup, String> {
-    Backup::read(file, &key_file.unwrap_or_else(|| backup::key_file(file))).map_err(text)
+    let default = backup::key_file(file);
+    Backup::read(file, key_file.as_ref().unwrap_or(&default)).map_err(|error| match error {
+        backup::BackupError::Unreadable(key) if key.path == default && key.is_missing() && file.exists() => {
+            format!("{key}\nIf the backup's key is elsewhere, name it with --key-file")
+        }
+        error => text(error),
+    })
 }
 
 fn run(dir: &Path, options: Options) -> Result<(), String> {

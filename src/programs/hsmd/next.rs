@@ -49,7 +49,7 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
         Users::OfCluster => "Users, passwords and keys are those of the cluster.\n",
     });
     if applications.exists() {
-        let applications = shell_argument(applications);
+        let applications = shell_argument(std::path::absolute(&applications).unwrap_or(applications));
         steps
             .push_str(&format!("Applications need:        export CLOUDHSM_CONFIG_FILENAME={applications}\n"));
     }
