@@ -145,9 +145,13 @@ impl Testbed {
             Some(setup) if plan.nodes.is_none() => plan.as_stated_in(setup.text()),
             Some(_) | None => plan,
         };
+        let is_kept = matches!(plan.storage, Storage::Kept(_));
         let testbed = Self::run(plan, net)?;
         if let Some(setup) = setup {
-            setup.run(&testbed)?;
+            let is_used = is_kept && testbed.is_activated();
+            setup.run(&testbed).map_err(|error| {
+                if is_used { TestbedError::SetupOfUsedCluster(error.into()) } else { error }
+            })?;
             testbed.setup_file.set(FileState::Replaced);
         }
         testbed.clone_and_inject(preparation)?;
