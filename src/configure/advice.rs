@@ -1,11 +1,13 @@
 //! Advice for a configuration that is missing or incomplete.
 
+use std::env;
 use std::path::Path;
 
-use super::CONSOLE_FILE;
+use super::{CLIENT_FILE, CONSOLE_FILE};
 use crate::sanitize::shell_argument;
 use client::cluster::{Clusters, UnlistedMembers};
 use files::config::ConfigError;
+use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG};
 use protocol::message::PORT;
 
 /// Returns a line that names the unlisted HSMs and says how to add them. With several clusters it suggests no command,
@@ -41,15 +43,34 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
     command
 }
 
-/// Describes a configuration error. For a missing file, it also explains how to create one.
+/// Describes a configuration error. For a missing file or a cluster's directory, it also names the next step.
 #[must_use]
 pub fn describe_config_error(error: &ConfigError) -> String {
-    match error {
-        ConfigError::Unreadable(file) if file.is_missing() => format!(
-            "{error}\n\
-             `hsmd cluster init --dir DIR` creates a cluster with its configuration files, and `configure --cluster DIR` \
-             installs them; to try the program without one, pass --dev 3"
-        ),
-        _ => error.to_string(),
+    let ConfigError::Unreadable(file) = error else { return error.to_string() };
+    let path = file.path.as_path();
+    if path.join(CONFIG).is_file() {
+        let [console, cli] = [CONFIG, PKCS11_CONFIG].map(|name| shell_argument(path.join(name)));
+        return format!("{error}\nName the configuration file in it: {console}, or for cloudhsm-cli {cli}");
     }
+    if !file.is_missing() {
+        return error.to_string();
+    }
+    if [CLIENT_FILE, CONSOLE_FILE].map(Path::new).contains(&path)
+        && let Some(advice) = exec_advice()
+    {
+        return format!("{error}\n{advice}");
+    }
+    // That command replaces the installed files, and writes no others.
+    let is_installed = path.parent() == Path::new(CONSOLE_FILE).parent();
+    let install = if is_installed { ", and `configure --cluster DIR` installs them" } else { "" };
+    format!(
+        "{error}\n`hsmd cluster init --dir DIR` creates a cluster with its configuration files{install}; to try the \
+         program without one, pass --dev 3"
+    )
+}
+
+/// Names the configuration file of `hsmd exec`, if this program runs under it.
+pub(crate) fn exec_advice() -> Option<&'static str> {
+    env::var_os("CLOUDHSM_CONSOLE_CONFIG")
+        .map(|_| "Under `hsmd exec`, pass its configuration file as the first argument: \"$CLOUDHSM_CONSOLE_CONFIG\"")
 }

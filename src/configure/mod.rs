@@ -26,6 +26,7 @@ use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
 use wire::verifier::{self, IdentityError};
 
+pub(crate) use advice::exec_advice;
 pub use advice::{advice, describe_config_error, update_command};
 pub use component::Component;
 pub use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster};
@@ -105,11 +106,7 @@ pub enum ConfigureError {
     #[error("{0}\n{path} must be the customerCA.crt of this HSM's cluster", path = .1.display())]
     NotProved(DiscoveryError, PathBuf),
     /// The HSM cannot be authenticated, because the CA certificate is missing.
-    #[error(
-        "{0}\n{path} must be the customerCA.crt of this HSM's cluster; `configure --cluster DIR` installs it from a \
-         cluster directory",
-        path = .1.display()
-    )]
+    #[error("{0}\nCopy the customerCA.crt of this HSM's cluster to {path}", path = .1.display())]
     NoCa(DiscoveryError, PathBuf),
     /// The client certificate or its key cannot be used.
     #[error(transparent)]
@@ -240,7 +237,8 @@ fn both<A, B>(
 fn discovery_error(error: DiscoveryError, seeds: &[ServerConfig]) -> ConfigureError {
     match (error, seeds.first()) {
         (error @ DiscoveryError::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
-            ConfigureError::NoCa(error, server.owner_cert_path().to_owned())
+            let path = server.owner_cert_path();
+            ConfigureError::NoCa(error, std::path::absolute(path).unwrap_or_else(|_| path.to_owned()))
         }
         (error @ DiscoveryError::NotProved { .. }, Some(server)) => {
             ConfigureError::NotProved(error, server.owner_cert_path().to_owned())

@@ -142,8 +142,8 @@ fn an_unauthenticated_hsm_is_not_queried() {
     fs::remove_file(&ca).unwrap();
     let error = files.expect_error(&["--cmu", &address, "--port", &port]);
     let missing = "partition owner certificate not exist at given path";
-    let install = "`configure --cluster DIR` installs it from a cluster directory";
-    assert_eq!(error, format!("{unauthenticated} ({missing}, {})\n{hint}; {install}\n", ca.display()));
+    let hint = format!("Copy the customerCA.crt of this HSM's cluster to {}", ca.display());
+    assert_eq!(error, format!("{unauthenticated} ({missing}, {})\n{hint}\n", ca.display()));
 }
 
 #[test]
