@@ -9,6 +9,8 @@ mod lockout;
 mod output_file;
 mod reason;
 mod similar;
+mod start;
+mod trust;
 
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
@@ -19,3 +21,5 @@ pub(crate) use lockout::{after_login, nearest_to_lockout, tries_left};
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;
 pub(crate) use similar::{did_you_mean, similar_user};
+pub(crate) use start::{start_advice, start_advice_after};
+pub(crate) use trust::{TrustAdvice, trust_advice};

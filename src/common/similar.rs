@@ -19,7 +19,7 @@ pub(crate) fn similar_user<'u>(
     near.min_by_key(|(distance, _)| *distance).map(|(_, user)| user)
 }
 
-/// Suggests the [`similar_user`]. It is a question and not a command line, because the command may be a deletion.
+/// Suggests the [`similar_user`]. It is a question and not a command line, because that is another user.
 pub(crate) fn did_you_mean<'u>(users: impl IntoIterator<Item = &'u UserRow>, name: &str) -> Option<String> {
     similar_user(users, name).map(|user| format!("Did you mean {} {}?", user.user_type, shown(&user.name)))
 }

@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use super::Session;
 use super::commands::help::list;
+use crate::common::{TrustAdvice, start_advice, trust_advice};
 use client::cluster::{Limitation, OpenOutcome, Server};
 
 const INITIALIZED: &str = "
@@ -31,8 +32,12 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
     };
     session.wait(async |cluster, _| cluster.open(&scope, |_| (), on_opened).await);
     session.print(&problems);
-    if let Some(remedy) = session.cluster.servers().iter().find_map(|server| server.limitation()?.remedy()) {
-        session.console.hint(&remedy);
+    match session.cluster.servers().iter().find_map(|server| trust_advice(&session.cluster, server)) {
+        Some(TrustAdvice::CopyTo(path)) => {
+            session.console.hint(&format!("copy the cluster's customerCA.crt to {}", path.display()));
+        }
+        Some(TrustAdvice::OtherCluster(text)) => session.console.hint(&text),
+        None => {}
     }
     // A copy would go back to the HSM that created the key, and count as a second holder.
     let duplicate = session.cluster.duplicate_servers().map(|(one, other)| format!("{one} and {other}"));
@@ -47,6 +52,12 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
     }
     if trusted == 0 {
         session.print("\nConnection to every server failed, exiting...\n");
+        let servers = session.cluster.servers();
+        if !servers.iter().any(Server::is_connected)
+            && let Some(advice) = servers.first().and_then(|server| start_advice(&server.dial()))
+        {
+            session.console.warn(&advice);
+        }
         return false;
     }
     let connected = session.cluster.servers().iter().find(|server| server.is_trusted());

@@ -43,7 +43,7 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "programs",
-        uses: "arguments cli cmu command command_log configure console dev generate kmu outcome plural sanitize shell signing testbed transcript translate",
+        uses: "arguments cli cmu command command_log common configure console dev generate kmu outcome plural sanitize shell signing testbed transcript translate",
     },
     Layer { name: "bin", uses: "configure programs" },
 ];

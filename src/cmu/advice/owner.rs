@@ -2,10 +2,10 @@
 //! owner's certificate.
 
 use crate::cmu::Session;
-use client::cluster::{Limitation, Owner, ServerError};
+use crate::common::{TrustAdvice, trust_advice};
+use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::certificate::{CertificateKind, GetCertificate};
-use wire::certificate::TrustError;
 
 /// Returns advice for the first limited server in scope, after a command that sent no request, such as `enable_e2e`.
 pub(in crate::cmu) fn for_limited_server(session: &mut Session<'_>) -> Option<String> {
@@ -24,13 +24,10 @@ pub(super) fn needed(session: &mut Session<'_>, server: usize) -> Option<String>
     if responses.contains(&Err(ServerError::Refused(Refusal::NotInitialized))) {
         return Some("The cluster has no owner yet: hsmd cluster initialize --help".to_owned());
     }
-    let server = session.server(server)?;
-    let Owner::File(path) = &server.dial().owner else { return None };
-    match server.limitation()? {
-        Limitation::NoAnchor(_) | Limitation::Distrust(TrustError::Signature | TrustError::Issuer) => {
-            Some(format!("Copy the cluster's customerCA.crt to {}, then run enable_e2e", path.display()))
+    Some(match trust_advice(&session.cluster, session.server(server)?)? {
+        TrustAdvice::CopyTo(path) => {
+            format!("Copy the cluster's customerCA.crt to {}, then run enable_e2e", path.display())
         }
-        // The problem lies in the cluster's own certificate.
-        Limitation::Distrust(_) => None,
-    }
+        TrustAdvice::OtherCluster(text) => text,
+    })
 }

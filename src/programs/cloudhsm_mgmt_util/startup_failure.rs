@@ -3,8 +3,10 @@
 
 use std::path::Path;
 
-use client::cluster::{Cluster, Server};
+use client::cluster::{Cluster, Dial, DiscoveryError, Server};
+use files::config::ClientConfig;
 
+use crate::common::start_advice;
 use crate::configure::update_command;
 
 /// Returns one line for each reason, and one with advice. `config` is the path of the configuration file, if there is
@@ -16,8 +18,17 @@ pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> 
     let (reached, missing): (Vec<_>, Vec<_>) =
         cluster.servers().iter().partition(|server| server.is_connected());
     let mut lines = reasons(&missing);
-    lines.extend(advice(reached.first().copied(), missing.len(), config));
+    lines.extend(advice(reached.first().copied(), &missing, config));
     lines
+}
+
+/// Describes why the HSM of the client's configuration has not listed its cluster.
+pub(in crate::programs) fn of_discovery(error: &DiscoveryError, config: &ClientConfig) -> String {
+    let dial = config.servers().first().and_then(|server| Dial::new(server).ok());
+    match (error, dial.as_ref().and_then(start_advice)) {
+        (DiscoveryError::Silent { .. }, Some(advice)) => format!("{error}\n{advice}"),
+        _ => error.to_string(),
+    }
 }
 
 fn reasons(missing: &[&Server]) -> Vec<String> {
@@ -33,13 +44,15 @@ fn reasons(missing: &[&Server]) -> Vec<String> {
     reasons.into_iter().map(line).collect()
 }
 
-fn advice(reached: Option<&Server>, missing: usize, config: Option<&Path>) -> Option<String> {
+fn advice(reached: Option<&Server>, missing: &[&Server], config: Option<&Path>) -> Option<String> {
     let Some(reached) = reached else {
-        let path = config?;
-        let command = update_command(path, "<address of an HSM>", None);
-        return Some(format!("if {} is out of date, `{command}` rewrites it", path.display()));
+        let dial = missing.first()?.dial();
+        let start = start_advice(&dial)?;
+        let Some(path) = config else { return Some(start) };
+        let command = update_command(path, "<address of an HSM>", Some(dial.port));
+        return Some(format!("{start}; if {} is out of date, `{command}` rewrites it", path.display()));
     };
-    let (them, are) = if missing == 1 { ("it", "it is") } else { ("them", "they are") };
+    let (them, are) = if missing.len() == 1 { ("it", "it is") } else { ("them", "they are") };
     let skip_advice = format!("--allow-unreachable starts without {them}");
     let Some(path) = config else { return Some(skip_advice) };
     let dial = reached.dial();
