@@ -12,7 +12,7 @@ use crate::command_log::CommandLog;
 use crate::console::Console;
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::waiting::watched;
-use client::cluster::{Cluster, Dial, authenticated_users};
+use client::cluster::{Cluster, Dial, Owner, authenticated_users};
 use client::interrupt::Interrupt;
 use files::{AccessLog, Protection};
 use protocol::user::UserId;
@@ -64,6 +64,17 @@ impl<'a> SessionCore<'a> {
     /// Returns the word for a password in advice. A script may take the usual word for a prompt, and type its own.
     pub(crate) fn secret_word(&self) -> &'static str {
         if self.console.has_person() { "password" } else { "secret" }
+    }
+
+    /// Adds a line to advice that names the other tool, which with `--dev` would start a cluster of its own.
+    pub(crate) fn with_dev_dir(&self, advice: String, other_tool: &str) -> String {
+        // Only a development cluster's CA certificate is not read from a file.
+        let is_dev =
+            self.cluster.servers().iter().any(|server| matches!(server.dial().owner, Owner::Known(_)));
+        if !is_dev || !advice.contains(other_tool) {
+            return advice;
+        }
+        format!("{advice}\nTo share a development cluster, start both tools with the same --dev-dir DIR")
     }
 
     /// Logs a command that has run, with the users whom its arguments name by id on this server. `line` has no password.

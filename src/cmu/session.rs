@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
+use super::advice::refused_login::RefusedLogins;
 use super::arguments::key_source::KeySource;
 use super::arguments::password::FdOffsets;
 use super::commands::enable_e2e::limited_lines;
@@ -85,6 +86,8 @@ pub struct Session<'a> {
     pub(super) known_members: Option<Config>,
     /// The users that the latest `syncKey` lines have fetched.
     pub(crate) recent_users: RecentUsers,
+    /// The servers on which a user's password has proved to differ.
+    pub(super) refused_logins: RefusedLogins,
     /// Lists keys for Tab.
     key_source: KeySource,
 }
@@ -127,6 +130,7 @@ impl<'a> Session<'a> {
             running: None,
             known_members: None,
             recent_users: RecentUsers::default(),
+            refused_logins: RefusedLogins::default(),
         }
     }
 

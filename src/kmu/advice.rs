@@ -1,11 +1,12 @@
 //! Advice after an HSM error, which AWS's KMU leaves to its user guide.
 
 use super::{COMMANDS, Command, Session};
-use crate::command::{Kind, ParsedArgs};
+use crate::command::{Kind, ParsedArgs, Permission};
 use crate::common::{ApprovalStatus, after_login, did_you_mean};
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{ListTokens, Service};
+use protocol::session::Logout;
 use protocol::user::{ListUsers, UserType};
 
 const CREATE_USER: &str = "A CO creates users in cloudhsm_mgmt_util: createUser";
@@ -21,6 +22,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok()?;
     let value = |kind| args.values().find(|(argument, _)| argument.kind == kind).map(|(_, word)| word);
     match refusal {
+        Refusal::NotLoggedIn if command.permission == Some(Permission::of::<Logout>()) => None,
         Refusal::NotLoggedIn => Some("Log in first: loginHSM -u CU -s <username> -hpswd".to_owned()),
         Refusal::NoSuchUser | Refusal::LoginFailure | Refusal::UserLockedOut => {
             let user_type = UserType::parse(value(Kind::UserType)?);
@@ -29,9 +31,10 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let advice =
                 after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
             let advice = advice.or_else(|| {
-                did_you_mean(users.iter().flatten(), name).map(|text| format!("{text} {CREATE_USER}"))
+                let admitted = users.iter().flatten().filter(|user| session.logins.include(user.user_type));
+                did_you_mean(admitted, name).map(|text| format!("{text} {CREATE_USER}"))
             });
-            Some(advice.unwrap_or(CREATE_USER.to_owned()))
+            Some(session.with_dev_dir(advice.unwrap_or(CREATE_USER.to_owned()), "cloudhsm_mgmt_util"))
         }
         Refusal::MxnAuthFailed => {
             let handles = args.values().filter(|(argument, _)| argument.kind == Kind::Handle);

@@ -71,6 +71,8 @@ pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lac
         false => copy_users(session, failed, &[user], lacking),
     };
     elsewhere.unwrap_or_else(|| match is_typo {
+        // A similar name is often that of another real user, who must not be deleted by mistake.
+        true if is_deletion => "listUsers shows the users".to_owned(),
         true => format!(
             "{}listUsers shows the users",
             did_you_mean(&users, name).map(|text| text + " ").unwrap_or_default()
@@ -139,6 +141,10 @@ pub(super) fn close_sessions(
     let is_own = own.user_type == user_type && own.name.eq_ignore_ascii_case(&name);
     // Only a change of one's own password is allowed while one's own session is open.
     if is_own && failed.command.permission != Some(Permission::of::<ChangePassword>()) {
+        let users = session.uncounted_reply(*rejecting.first()?, ListUsers)?;
+        if users.iter().filter(|user| user.user_type == UserType::Co).count() < 2 {
+            return Some("The only CO cannot be deleted or replaced".to_owned());
+        }
         let steps = Steps::new(session).reaching(rejecting, "loginHSM CO <user-name> -hpswd");
         return Some(format!("Another CO has to do this: {}", steps.text()));
     }

@@ -2,6 +2,7 @@
 
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
+use super::refused_login::difference;
 use super::steps::{Steps, current_user, has_login, login_line, on_each, suitable_user};
 use crate::cmu::Session;
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
@@ -104,5 +105,7 @@ pub(super) fn after_login(
         ));
     }
     let lists: Vec<_> = UserLists::read(session, servers).0.into_iter().map(|(_, users)| users).collect();
-    common::after_login(&lists, user_type, name, "", session.secret_word())
+    let tries = common::after_login(&lists, user_type, name, "", session.secret_word())?;
+    let user = LoggedInUser { user_type, name: name.to_owned() };
+    Some(difference(session, &user, servers).map(|text| text + "\n").unwrap_or_default() + &tries)
 }

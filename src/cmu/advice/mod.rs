@@ -15,6 +15,7 @@ mod failed_command;
 mod login;
 mod own_cluster;
 mod owner;
+pub(super) mod refused_login;
 mod remedy;
 pub(super) mod repair;
 mod sharing;
@@ -27,11 +28,14 @@ pub(super) use self::owner::for_limited_server;
 use self::failed_command::FailedCommand;
 use self::remedy::{Remedy, remedy};
 use super::{COMMANDS, Row, Session};
+use crate::command::Permission;
 use client::cluster::ServerError;
+use protocol::session::Logout;
 
 /// Shows the advice and the remark for the failure that has just been printed. Returns whether there was any.
 pub(super) fn show_advice(session: &mut Session<'_>) -> bool {
-    let hints: Vec<String> = advice(session).into_iter().chain(session.remark.take()).collect();
+    let advice = advice(session).map(|advice| refused_login::without_refused_login(session, advice));
+    let hints: Vec<String> = advice.into_iter().chain(session.remark.take()).collect();
     hints.iter().for_each(|hint| session.console.hint(hint));
     !hints.is_empty()
 }
@@ -78,6 +82,7 @@ fn for_remedy(
         Remedy::Line(line) => Some(line.to_owned()),
         Remedy::Help => sharing::diagnose(session, failed, servers)
             .or_else(|| Some(format!("help {} describes its arguments", failed.command.name))),
+        Remedy::LogIn if failed.command.permission == Some(Permission::of::<Logout>()) => None,
         Remedy::LogIn => Some(login::log_in(session, failed, servers)),
         Remedy::LogInAsAnother => login::log_in_as_another(session, failed, servers),
         Remedy::Account => login::after_login(session, failed, servers),

@@ -1,5 +1,7 @@
 //! The `changePswd` command.
 
+use crate::cmu::advice::refused_login::is_user;
+use crate::cmu::advice::steps::suitable_user;
 use crate::cmu::arguments::rules::{check_password, check_type};
 use crate::cmu::caution::confirm;
 use crate::cmu::credentials::{self, Credentials};
@@ -45,13 +47,21 @@ impl Action for ChangePswd {
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::ChangePassword { user_type, name: name.clone(), password, second_factor: None };
         let repeat_line = format!("changePswd {type_word} {name} -hpswd{option}");
-        let change = Change {
+        let user = suitable_user(session, None);
+        let own = user.as_ref().filter(|user| is_user(user, user_type, &name));
+        let mut change = Change {
+            is_own_password: own.is_some(),
             heading: Some(format!("Changing password for {name}({type_word})")),
             context: |_, server| {
                 format!("Changing password on node {}({}) failed", server.number(), server.name())
             },
             ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
+        // `listUsers` shows that a PRECO has become a CO, but no password, and only a CO may compare those.
+        if user_type != UserType::PreCo {
+            let is_officer = user.as_ref().is_some_and(|user| user.user_type == UserType::Co);
+            change.verification = is_officer.then(|| "Use compareHSM to see what is there.\n".to_owned());
+        }
         let digest = GetDigest { purpose: Purpose::ChangePassword, user_type, name };
         let result = match &second_factor {
             None => change.run(session, operation.clone()),
@@ -62,6 +72,9 @@ impl Action for ChangePswd {
         for number in session.scope() {
             if matches!(session.tally.row(number), Some(Row::Done(_))) {
                 session.cluster.password_changed(number, &operation);
+                if let Some(own) = own {
+                    session.refused_logins.accept(number, own, &operation.password);
+                }
             }
         }
         result

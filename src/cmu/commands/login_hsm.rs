@@ -1,5 +1,6 @@
 //! The `loginHSM` command.
 
+use crate::cmu::advice::refused_login::note_login;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::read::{Responses, list, send_to_all, success};
 use crate::cmu::second_factor::AuthFile;
@@ -7,7 +8,7 @@ use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::outcome::Effect;
 use crate::signing::authdata::AuthData;
-use client::cluster::ServerError;
+use client::cluster::{LoggedInUser, ServerError};
 use protocol::second_factor::{GetDigest, Purpose, SignedDigests};
 use protocol::session::Login;
 use protocol::user::UserType;
@@ -55,6 +56,7 @@ impl Action for LoginHsm {
         let responses = send_to_all(session, login.clone())?;
         client::login::warn_if_refused(&login.password, &responses);
         remember_login(session, &login, &responses);
+        note_login(session, &LoggedInUser { user_type, name: login.name }, &login.password, &responses);
         list(session, COMMAND.name, responses, |server, ()| success(server))
     }
 }

@@ -8,6 +8,7 @@ pub(in crate::cmu) use super::change_wording::{AlreadyDone, Change};
 use super::members::warn_of_new_members;
 use super::read::success;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
+use crate::cmu::advice::refused_login::difference;
 use crate::cmu::advice::repair::{approvals, hint_at_outage, repair};
 use crate::cmu::advice::show_advice;
 use crate::cmu::advice::steps::{login_line, suitable_user};
@@ -79,12 +80,14 @@ struct PendingChange<'a, 'b> {
 
 impl<'a, 'b> PendingChange<'a, 'b> {
     fn new(session: &'a mut Session<'b>, change: Change) -> Self {
+        let user = suitable_user(session, None);
+        let differs = user.as_ref().is_some_and(|user| difference(session, user, &session.scope()).is_some());
         let prompt_state = PromptState {
             on_refusal: session.on_refusal,
             is_stopped: false,
             has_failed: false,
             retried: BTreeSet::new(),
-            login: login_line(suitable_user(session, None).as_ref(), None),
+            login: if differs { "help loginHSM".to_owned() } else { login_line(user.as_ref(), None) },
             unanimous: UnanimousRejection::Prompt,
         };
         Self { session, change, prompt_state }
@@ -184,6 +187,12 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             for number in missing.iter().chain(unknown) {
                 hint_at_outage(self.session, *number);
             }
+            if self.change.is_own_password && text.contains("\nloginHSM ") {
+                let secret = self.session.secret_word();
+                let hint =
+                    format!("On a server that has missed the change, loginHSM needs the earlier {secret}.");
+                self.session.console.hint(&hint);
+            }
         } else if self.prompt_state.has_failed && done.is_empty() {
             return Err(Stop::Unchanged);
         }
@@ -195,7 +204,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
 
     fn summary<O: Operation>(&self, done: &[usize], missing: &[usize], unknown: &[usize]) -> String {
         let session = &*self.session;
-        let Change { name, repeat_line, verify_command, .. } = &self.change;
+        let Change { name, repeat_line, verification, .. } = &self.change;
         let mut text = String::from("\n");
         for (numbers, state) in
             [(done, "was done on"), (missing, "was NOT done on"), (unknown, "may have been done on")]
@@ -210,7 +219,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             text.push_str("Completed changes are not rolled back.\n");
         }
         if !unknown.is_empty() {
-            text.push_str(&format!("Use {verify_command} to see what is there.\n"));
+            text.extend(verification.as_deref());
         }
         for number in missing.iter().chain(unknown) {
             text.push_str(&repair(session, *number, *number, repeat_line));

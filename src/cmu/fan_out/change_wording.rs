@@ -16,8 +16,10 @@ pub(in crate::cmu) struct Change {
     pub(in crate::cmu) prompt: &'static prompt::Prompt<Choice>,
     /// The command line that repeats the change on a server that missed it.
     pub(in crate::cmu) repeat_line: String,
-    /// The command that shows whether a server has the change.
-    pub(in crate::cmu) verify_command: &'static str,
+    /// The line that names the command which shows whether a server has the change, if this user has one.
+    pub(in crate::cmu) verification: Option<String>,
+    /// Whether the change is to the password with which its repair logs in.
+    pub(in crate::cmu) is_own_password: bool,
     /// The errors with which a server says that it already has the change, and so needs no repair.
     pub(in crate::cmu) already_done: Option<AlreadyDone>,
     /// Whether the HSMs pass the change on to members that the console does not reach, as they do for keys.
@@ -50,7 +52,8 @@ impl Change {
             context: default_context,
             prompt: &RETRY_IGNORE_ABORT,
             repeat_line,
-            verify_command,
+            verification: Some(format!("Use {verify_command} to see what is there.\n")),
+            is_own_password: false,
             already_done: None,
             is_replicated: false,
         }
