@@ -9,8 +9,7 @@ use std::time::{Duration, Instant};
 
 use rustix::fd::OwnedFd;
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
-
-use crate::random::SeededRandom;
+use testutils::random::SeededRandom;
 
 /// A number of changes to directory entries, or a time.
 #[derive(Clone, Copy, Debug)]

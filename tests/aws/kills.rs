@@ -15,8 +15,9 @@ use crate::console::{activate, log_in};
 use crate::kill_point::{KillPoint, Watch};
 use crate::model::{Call, Exchange, Id, Model, Snapshot, State};
 use crate::owner::Owner;
-use crate::random::SeededRandom;
+use crate::random_call::random_call;
 use crate::service::Service;
+use testutils::random::SeededRandom;
 use testutils::slot::unused_port;
 
 /// A service that is repeatedly killed and restarted, with a model of its account.
@@ -67,7 +68,7 @@ impl Simulation {
             dir,
             port,
             service,
-            random: SeededRandom::new(seed),
+            random: SeededRandom::new(seed, "calls"),
             model: Model::default(),
             used: BTreeSet::new(),
             addresses: BTreeMap::new(),
@@ -102,7 +103,7 @@ impl Simulation {
             let owner = &self.owner;
             let address = &self.service.address;
             let certify = |region, cluster: &Id| owner.certify(address, region, cluster);
-            calls.push(self.random.call(&self.model.state, certify));
+            calls.push(random_call(&mut self.random, &self.model.state, certify));
         }
         let kill_point = (self.random.below(2) == 0).then(|| KillPoint::of(&mut self.random));
         let exchanges = self.send(calls, kill_point);

@@ -10,7 +10,7 @@ mod kill_point;
 mod kills;
 mod model;
 mod owner;
-mod random;
+mod random_call;
 mod service;
 
 use std::collections::BTreeSet;

@@ -7,8 +7,9 @@ use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::compare::{KeyFingerprint, PrintKeys, PrintUsers, UserDetails};
 use protocol::key::{DeleteKey, FindKeys, GenerateKey, KeyHandle, ShareKey, Sharing, Template};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, UserId, UserType};
+use testutils::random::SeededRandom;
 
-use crate::console::{AES, Console, Random, secret};
+use crate::console::{AES, Console, secret};
 
 /// A server's users and keys, without the user ids, which differ between servers.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -80,7 +81,7 @@ impl Contents {
 
 impl Change {
     /// Chooses a change for this server, and logs in as a user who may make it.
-    pub(crate) async fn on(console: &mut Console, server: usize, random: &mut Random) -> Option<Self> {
+    pub(crate) async fn on(console: &mut Console, server: usize, random: &mut SeededRandom) -> Option<Self> {
         let name = format!("user_{}", random.below(4));
         let password = format!("rotated_{}", random.below(3));
         let choice = random.below(9);

@@ -13,22 +13,13 @@ use protocol::masked::{
 use protocol::session::{Login, Logout};
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserRow, UserType};
 use protocol::{Operation, Secret};
+use testutils::random::SeededRandom;
 use testutils::servers::Servers;
 
 pub(crate) const AES: KeySpec = KeySpec::Aes { bytes: 32 };
 const PASSWORD: &str = "password1";
 
 pub(crate) struct Console(Cluster);
-
-/// Random numbers that are the same in every run.
-pub(crate) struct Random(pub(crate) u64);
-
-impl Random {
-    pub(crate) fn below(&mut self, end: usize) -> usize {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) as usize % end
-    }
-}
 
 pub(crate) fn secret(text: &str) -> Secret {
     Secret::new(text.to_owned())
@@ -131,7 +122,7 @@ impl Console {
     }
 
     /// Shares a random CU's key with another CU, if there are any.
-    pub(crate) async fn share_some_key(&mut self, server: usize, random: &mut Random) {
+    pub(crate) async fn share_some_key(&mut self, server: usize, random: &mut SeededRandom) {
         let users: Vec<UserRow> =
             self.users(server).await.into_iter().filter(|user| user.user_type == UserType::Cu).collect();
         if users.len() < 2 {

@@ -16,6 +16,7 @@ use protocol::key::KeyHandle;
 use protocol::masked::{
     ExtractKeys, InsertKeys, InsertOutcome, KeyCopy, MAX_BATCH, MaskedObject, OnConflict,
 };
+use testutils::random::SeededRandom;
 use testutils::servers::Servers;
 use tokio::join;
 use tokio::runtime::Runtime;
@@ -23,7 +24,7 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::sleep;
 
 use crate::changes::{Change, Contents};
-use crate::console::{AES, Console, Random};
+use crate::console::{AES, Console};
 
 const SERVERS: usize = 3;
 
@@ -40,7 +41,7 @@ const CUTS: [&str; 7] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_plan_and_sync_hsm_make_diverged_hsms_equal_despite_faults() {
-    let mut random = Random(7);
+    let mut random = SeededRandom::new(7, "changes");
     for round in 0..5 {
         let mut family = Family::new().await;
         for _ in 0..20 {
@@ -102,7 +103,7 @@ impl Family {
 
     /// Makes one change on one server, which may be cut off or killed meanwhile. An acknowledged change holds, a
     /// refused one did not happen, and everything else is as before.
-    async fn change(&mut self, random: &mut Random) {
+    async fn change(&mut self, random: &mut SeededRandom) {
         let server = random.below(SERVERS);
         self.console.as_officer().await;
         let Some(change) = Change::on(&mut self.console, server, random).await else { return };
@@ -131,7 +132,7 @@ impl Family {
         &mut self,
         change: &Change,
         server: usize,
-        random: &mut Random,
+        random: &mut SeededRandom,
     ) -> Result<(), ServerError> {
         match random.below(4) {
             0 => {
@@ -161,7 +162,7 @@ pub(crate) async fn contents(cluster: &Servers) -> Vec<Contents> {
 }
 
 /// Runs the commands while one server, or its connection, fails.
-async fn play_with_fault(cluster: &mut Servers, random: &mut Random, lines: &str) -> String {
+async fn play_with_fault(cluster: &mut Servers, random: &mut SeededRandom, lines: &str) -> String {
     let server = random.below(SERVERS);
     let calls = random.below(10);
     let fault = CUTS[random.below(CUTS.len())];

@@ -13,12 +13,13 @@ mod replication;
 mod wrapping;
 
 use client::cluster::ServerError;
-use console::{AES, Console, Random, secret};
+use console::{AES, Console, secret};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::{DeleteKey, KeySpec, ShareKey, Sharing};
 use protocol::masked::{Difference, ExtractKey, HandleChoice, InsertKey, InsertOutcome, OnConflict};
 use protocol::user::{ChangePassword, UserType};
+use testutils::random::SeededRandom;
 use testutils::servers::Servers;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -182,7 +183,7 @@ async fn a_handle_that_is_another_key_is_refused() {
 /// Makes random changes on HSMs that do not replicate; then copies every user and key to where it is missing.
 #[tokio::test(flavor = "multi_thread")]
 async fn diverged_hsms_are_made_equal() {
-    let mut random = Random(1);
+    let mut random = SeededRandom::new(1, "changes");
     for round in 0..4 {
         let cluster = Servers::start(3);
         let mut console = Console::activated(&cluster).await;

@@ -7,32 +7,23 @@ use serde_json::{Value, json};
 use service::account::operation::Operation;
 use service::error::ApiError;
 use service::model::names::{ClusterId, HsmId};
+use testutils::random::SeededRandom;
 use tokio::time::sleep;
 
 use crate::account::{EAST, Fixture, PASSWORD, login, send};
-
-/// A linear congruential generator.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % bound
-    }
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn crashed_hsms_restart_with_their_data() {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
     let seed = std::env::var("SEED").map_or(now.subsec_nanos().into(), |seed| seed.parse().unwrap());
     let fixture = Fixture::open().await;
-    let mut random = Random(seed);
+    let mut random = SeededRandom::new(seed, "crashes");
     let cluster = fixture.active_cluster().await;
     let end = Instant::now() + Duration::from_secs(8);
     while Instant::now() < end {
         let hsms = hsms(&fixture, &cluster).await;
-        let victim = HsmId::parse(&hsms[random.below(hsms.len() as u64) as usize].0).unwrap();
-        let after = Duration::from_millis([0, random.below(60)][random.below(2) as usize]);
+        let victim = HsmId::parse(&hsms[random.below(hsms.len())].0).unwrap();
+        let after = [Duration::ZERO, random.millis(0..60)][random.below(2)];
         let account = fixture.account.clone().unwrap();
         let crash = tokio::spawn(async move {
             sleep(after).await;
@@ -60,7 +51,7 @@ async fn crashed_hsms_restart_with_their_data() {
 async fn change(
     fixture: &Fixture,
     cluster: &str,
-    kind: u64,
+    kind: usize,
     hsms: &[(String, String)],
 ) -> Result<(), ApiError> {
     let (operation, input) = match kind {

@@ -5,8 +5,8 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use crate::context::{Context, SERVERS};
-use crate::random::SeededRandom;
 use hsmd::faults::{ConnectionFault, Fault};
+use testutils::random::SeededRandom;
 use testutils::raw_client::{LONG_TIMEOUTS, connect_as_co};
 
 #[derive(Clone, Copy, Debug)]

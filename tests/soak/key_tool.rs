@@ -6,10 +6,10 @@ use std::time::Instant;
 
 use protocol::key::KeyHandle;
 use testutils::process::{kmu, run, utf8};
+use testutils::random::SeededRandom;
 
 use crate::context::{Context, SERVERS};
 use crate::model::{Effect, KeyModel, refused};
-use crate::random::SeededRandom;
 use crate::worker::label;
 
 pub(crate) const PASSWORD: &str = "keysmith1";

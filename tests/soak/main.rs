@@ -27,7 +27,6 @@ mod maintenance;
 mod model;
 mod nodes;
 mod officers;
-mod random;
 mod report;
 mod run;
 mod setup;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use testutils::process::{hsmd, run, utf8};
+use testutils::random::SeededRandom;
 use testutils::raw_client::{LONG_TIMEOUTS, connect_as_co};
 
 use crate::context::{Context, SERVERS};
 use crate::nodes::Usage;
-use crate::random::SeededRandom;
 
 /// The operator, with the last exported segment of each server's audit log.
 pub(crate) struct Maintenance {

@@ -8,10 +8,10 @@ use std::time::Instant;
 use serde_json::Value;
 use testutils::cluster::CO_PASSWORD;
 use testutils::process::{console, run, utf8};
+use testutils::random::SeededRandom;
 
 use crate::context::{Context, SERVERS};
 use crate::model::{Cell, Cells, Effect, refused};
-use crate::random::SeededRandom;
 
 #[derive(Clone, Copy)]
 enum Kind {

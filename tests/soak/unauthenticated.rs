@@ -9,6 +9,7 @@ use protocol::message::{Call, Round};
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::UserType;
 use protocol::{Reply, Request};
+use testutils::random::SeededRandom;
 use testutils::raw_client::{LONG_TIMEOUTS, connect, login, send, socket_address, tcp};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::runtime::{Builder, Runtime};
@@ -17,7 +18,6 @@ use wire::frame::encode;
 use wire::link::Link;
 
 use crate::context::Context;
-use crate::random::SeededRandom;
 
 /// A CU whom wrong passwords lock out again and again.
 pub(crate) const VICTIM: &str = "victim";

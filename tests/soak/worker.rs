@@ -8,11 +8,11 @@ use protocol::key::{Curve, DeleteKey, FindKeys, GenerateKey, KeyHandle, KeySpec,
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertOutcome, OnConflict};
 use protocol::session::Logout;
 use protocol::user::UserType;
+use testutils::random::SeededRandom;
 use tokio::time::sleep;
 
 use crate::context::{Context, SERVERS};
 use crate::model::{Cell, Effect, KeyModel, effect_of};
-use crate::random::SeededRandom;
 use crate::user_session::UserSession;
 
 pub(crate) const PASSWORD: &str = "a worker's";

@@ -4,6 +4,8 @@
 
 use std::{env, thread};
 
+use testutils::random::SeededRandom;
+
 use crate::operator::{Operator, Output, PASSWORD, has_failed, suggested_commands};
 
 const SERVERS: usize = 3;
@@ -33,7 +35,7 @@ fn following_the_advice_leads_to_equal_hsms() {
 
 struct Scenario {
     operator: Operator,
-    random: u64,
+    random: SeededRandom,
     /// The server that has a fault.
     faulty: usize,
 }
@@ -43,20 +45,21 @@ impl Scenario {
         let setup = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/clone_setup.txt");
         let program = env!("CARGO_BIN_EXE_cloudhsm_mgmt_util");
         let arguments = [program, "--dev", &SERVERS.to_string(), "--setup", setup, "--timeout", "4"];
-        Self { operator: Operator::start(&arguments.map(str::to_owned)), random: seed, faulty: 0 }
+        let operator = Operator::start(&arguments.map(str::to_owned));
+        Self { operator, random: SeededRandom::new(seed, "operator"), faulty: 0 }
     }
 
     fn play(mut self) {
         for step in 0..CHANGES {
             let (user, line) = self.change(step);
             self.complete(&format!("loginHSM {user} -hpswd"));
-            self.faulty = self.below(SERVERS);
-            let fault = FAULTS[self.below(FAULTS.len())];
+            self.faulty = self.random.below(SERVERS);
+            let fault = FAULTS[self.random.below(FAULTS.len())];
             self.operator.run(&format!("#! server {} {fault}", self.faulty));
             let text = self.under_fault(&line, fault);
             self.heal();
             // Sometimes the operator overlooks the repair, and finds the difference later.
-            let overlooks = self.below(4) == 0;
+            let overlooks = self.random.below(4) == 0;
             if !overlooks {
                 repair_lines(&text).iter().for_each(|line| drop(self.complete(line)));
             }
@@ -66,8 +69,8 @@ impl Scenario {
 
     /// Returns a user and a change for that user to make. Every server may refuse it.
     fn change(&mut self, step: usize) -> (&'static str, String) {
-        let user = ["dave", "erin"][self.below(2)];
-        match self.below(6) {
+        let user = ["dave", "erin"][self.random.below(2)];
+        match self.random.below(6) {
             0 | 1 => ("CO admin", format!("createUser CU {user} {PASSWORD}")),
             2 => ("CO admin", format!("deleteUser CU {user}")),
             3 => ("CO admin", format!("changePswd CU {user} {PASSWORD}")),
@@ -79,12 +82,12 @@ impl Scenario {
     /// Runs a change, and decides at random when a server fails or hangs.
     fn under_fault(&mut self, line: &str, fault: &str) -> String {
         self.operator.session.send(&format!("{line}\r"));
-        let interrupts = fault == "hangs" && self.below(2) == 0;
+        let interrupts = fault == "hangs" && self.random.below(2) == 0;
         let mut output = if interrupts { self.interrupt() } else { self.operator.output(PASSWORD) };
         let mut text = output.text.clone();
         let mut retries = 0;
         while output.needs_decision {
-            let answer = match self.below(4) {
+            let answer = match self.random.below(4) {
                 _ if retries == 2 => "A",
                 0 => "A",
                 1 => "I",
@@ -148,14 +151,6 @@ impl Scenario {
             suggested_commands(copy.unwrap_or_default()).iter().for_each(|line| drop(self.complete(line)));
         }
         panic!("the HSMs differ:\n{}", self.operator.session.everything());
-    }
-
-    /// Returns a random number below `end`, from SplitMix64.
-    fn below(&mut self, end: usize) -> usize {
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.random ^ (self.random >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        usize::try_from((mixed ^ (mixed >> 31)) % end as u64).unwrap()
     }
 }
 

@@ -19,9 +19,9 @@ use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
 use protocol::user::UserType::{Co, Cu};
+use testutils::random::SeededRandom;
 use tokio::runtime::Runtime;
 
-use crate::random::SeededRandom;
 use application::Application;
 use certificates::Certificates;
 use owner::Owner;

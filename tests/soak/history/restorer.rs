@@ -6,10 +6,10 @@ use std::thread::sleep;
 use protocol::key::{DeleteKey, FindKeys, KeyHandle};
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, MaskedObject, OnConflict};
 use protocol::search::SearchKeys;
+use testutils::random::SeededRandom;
 
 use super::direct::{DirectClient, RequestError};
 use super::{Actor, Role};
-use crate::random::SeededRandom;
 
 pub(super) struct Restorer {
     /// The members that are not about to leave.

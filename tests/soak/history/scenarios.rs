@@ -16,6 +16,7 @@ use protocol::session::Login;
 use protocol::user::{CreateUser, UserType};
 use testutils::cluster::CO_PASSWORD;
 use testutils::process::{self, kmu, utf8, wait_until};
+use testutils::random::SeededRandom;
 use testutils::raw_client::socket_address;
 use tokio::runtime::{Handle, Runtime};
 use wire::Limits;
@@ -26,7 +27,6 @@ use super::network::{Direction, Path};
 use super::owner::find;
 use super::testbed::{Actor, Testbed};
 use crate::nodes::run;
-use crate::random::SeededRandom;
 
 pub(crate) fn all() -> Vec<Trial> {
     let trial = |name, scenario: fn(&Testbed)| {

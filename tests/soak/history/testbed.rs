@@ -22,6 +22,7 @@ use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::older_hsm::older_hsm;
 use testutils::process::poll;
+use testutils::random::SeededRandom;
 use testutils::raw_client::socket_address;
 use tokio::runtime::Handle;
 use wire::link::Address;
@@ -29,7 +30,6 @@ use wire::link::Address;
 use super::direct::DirectClient;
 use super::network::{Direction, Path};
 use crate::nodes::{Node, on_small_disk};
-use crate::random::SeededRandom;
 
 /// The HSM that clients see with the previous protocol version, in a mixed cluster.
 const OLDER: usize = 1;

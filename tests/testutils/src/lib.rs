@@ -9,6 +9,7 @@ pub mod family;
 pub mod older_hsm;
 pub mod openssl;
 pub mod process;
+pub mod random;
 pub mod raw_client;
 pub mod servers;
 pub mod signer;

@@ -4,10 +4,10 @@ use std::ops::Range;
 use std::time::Duration;
 
 /// SplitMix64: each actor has its own, so that none depends on when the others are scheduled.
-pub(crate) struct SeededRandom(u64);
+pub struct SeededRandom(u64);
 
 impl SeededRandom {
-    pub(crate) fn new(seed: u64, actor: &str) -> Self {
+    pub fn new(seed: u64, actor: &str) -> Self {
         // FNV-1a
         let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
         Self(actor.bytes().fold(0xcbf2_9ce4_8422_2325 ^ seed, mix))
@@ -20,16 +20,16 @@ impl SeededRandom {
         mixed ^ (mixed >> 31)
     }
 
-    pub(crate) fn below(&mut self, end: usize) -> usize {
+    pub fn below(&mut self, end: usize) -> usize {
         usize::try_from(self.next() % end as u64).unwrap()
     }
 
-    pub(crate) fn millis(&mut self, range: Range<u64>) -> Duration {
+    pub fn millis(&mut self, range: Range<u64>) -> Duration {
         Duration::from_millis(range.start + self.next() % (range.end - range.start))
     }
 
     /// Returns one of the choices, with a probability proportional to its weight.
-    pub(crate) fn weighted<T: Copy>(&mut self, choices: &[(usize, T)]) -> T {
+    pub fn weighted<T: Copy>(&mut self, choices: &[(usize, T)]) -> T {
         let mut rest = self.below(choices.iter().map(|(weight, _)| weight).sum());
         for (weight, choice) in choices {
             if rest < *weight {
