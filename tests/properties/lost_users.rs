@@ -7,7 +7,7 @@ use protocol::masked::{ExtractUser, InsertUser, OnConflict};
 use protocol::user::{CreateUser, DeleteUser, UserType};
 
 use crate::key_users::{ALICE, OFFICER};
-use crate::members::{Cluster, KeyChange};
+use crate::members::{Changes, Cluster, KeyChange};
 
 /// Whatever happens to the key meanwhile, all HSMs end as if the user had never been lost.
 #[test]
@@ -23,7 +23,7 @@ fn a_lost_user_keeps_their_shares_on_the_other_hsms_and_gets_them_back() {
     ] {
         let mut cluster = with_lost_user();
         let handle = cluster.keys[0];
-        cluster.change(&on, 0, handle, change, false).unwrap();
+        cluster.change(&on, 0, handle, change, Changes::AnyCopy).unwrap();
         cluster.members[1].kill().unwrap();
         for (to, from) in [(0, 1), (2, 1), (1, 0), (0, 1)] {
             let offered = cluster.members[from].hsm().offer(&[handle]);
@@ -70,7 +70,7 @@ fn a_new_user_with_the_name_of_a_lost_one_has_the_old_shares_until_replication()
 /// Returns a cluster with a key that is shared with bob, whom the second HSM has lost.
 fn with_lost_user() -> Cluster {
     let mut cluster = Cluster::new();
-    cluster.generate(0, &[false, true, true]);
+    cluster.generate_and_copy_everywhere();
     for member in &mut cluster.members {
         member.change(1, cluster.keys[0], KeyChange::Share).unwrap();
     }

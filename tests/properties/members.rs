@@ -168,19 +168,27 @@ pub(crate) fn deletions(node_id: u32) -> DeletionTracker {
     DeletionTracker::new(node_id, 0..NODES)
 }
 
+/// Which copies of a key a change may reach.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Changes {
+    AnyCopy,
+    /// No two changes conflict.
+    NewestCopies,
+}
+
 impl Cluster {
     pub(crate) fn new() -> Self {
         let members = (0..NODES).map(Member::new).collect();
         Self { members, keys: Vec::new(), newest: Vec::new(), operations: 1 << 64 }
     }
 
-    pub(crate) fn run_step(&mut self, step: &Step, only_newest: bool) -> Result<(), TestCaseError> {
+    pub(crate) fn run_step(&mut self, step: &Step, changes: Changes) -> Result<(), TestCaseError> {
         self.operations += 1;
         match step {
             Step::Make { on, copies } => self.generate(*on, copies),
             Step::Change { on, key, what } => {
                 if let Some(handle) = self.keys.get(*key).copied() {
-                    self.change(on, *key, handle, *what, only_newest)?;
+                    self.change(on, *key, handle, *what, changes)?;
                 }
             }
             Step::Exchange { to, from } => drop(self.exchange(*to, *from)?),
@@ -189,6 +197,16 @@ impl Cluster {
         Ok(())
     }
 
+    /// Generates a key on the first member, and copies it to the others.
+    pub(crate) fn generate_and_copy_everywhere(&mut self) {
+        self.generate(0, &[false, true, true]);
+    }
+
+    pub(crate) fn generate_on_first_only(&mut self) {
+        self.generate(0, &[false; 3]);
+    }
+
+    /// Generates a key on a member. `copies` says for each member whether it gets a copy.
     pub(crate) fn generate(&mut self, on: usize, copies: &[bool]) {
         if self.keys.len() == 4 {
             return;
@@ -214,9 +232,10 @@ impl Cluster {
         key: usize,
         handle: KeyHandle,
         what: KeyChange,
-        only_newest: bool,
+        changes: Changes,
     ) -> Result<(), TestCaseError> {
         let id = self.operations << 8;
+        let only_newest = changes == Changes::NewestCopies;
         let newest = self.newest[key];
         let mut after = None;
         for (member, _) in self.members.iter_mut().zip(on).filter(|(_, is_on)| **is_on) {

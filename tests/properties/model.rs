@@ -60,20 +60,27 @@ pub(crate) fn request() -> impl Strategy<Value = TestRequest> {
         prop::sample::select(vec![UserType::Co, UserType::Cu, UserType::PreCo, UserType::Unknown]);
     let name = prop::sample::select(vec![ADMIN, "alice", "Alice", "bob", "a-b"]);
     let password = prop::sample::select(vec![RIGHT, "Password", "short"]);
-    let kind = prop::sample::select(vec![0, 1, 1, 1, 2, 3, 3, 4, 5, 5, 6]);
-    (kind, user_type, name, password).prop_map(|(kind, user_type, name, password)| {
-        let name = name.to_owned();
-        let password = Secret::new(password.to_owned());
-        TestRequest(match kind {
-            0 => Request::ListUsers(ListUsers),
-            1 => Request::Login(Login { user_type, name, password, second_factor: None }),
-            2 => Request::Logout(Logout),
-            3 => Request::CreateUser(CreateUser { user_type, name, password, second_factor: None }),
-            4 => Request::DeleteUser(DeleteUser { user_type, name }),
-            6 => Request::GetCertificate(GetCertificate { kind: CertificateKind::CustomerRoot }),
-            _ => Request::ChangePassword(ChangePassword { user_type, name, password, second_factor: None }),
-        })
-    })
+    let user = || (user_type.clone(), name.clone().prop_map(str::to_owned), password.clone());
+    let secret = |password: &str| Secret::new(password.to_owned());
+    prop_oneof![
+        1 => Just(test_request(ListUsers)),
+        3 => user().prop_map(move |(user_type, name, password)| {
+            test_request(Login { user_type, name, password: secret(password), second_factor: None })
+        }),
+        1 => Just(test_request(Logout)),
+        2 => user().prop_map(move |(user_type, name, password)| {
+            test_request(CreateUser { user_type, name, password: secret(password), second_factor: None })
+        }),
+        1 => user().prop_map(|(user_type, name, _)| test_request(DeleteUser { user_type, name })),
+        2 => user().prop_map(move |(user_type, name, password)| {
+            test_request(ChangePassword { user_type, name, password: secret(password), second_factor: None })
+        }),
+        1 => Just(test_request(GetCertificate { kind: CertificateKind::CustomerRoot })),
+    ]
+}
+
+fn test_request(operation: impl protocol::Operation) -> TestRequest {
+    TestRequest(operation.into_request())
 }
 
 pub(crate) fn login(user_type: UserType, name: &str, right: bool) -> Request {

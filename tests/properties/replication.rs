@@ -9,7 +9,7 @@ use protocol::{Refusal, Reply, Request};
 use crate::key_users::OFFICER;
 use crate::model::{self};
 
-use crate::members::{Cluster, KeyChange, Member, step};
+use crate::members::{Changes, Cluster, KeyChange, Member, step};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
@@ -19,7 +19,7 @@ proptest! {
     fn the_newest_version_wins_and_no_deleted_key_comes_back(steps in prop::collection::vec(step(), 1..60)) {
         let mut cluster = Cluster::new();
         for step in &steps {
-            cluster.run_step(step, true)?;
+            cluster.run_step(step, Changes::NewestCopies)?;
         }
         cluster.exchange_all()?;
         for (handle, newest) in cluster.keys.iter().zip(&cluster.newest) {
@@ -35,7 +35,7 @@ proptest! {
     fn all_members_converge_even_after_changes_on_both_sides_of_a_partition(steps in prop::collection::vec(step(), 1..60)) {
         let mut cluster = Cluster::new();
         for step in &steps {
-            cluster.run_step(step, false)?;
+            cluster.run_step(step, Changes::AnyCopy)?;
         }
         for _ in 0..4 {
             cluster.exchange_all()?;
@@ -50,7 +50,7 @@ proptest! {
     fn every_deletion_is_forgotten_once_all_have_seen_it(steps in prop::collection::vec(step(), 1..40)) {
         let mut cluster = Cluster::new();
         for step in &steps {
-            cluster.run_step(step, true)?;
+            cluster.run_step(step, Changes::NewestCopies)?;
         }
         for _ in 0..4 {
             cluster.exchange_all()?;
@@ -67,7 +67,7 @@ proptest! {
 #[test]
 fn a_retry_after_replication_is_recognized_as_done() {
     let mut cluster = Cluster::new();
-    cluster.generate(0, &[false, true, true]);
+    cluster.generate_and_copy_everywhere();
     let handle = cluster.keys[0];
     cluster.members[0].change(7, handle, KeyChange::Share).unwrap();
     cluster.members[0].change(8, handle, KeyChange::Unshare).unwrap();
@@ -94,7 +94,7 @@ fn a_retry_after_replication_is_recognized_as_done() {
 #[test]
 fn diverged_versions_merge_to_what_both_allow_with_the_label_of_the_longer_history() {
     let mut cluster = Cluster::new();
-    cluster.generate(0, &[false, true, true]);
+    cluster.generate_and_copy_everywhere();
     let handle = cluster.keys[0];
     for (id, what) in (1..).zip([KeyChange::Label(1), KeyChange::Share, KeyChange::Trust(1)]) {
         cluster.members[0].change(id, handle, what).unwrap();
@@ -113,7 +113,7 @@ fn diverged_versions_merge_to_what_both_allow_with_the_label_of_the_longer_histo
 #[test]
 fn a_key_waits_for_its_owner_and_for_those_who_share_it() {
     let mut cluster = Cluster::new();
-    cluster.generate(0, &[false; 3]);
+    cluster.generate_on_first_only();
     let handle = cluster.keys[0];
     cluster.members[0].change(1, handle, KeyChange::Share).unwrap();
     for gone in ["alice", "bob"] {
@@ -136,7 +136,7 @@ fn a_key_waits_for_its_owner_and_for_those_who_share_it() {
 #[test]
 fn an_ended_share_replicates_but_a_users_deletion_does_not() {
     let mut cluster = Cluster::new();
-    cluster.generate(0, &[false, true, true]);
+    cluster.generate_and_copy_everywhere();
     let handle = cluster.keys[0];
     for member in &mut cluster.members {
         member.change(1, handle, KeyChange::Share).unwrap();
@@ -156,7 +156,7 @@ fn an_ended_share_replicates_but_a_users_deletion_does_not() {
 #[test]
 fn replication_is_audited_as_the_au() {
     let mut cluster = Cluster::new();
-    cluster.generate(0, &[false; 3]);
+    cluster.generate_on_first_only();
     cluster.exchange(1, 0).unwrap();
     let events = cluster.members[1].world.history.iter().flatten();
     let records: Vec<_> = events.filter_map(Event::record).collect();

@@ -12,7 +12,7 @@ use protocol::user::UserType;
 
 use crate::key_users::{AES, ALICE};
 use crate::keys::key_template;
-use crate::members::{Cluster, KeyChange, Member, step};
+use crate::members::{Changes, Cluster, KeyChange, Member, step};
 use crate::model;
 
 const OTHER: SessionId = SessionId(9);
@@ -27,10 +27,10 @@ proptest! {
         restored in 0..3_usize,
     ) {
         let mut cluster = Cluster::new();
-        cluster.generate(0, &[false, true, true]);
-        before.iter().try_for_each(|step| cluster.run_step(step, false))?;
+        cluster.generate_and_copy_everywhere();
+        before.iter().try_for_each(|step| cluster.run_step(step, Changes::AnyCopy))?;
         let copy = (cluster.members[restored].hsm().clone(), cluster.members[restored].world.history.clone());
-        after.iter().try_for_each(|step| cluster.run_step(step, false))?;
+        after.iter().try_for_each(|step| cluster.run_step(step, Changes::AnyCopy))?;
         let handle = delete_and_forget(&mut cluster)?;
         let world = &mut cluster.members[restored].world;
         (world.hsm, world.history) = copy;
@@ -45,9 +45,9 @@ proptest! {
         target in 0..3_usize,
     ) {
         let mut cluster = Cluster::new();
-        cluster.generate(0, &[false, true, true]);
+        cluster.generate_and_copy_everywhere();
         let object = cluster.members[0].send(ALICE, 1, ExtractKey { handle: cluster.keys[0] }).unwrap();
-        steps.iter().try_for_each(|step| cluster.run_step(step, false))?;
+        steps.iter().try_for_each(|step| cluster.run_step(step, Changes::AnyCopy))?;
         let handle = delete_and_forget(&mut cluster)?;
         prop_assert_eq!(insert(&mut cluster.members[target], 2, &object, OnConflict::Commit), Err(Refusal::KeySuperseded));
         insert(&mut cluster.members[target], 3, &object, OnConflict::Compare).unwrap();

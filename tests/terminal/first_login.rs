@@ -21,7 +21,7 @@ fn at_terminal(parent: &[&str], options: &[&str]) -> [String; 2] {
 }
 
 #[test]
-fn with_line_editing_both_are_plain() {
+fn banner_and_hint_show_the_first_login_with_line_editing() {
     for text in at_terminal(&[], &["--terminal", "full"]) {
         assert!(text.contains(FIRST_LOGIN), "{text}");
     }
@@ -37,7 +37,7 @@ fn a_job_of_a_shell_has_a_plain_banner() {
 }
 
 #[test]
-fn both_are_plain_if_standard_error_is_no_terminal() {
+fn banner_and_hint_show_the_first_login_if_standard_error_is_no_terminal() {
     let stderr = run(&mut console(&["--dev", "1"]), &format!("{TOO_EARLY}\n")).stderr;
     assert_eq!(stderr.matches(FIRST_LOGIN).count(), 2, "{stderr}");
     assert!(run(console(&["--dev", "1"]).args(SETUP), "").stderr.contains(LOGIN_AFTER_SETUP));
