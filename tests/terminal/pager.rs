@@ -5,8 +5,8 @@ use testutils::terminal::{Session, console};
 
 use crate::interactive::person;
 
-/// Two lines of `help`: one on the first screen, and the last.
-const EARLY: &str = "changePswd ";
+/// The first and the last line of `help`.
+const FIRST: &str = "Users:";
 const LAST: &str = "help <command> explains one.";
 
 /// A pager that announces itself, and waits for a line.
@@ -16,8 +16,9 @@ const WAITING_PAGER: &str = "cat > /dev/null; echo paged; read line < /dev/tty; 
 fn a_person_reads_a_long_list_page_by_page_and_may_leave_it() {
     let mut session = person(&console(), &[]);
     session.send("help\r");
-    session.wait_for(EARLY);
-    session.wait_until(|shown| shown.contains("approveToken"));
+    session.wait_for(FIRST);
+    // The prompts of less and more.
+    session.wait_for_any(&["q: end", "--More--"]);
     session.send("q");
     session.wait_for_row(PROMPT);
     assert!(!session.everything().contains(LAST), "{}", session.screen());
@@ -52,7 +53,7 @@ fn a_list_is_printed_where_no_pager_can_or_should_run() {
     for pager in ["no-such-pager", "cat", ""] {
         let mut session = person(&console(), &[("PAGER", pager)]);
         session.send("help\r");
-        session.wait_for(EARLY);
+        session.wait_for(FIRST);
         session.wait_for(LAST);
         session.wait_for_row(PROMPT);
     }

@@ -17,3 +17,4 @@ pub mod slot;
 pub mod terminal;
 pub mod test_keys;
 pub mod tools;
+mod wait;

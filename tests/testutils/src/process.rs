@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
 
 use crate::tools::skip;
+use crate::wait::wait_for;
+pub use crate::wait::{poll, poll_for, wait_until};
 
 pub const PROMPT: &str = "aws-cloudhsm>";
 
@@ -121,8 +122,9 @@ impl Process {
     }
 
     /// Waits until the text appears on standard output, and returns the output between the previous match and this one.
+    #[track_caller]
     pub fn wait_for(&mut self, text: &str) -> String {
-        let end = poll(|| {
+        let end = wait_for(&format!("{text:?}"), || {
             let written = self.stdout.contents();
             let found = written[self.cursor..].find(text)?;
             Some((written[self.cursor..self.cursor + found].to_owned(), self.cursor + found + text.len()))
@@ -139,14 +141,16 @@ impl Process {
     }
 
     /// Enters a line at the prompt, and returns its output.
+    #[track_caller]
     pub fn command(&mut self, line: &str) -> String {
         self.send(&format!("{line}\n"));
         self.wait_for(PROMPT)
     }
 
     /// Waits until the text appears on standard error.
+    #[track_caller]
     pub fn wait_for_log(&self, text: &str) {
-        let found = poll(|| self.log().contains(text).then_some(()));
+        let found = wait_for(&format!("{text:?} in the log"), || self.log().contains(text).then_some(()));
         assert!(found.is_some(), "no {text:?} in {:?}", self.log());
     }
 
@@ -188,8 +192,9 @@ impl Process {
     }
 
     /// Waits for the program to exit, with standard input still open.
+    #[track_caller]
     pub fn wait(&mut self) -> Exited {
-        let status = poll(|| self.child.try_wait().unwrap());
+        let status = wait_for("the program to exit", || self.child.try_wait().unwrap());
         let Some(status) = status else {
             panic!("still running: {:?}, {:?}", self.stdout.contents(), self.stderr.contents())
         };
@@ -245,27 +250,4 @@ fn program(name: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new(program_path(name));
     command.args(arguments).env_remove("RUST_LOG");
     command
-}
-
-/// Waits until the condition holds. Panics after the timeout of [`poll`].
-#[track_caller]
-pub fn wait_until(mut condition: impl FnMut() -> bool) {
-    assert!(poll(|| condition().then_some(())).is_some(), "timed out waiting for a condition");
-}
-
-/// Calls `check` until it returns a value. The timeout is generous, so that a loaded machine fails no test.
-pub fn poll<T>(check: impl FnMut() -> Option<T>) -> Option<T> {
-    poll_for(Duration::from_secs(300), check)
-}
-
-/// Calls `check` until it returns a value or the timeout expires.
-pub fn poll_for<T>(timeout: Duration, mut check: impl FnMut() -> Option<T>) -> Option<T> {
-    let start = Instant::now();
-    loop {
-        let found = check();
-        if found.is_some() || start.elapsed() > timeout {
-            return found;
-        }
-        thread::sleep(Duration::from_millis(5));
-    }
 }

@@ -12,7 +12,8 @@ use std::time::Duration;
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtyPair, PtySize, native_pty_system};
 use tempfile::TempDir;
 
-use crate::process::{PROMPT, poll, poll_for, program_path, utf8};
+use crate::process::{PROMPT, poll_for, program_path, utf8};
+use crate::wait::wait_for;
 
 const ROWS: NonZero<u16> = NonZero::new(24).unwrap();
 const COLUMNS: NonZero<u16> = NonZero::new(80).unwrap();
@@ -31,6 +32,7 @@ pub struct Session {
 
 impl Session {
     /// Starts a console on an xterm, and waits for its first prompt.
+    #[track_caller]
     pub fn at_prompt() -> Self {
         let mut session = Self::start(&console(), "xterm-256color");
         session.wait_for(PROMPT);
@@ -89,8 +91,11 @@ impl Session {
     }
 
     /// Waits for the text and returns what came before it.
+    #[track_caller]
     pub fn wait_for(&mut self, text: &str) -> String {
-        let found = poll(|| find(&self.output.lock().unwrap()[self.cursor..], text.as_bytes()));
+        let found = wait_for(&format!("{text:?}"), || {
+            find(&self.output.lock().unwrap()[self.cursor..], text.as_bytes())
+        });
         let Some(at) = found else { panic!("no {text:?} in {:?}", self.rest()) };
         let end = self.cursor + at;
         let before = String::from_utf8_lossy(&self.output.lock().unwrap()[self.cursor..end]).into_owned();
@@ -99,8 +104,9 @@ impl Session {
     }
 
     /// Waits for the first of several texts, and returns what came before it, and the text.
+    #[track_caller]
     pub fn wait_for_any<'t>(&mut self, texts: &[&'t str]) -> (String, &'t str) {
-        let first = poll(|| {
+        let first = wait_for(&format!("one of {texts:?}"), || {
             let rest = self.rest();
             texts.iter().filter_map(|text| Some((rest.find(text)?, *text))).min()
         });
@@ -109,8 +115,9 @@ impl Session {
     }
 
     /// Waits until the whole output satisfies the condition.
+    #[track_caller]
     pub fn wait_until(&self, condition: impl Fn(&str) -> bool) {
-        let found = poll(|| condition(&self.everything()).then_some(()));
+        let found = wait_for("a condition", || condition(&self.everything()).then_some(()));
         assert!(found.is_some(), "in {:?}", self.everything());
     }
 
@@ -130,8 +137,11 @@ impl Session {
     }
 
     /// Waits until the cursor's row has this text, and this state at its right end.
+    #[track_caller]
     pub fn wait_for_state(&self, text: &str, state: &str) {
-        let found = poll(|| (self.row_and_state() == (text.to_owned(), state.to_owned())).then_some(()));
+        let found = wait_for(&format!("the row {text:?} with the state {state:?}"), || {
+            (self.row_and_state() == (text.to_owned(), state.to_owned())).then_some(())
+        });
         assert!(
             found.is_some(),
             "{:?}, not {text:?} and {state:?}, in {:?}",
@@ -141,8 +151,9 @@ impl Session {
     }
 
     /// Waits until the cursor's row on the emulated screen equals the text, apart from the state.
+    #[track_caller]
     pub fn wait_for_row(&self, text: &str) {
-        if poll(|| (self.row() == text).then_some(())).is_none() {
+        if wait_for(&format!("the row {text:?}"), || (self.row() == text).then_some(())).is_none() {
             panic!("the row is {:?}, not {text:?}, in {:?}", self.row(), self.screen());
         }
     }
@@ -175,8 +186,9 @@ impl Session {
         assert!(Command::new("kill").args([name, &process]).status().unwrap().success());
     }
 
+    #[track_caller]
     pub fn wait_for_end(&mut self) -> ExitStatus {
-        let ended = poll(|| self.child.try_wait().unwrap());
+        let ended = wait_for("the program to exit", || self.child.try_wait().unwrap());
         ended.unwrap_or_else(|| panic!("still running: {:?}", self.rest()))
     }
 
@@ -235,8 +247,11 @@ pub fn console() -> Vec<String> {
 }
 
 /// Waits until a file contains the text.
+#[track_caller]
 pub fn wait_for_text(file: &Path, text: &str) {
-    let found = poll(|| fs::read_to_string(file).ok().filter(|read| read.contains(text)));
+    let found = wait_for(&format!("{text:?} in a file"), || {
+        fs::read_to_string(file).ok().filter(|read| read.contains(text))
+    });
     assert!(found.is_some(), "no {text:?} in {}", file.display());
 }
 
