@@ -23,7 +23,7 @@ use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, ut
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 20] = [
+const RELEASES: [&str; 22] = [
     "590d861",
     "2e34779",
     "55f2ab8",
@@ -45,6 +45,8 @@ const RELEASES: [&str; 20] = [
     // The certificates of this release have P-384 keys.
     "b0d915c",
     "b0d915c-killed",
+    "f065bcb",
+    "f065bcb-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

@@ -37,7 +37,7 @@ const NOT_RUN: [&str; 11] = [
 ];
 
 /// Text of the pages, and what it stands for here.
-const ADAPTATIONS: [(&str, &str); 6] = [
+const ADAPTATIONS: &[(&str, &str)] = &[
     // The library under test.
     ("target/release/lib", "target/debug/lib"),
     // A bundle has gained files.
@@ -49,6 +49,10 @@ const ADAPTATIONS: [(&str, &str); 6] = [
     // Newer releases of libp11 need this with any token.
     ("nginx -e /tmp/web/", "OPENSSL_CONF=$CHECKOUT/examples/libp11.cnf nginx -e /tmp/web/"),
 ];
+
+const IF_INTENDED: &str = "This page is from an archive tests/earlier/*-manual.tar.gz, which is never edited. If users' \
+    files keep passing and only a hint or a report has changed, add the earlier and the current text to ADAPTATIONS in \
+    tests/earlier/manuals.rs.";
 
 /// Runs the examples that no page does.
 const EXAMPLES: &str = r#"```sh
@@ -86,6 +90,11 @@ fn the_manual_of_9bece5c_works() {
 #[test]
 fn the_manual_of_b0d915c_works() {
     play_changed("b0d915c", 4);
+}
+
+#[test]
+fn the_manual_of_f065bcb_works() {
+    play_changed("f065bcb", 5);
 }
 
 #[test]
@@ -136,7 +145,7 @@ fn play_all(root: &Path, pages: &[Page], test: usize, rounds: usize) {
             let sandbox = Sandbox::new(number);
             for round in 1..=rounds {
                 if let Err(difference) = sandbox.play(page, root, runs) {
-                    panic!("{}, round {round}:\n{difference}", page.path);
+                    panic!("{}, round {round}:\n{difference}\n{IF_INTENDED}", page.path);
                 }
             }
         }
