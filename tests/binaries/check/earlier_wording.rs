@@ -5,6 +5,8 @@ use std::path::Path;
 
 use testutils::process::{Exited, console, run};
 
+const ENTRIES: &str = "src/transcript/compare/tolerance/earlier_wording.txt";
+
 fn check(nodes: &str, transcript: &str) -> Exited {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("saved.transcript");
@@ -27,15 +29,33 @@ fn earlier_wordings_pass_and_no_others() {
     }
 }
 
+#[test]
+fn the_help_of_the_last_release_passes() {
+    let recording = "tests/earlier/f065bcb2-help.transcript";
+    let checked = run(&mut console(&["check", recording]), "");
+    assert!(
+        checked.code == Some(0),
+        "{}{}\nUsers' transcripts have this help, too. Leave {recording} as it is, and add each page that differs to \
+        {ENTRIES}: a line such as `=== help` or `=== help syncKey`, and below it the whole page as recorded. For \
+        cloudhsm-cli, add `=== message: CURRENT TEXT`, and below it the earlier text.",
+        checked.stdout,
+        checked.stderr
+    );
+}
+
 /// A message that is reworded again needs its entry updated, or the earlier wording would stop passing.
 #[test]
 fn the_current_wording_of_each_message_is_in_the_source() {
     let source = rust_source(Path::new("src"));
-    let entries = fs::read_to_string("src/transcript/compare/tolerance/earlier_wording.txt").unwrap();
+    let entries = fs::read_to_string(ENTRIES).unwrap();
     let messages: Vec<_> = entries.lines().filter_map(|line| line.strip_prefix("=== message: ")).collect();
     assert!(!messages.is_empty());
     for message in messages {
-        assert!(source.contains(message), "{message}");
+        assert!(
+            source.contains(message),
+            "{message:?} is no longer in src. In {ENTRIES}, put its new text into each title that has it, and add an \
+            entry with that title and this text."
+        );
     }
 }
 
