@@ -132,7 +132,9 @@ mod tests {
     fn every_old_command_has_its_line_and_no_other() {
         let console = cmu::COMMANDS.iter().map(|command| command.name);
         let old: Vec<_> = console.chain(kmu::COMMANDS.iter().map(|command| command.name)).collect();
-        assert!(old.iter().all(|name| successor(name).is_some()), "{old:?}");
+        for name in &old {
+            assert!(successor(name).is_some(), "add {name} to SUCCESSORS in src/successor.rs");
+        }
         assert!(SUCCESSORS.iter().all(|(name, _)| old.contains(name)));
     }
 }

@@ -156,7 +156,8 @@ fn check_below(path: &str, below: &str) {
     if std::env::var("DOCS").is_ok_and(|value| value == "overwrite") {
         fs::write(path, generated).unwrap();
     } else {
-        assert!(written == generated, "{}", diff(&written, &generated, path));
+        let advice = "If this is intended, run `DOCS=overwrite cargo test --test docs`.";
+        assert!(written == generated, "{}\n{advice}", diff(&written, &generated, path));
     }
 }
 

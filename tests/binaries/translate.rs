@@ -106,7 +106,11 @@ fn every_old_command_is_tried() {
         .chain(kmu::COMMANDS.iter().map(|command| command.name))
         .filter(|name| !tried.contains(name))
         .collect();
-    assert!(untried.is_empty(), "{untried:?}");
+    assert!(
+        untried.is_empty(),
+        "Add a line that runs each of {untried:?} to a script in tests/binaries/translate: to users.txt, sharing.txt or \
+        keys.txt if its translation leaves the same cluster, and otherwise to lost.txt."
+    );
 }
 
 /// `examples/from_old_to_new` is a runbook and its translation.

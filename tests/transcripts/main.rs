@@ -42,7 +42,9 @@ fn check(path: &Path) -> Result<(), Failed> {
     if printed == expected {
         return Ok(());
     }
-    Err(diff(&expected, &printed, "transcript").into())
+    let advice = "If this is intended, run `TRANSCRIPTS=overwrite cargo test --test transcripts`. If a released text has \
+        changed, also follow \"Changing what the tools print\" in CONTRIBUTING.md.";
+    Err(format!("{}\n{advice}", diff(&expected, &printed, "transcript")).into())
 }
 
 /// Plays a transcript, and returns it as it should read.

@@ -13,11 +13,9 @@ fn check(scripts: &[&str]) -> Exited {
 #[test]
 fn the_rules_do_the_same_as_the_old_commands() {
     let output = check(&ALL[..3]).with_code(0);
-    assert!(
-        output.stderr.starts_with("Old script: 57 commands ran, 57 succeeded. New script: "),
-        "{}",
-        output.stderr
-    );
+    let ran: usize = output.stderr.split(' ').nth(2).unwrap().parse().unwrap();
+    let all_succeeded = format!("Old script: {ran} commands ran, {ran} succeeded. New script: ");
+    assert!(ran >= 57 && output.stderr.starts_with(&all_succeeded), "{}", output.stderr);
 }
 
 #[test]
