@@ -2,11 +2,12 @@
 //!
 //! # One command, from its line to the HSMs and back
 //!
-//! 1. The **command loop**, [`shell::run`], prints the prompt and reads `createUser CU alice …` from the [`console`].
+//! 0. The **program** reads its configuration, opens the [`console`], and has a [`testbed::Testbed`] connect the session.
+//! 1. The **command loop**, [`shell::run_observed`], prints the prompt and reads `createUser CU alice …`.
 //! 2. The **dispatcher**, [`shell::Shell::run_line`], finds the name in [`cmu::COMMANDS`], parses the arguments by that
 //!    command's declaration, and runs its action, which confirms and builds a [`protocol::user::CreateUser`].
-//! 3. The **fan-out**, [`cluster::Cluster`], sends that operation to all servers at once: first as a dry run and, if all
-//!    agree, as a commit. After a failure, it calls back for `Retry/Ignore/Abort?`.
+//! 3. The **fan-out** sends that operation to all servers at once: [`cluster::Cluster::prepare`] as a dry run and, if all
+//!    agree, [`cluster::Cluster::commit`]. After a failure, it calls back for `Retry/Ignore/Abort?`.
 //! 4. On each server, [`hsm::Hsm::decide`] turns the request into events, which [`hsmd`] stores before it responds.
 //! 5. The action prints a line for each server. Its [`outcome::Outcome`] tells the loop whether to go on, and determines
 //!    the exit code.

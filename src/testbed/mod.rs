@@ -1,5 +1,7 @@
-//! The cluster under test: the three tools, transcripts, translations and `hsmd exec` prepare it with a set-up, clone it,
-//! inject faults, and run sessions on it.
+//! Where every session starts, on a real cluster as well as on a test cluster.
+//!
+//! An operator's connection to production is opened by `Testbed::open`, and runs under [`Piped`]. On a test cluster, the
+//! three tools, transcripts, translations and `hsmd exec` also run a setup, make a clone, and inject faults.
 
 mod directive;
 mod error;
