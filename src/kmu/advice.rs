@@ -1,12 +1,11 @@
 //! Advice after an HSM error, which AWS's KMU leaves to its user guide.
 
 use super::{COMMANDS, Command, Session};
-use crate::command::{Kind, ParsedArgs, Permission};
+use crate::command::{Kind, ParsedArgs};
 use crate::common::{ApprovalStatus, after_login, did_you_mean};
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{ListTokens, Service};
-use protocol::session::Logout;
 use protocol::user::{ListUsers, UserType};
 
 const CREATE_USER: &str = "A CO creates users in cloudhsm_mgmt_util: createUser";
@@ -22,7 +21,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok()?;
     let value = |kind| args.values().find(|(argument, _)| argument.kind == kind).map(|(_, word)| word);
     match refusal {
-        Refusal::NotLoggedIn if command.permission == Some(Permission::of::<Logout>()) => None,
+        Refusal::NotLoggedIn if command.name == "logoutHSM" => None,
         Refusal::NotLoggedIn => Some("Log in first: loginHSM -u CU -s <username> -hpswd".to_owned()),
         Refusal::NoSuchUser | Refusal::LoginFailure | Refusal::UserLockedOut => {
             let user_type = UserType::parse(value(Kind::UserType)?);

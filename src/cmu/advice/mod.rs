@@ -28,9 +28,7 @@ pub(super) use self::owner::for_limited_server;
 use self::failed_command::FailedCommand;
 use self::remedy::{Remedy, remedy};
 use super::{COMMANDS, Row, Session};
-use crate::command::Permission;
 use client::cluster::ServerError;
-use protocol::session::Logout;
 
 /// Shows the advice and the remark for the failure that has just been printed. Returns whether there was any.
 pub(super) fn show_advice(session: &mut Session<'_>) -> bool {
@@ -82,7 +80,7 @@ fn for_remedy(
         Remedy::Line(line) => Some(line.to_owned()),
         Remedy::Help => sharing::diagnose(session, failed, servers)
             .or_else(|| Some(format!("help {} describes its arguments", failed.command.name))),
-        Remedy::LogIn if failed.command.permission == Some(Permission::of::<Logout>()) => None,
+        Remedy::LogIn if failed.command.name == "logoutHSM" => None,
         Remedy::LogIn => Some(login::log_in(session, failed, servers)),
         Remedy::LogInAsAnother => login::log_in_as_another(session, failed, servers),
         Remedy::Account => login::after_login(session, failed, servers),
