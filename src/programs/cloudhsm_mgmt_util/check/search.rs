@@ -42,11 +42,13 @@ fn search(directory: &Path, found: &mut Vec<Found>) {
     };
     for entry in entries {
         let path = entry.path();
+        // These are the lock files of Emacs, and the resource forks that macOS writes to other file systems.
+        let is_side_file = matches!(entry.file_name().as_encoded_bytes(), [b'.', b'#' | b'_', ..]);
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             search(&path, found);
-        } else if path.extension().is_some_and(|extension| extension == "transcript") {
+        } else if !is_side_file && path.extension().is_some_and(|extension| extension == "transcript") {
             found.push(Found { path, verdict: None });
-        } else if is_markdown(&path) {
+        } else if !is_side_file && is_markdown(&path) {
             found.extend(page(path));
         }
     }
