@@ -5,6 +5,7 @@ use std::fmt::Display;
 use files::AccessError;
 
 use super::failure::{UnplayedLine, UnplayedReason};
+use super::gap::Gap;
 use super::line::tool_of;
 use crate::plural::counted;
 use crate::shell::{Tool, way_to_prompt};
@@ -15,24 +16,6 @@ pub(crate) struct Finding {
     /// The line, counted from 1. `None` for the whole file.
     pub(crate) line: Option<usize>,
     pub(crate) kind: FindingKind,
-}
-
-/// What a finding means for the verdict.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Severity {
-    /// The file is invalid, or could not be played to its end.
-    Error,
-    /// The file fails, and is not updated.
-    Failure,
-    /// The file fails, but an update can accept the new output.
-    Difference,
-    /// The file is not updated. Without `--update`, this is not reported.
-    Refusal,
-    /// An update may hide a regression. Without `--update`, the diff shows it.
-    Caveat,
-    /// The likely cause, if the file fails.
-    Explanation,
-    Warning,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -63,7 +46,7 @@ pub(crate) enum FindingKind {
     #[error("each directive needs a line of its own")]
     Crowded,
     #[error(
-        "this step is outside a code block, and would not run; put it in a fenced block with a blank line above, {SKIP}"
+        "this step is outside a code block, and would not run; put it in a fenced block with a blank line above, or write <!-- #! skip --> above it"
     )]
     OutsideCode,
     #[error("other text stands before the prompt, so this step would not run; remove that text, {SKIP}")]
@@ -75,16 +58,19 @@ pub(crate) enum FindingKind {
     #[error("`#! output` continues a block that runs, and there is none above it")]
     NothingToContinue,
     #[error(
-        "`#! output` would continue the command in line {0}, which does not run; give that its prompt, {SKIP}"
+        "`#! output` would continue the command in line {0}, which does not run; give that its prompt, or write <!-- #! skip --> in place of this directive"
     )]
     OutputOfLostStep(usize),
     #[error("`#! skip` cannot skip a part of a block; write <!-- #! skip --> above a block")]
     SkipInBlock,
+    #[error("nothing was run, because {}, and line {line} deletes a key or a user; {}", .gap.what, .gap.remedy)]
+    DeletionBelowLostStep { gap: Gap, line: usize },
+    #[error("nothing was run, because --strict allows no warning")]
+    WarnedAtReading,
     #[error(
-        "nothing was run, because this command does not run, and line {0} deletes a key or a user; {LOST_STEP_REMEDY}"
+        "this line needs a shell, and `check` runs none; write the plain command, or skip the block; {MARK_SHELL} that \
+         runs no tool's command, and `hsmd exec -- bash` tests a script with loops and pipes"
     )]
-    DeletionBelowLostStep(usize),
-    #[error("this line needs a shell, and `check` runs none; write the plain command, or skip the block")]
     NeedsShell,
     #[error("a login by a single command would not last; remove `cloudhsm-cli` before `login`")]
     OneShotLogin,
@@ -92,8 +78,12 @@ pub(crate) enum FindingKind {
         "`cloudhsm-cli interactive` takes no options here; <!-- #! tool cloudhsm-cli on clone --> chooses a cluster"
     )]
     InteractiveOptions,
-    #[error("not a directive; the form is: #! var NAME=VALUE")]
-    MalformedVariable,
+    #[error("not a directive; the form is: #! {0}")]
+    Malformed(&'static str),
+    #[error("`#! shell` cannot take `{0}`, which is a tool or a command")]
+    ReservedWord(String),
+    #[error("this spelling is a wildcard, or has no name that begins with a letter")]
+    ReservedSpelling,
     #[error("<{name}> has no value; pass --var '{name}=VALUE', or set {variable}; {}", for_tests(.name))]
     NoValue { name: String, variable: String },
     #[error("the value of <{0}> contains a line break")]
@@ -119,6 +109,12 @@ pub(crate) enum FindingKind {
     OnlyHidden,
     #[error("this deletion did not run, because line {0} was not run, or shows another key handle")]
     DeletionBelowDoubt(usize),
+    #[error(
+        "this deletion did not run, because line {0} differs, and --strict allows no doubt; correct that by hand"
+    )]
+    DeletionBelowDifference(usize),
+    #[error("the file fails, because --strict allows no warning")]
+    WarnedAtRun,
     #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]
     Stopped,
     #[error("not run, because {0} has stopped the check; --on-error continue goes on")]
@@ -142,15 +138,21 @@ pub(crate) enum FindingKind {
         "not updated, as this line may be no output, and would be lost; correct it by hand, or check the fences"
     )]
     WouldLose,
+    #[error("not updated, as the lines that a `...` would stand for may matter")]
+    Incomplete,
     #[error("not updated, as the file has changed since it was read")]
     ChangedOnDisk,
 
     /// A command has failed for this reason, in a file that had no output yet.
     #[error("{0}")]
     RecordedFailure(String),
-    #[error("warning: the file showed a failure here, and the command now succeeds")]
+    #[error(
+        "warning: the file showed a failure here, and the command now succeeds; if that is right, remove the failure"
+    )]
     NowSucceeds,
-    #[error("warning: the values named [={0}] were equal, and now differ")]
+    #[error(
+        "warning: the values named [={0}] were equal, and now differ; if that is right, give them two names"
+    )]
     NameDiffers(String),
     #[error("hint: the cluster is not activated, so only PRECO can log in; this directive activates it: {0}")]
     NotActivated(&'static str),
@@ -160,27 +162,53 @@ pub(crate) enum FindingKind {
     NeedsLogin(&'static str),
     #[error("hint: if this key exists already, generate it in a setup, below <!-- #! next key HANDLE -->")]
     NeedsKey,
+    #[error("hint: the new key has another handle; <!-- #! next key HANDLE --> above this block chooses it")]
+    OtherHandle,
+    #[error(
+        "hint: if the user has another ID, <!-- #! next user ID --> above the user's creation chooses it"
+    )]
+    NeedsUser,
+    #[error("hint: the output goes on below the last line that is shown; end the excerpt with a line `...`")]
+    EndsEarly,
+    #[error("hint: this line is taken for {0}; {MARK_SHELL}")]
+    MayBeShell(&'static str),
     #[error("hint: this command asks for no confirmation; remove this line")]
     NeverAsked,
-    #[error("warning: the page shows this value twice, and the two now differ")]
+    #[error(
+        "warning: the page shows this value twice, and the two now differ; if that is right, write [..] for one"
+    )]
     TextDiffers,
-    #[error("warning: this command does not run; {LOST_STEP_REMEDY}")]
-    LostStep,
-    #[error("warning: this line looks like a step, but is outside a code block, and does not run")]
+    #[error("warning: {}; {}", .0.what, .0.remedy)]
+    LostStep(Gap),
+    #[error("warning: {}, and line {line} deletes a key or a user; {}", .gap.what, .gap.remedy)]
+    GapAboveDeletion { gap: Gap, line: usize },
+    #[error(
+        "warning: this output is not compared, as the command above it is skipped; write <!-- #! skip --> in place of \
+         this directive, or let the last alternative run"
+    )]
+    SkippedOutput,
+    #[error("warning: replace this line's unusual space with a blank")]
+    UnusualSpace,
+    #[error(
+        "warning: this line looks like a step, but is outside a code block, and does not run; put it in a fenced block, \
+         or reword it"
+    )]
     LikeStep,
     #[error(
-        "warning: this `#! skip` skips the block in line {0}; if it is meant to, move it right above that block"
+        "warning: this `#! skip` skips the block in line {0}; if it is meant to, move it right above that block, or else remove it"
     )]
     DistantSkip(usize),
     #[error(
         "warning: this directive is not read; write it first in a comment, with a blank after its mark: <!-- #! … -->"
     )]
     UnreadDirective,
-    #[error("warning: no placeholder is named <{0}>")]
+    #[error("warning: no placeholder is named {0}; correct the name, or remove this directive")]
     UnusedVariable(String),
     #[error("warning: this block looks like output, but is not compared; write <!-- #! output --> above it")]
     UncomparedOutput,
-    #[error("warning: this shell command does not run, and the lines below it are not compared")]
+    #[error(
+        "warning: this shell command does not run, and the lines below it are not compared; write # before it and them"
+    )]
     ShellCommand,
     #[error("skipped, as it states no cluster; <!-- #! cluster N --> makes it a test")]
     NoTest,
@@ -188,13 +216,12 @@ pub(crate) enum FindingKind {
     Unreadable(String),
 }
 
-const SKIP: &str = "or write <!-- #! skip --> above it";
+const SKIP: &str = "or move it to a block of its own below <!-- #! skip -->";
 
-const LOST_STEP_REMEDY: &str =
-    "give it its tool's prompt, or write <!-- #! run --> or <!-- #! skip --> above a block of such commands";
+const MARK_SHELL: &str = "<!-- #! shell WORD --> marks a shell command";
 
 /// Stands for a line of a page's script that had no effect. The line itself may be a password.
-pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, below <!-- #! output -->";
+pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, below <!-- #! output -->; <!-- #! shell WORD --> marks a shell command";
 
 /// The message for a password prompt that nothing answers.
 pub(super) const NO_PASSWORD: &str = "nothing answers the password prompt; write a placeholder after `Enter password:`, \
@@ -208,71 +235,6 @@ impl FindingKind {
     /// Returns the finding about the line with this number.
     pub(crate) fn at(self, line: usize) -> Finding {
         Finding { line: Some(line), kind: self }
-    }
-
-    #[expect(clippy::too_many_lines, reason = "it is a table")]
-    pub(crate) fn severity(&self) -> Severity {
-        match self {
-            Self::Unusable(_)
-            | Self::Directive { .. }
-            | Self::Script
-            | Self::Transcript
-            | Self::NoScript
-            | Self::NoCluster
-            | Self::NoTestInDirectory
-            | Self::NoSession
-            | Self::MaskedInTranscript
-            | Self::MaskedInPage
-            | Self::WouldRecordPassword(_)
-            | Self::Crowded
-            | Self::OutsideCode
-            | Self::BehindText
-            | Self::MisspeltPrompt { .. }
-            | Self::NoBlock(_)
-            | Self::NothingToContinue
-            | Self::OutputOfLostStep(_)
-            | Self::SkipInBlock
-            | Self::DeletionBelowLostStep(_)
-            | Self::NeedsShell
-            | Self::OneShotLogin
-            | Self::InteractiveOptions
-            | Self::MalformedVariable
-            | Self::NoValue { .. }
-            | Self::LineBreak(_)
-            | Self::NoPassword
-            | Self::NeedsTestCluster(_) => Severity::Error,
-            Self::Unplayed { .. }
-            | Self::MoreUnplayed(_)
-            | Self::OtherPrompt { .. }
-            | Self::OtherTool(_)
-            | Self::NoCommand
-            | Self::OnlyQuit
-            | Self::OnlyHidden
-            | Self::DeletionBelowDoubt(_)
-            | Self::Stopped
-            | Self::AfterStop(_) => Severity::Failure,
-            Self::Failed(_) | Self::Differs(_) => Severity::Difference,
-            Self::NewlyFails
-            | Self::NoPlaceForFailure
-            | Self::NoBlocks
-            | Self::Unmatched
-            | Self::WouldLose
-            | Self::ChangedOnDisk => Severity::Refusal,
-            Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
-            Self::NotActivated(_) | Self::NeedsLogin(_) | Self::NeedsKey | Self::NeverAsked => {
-                Severity::Explanation
-            }
-            Self::TextDiffers
-            | Self::LostStep
-            | Self::LikeStep
-            | Self::DistantSkip(_)
-            | Self::UnreadDirective
-            | Self::UnusedVariable(_)
-            | Self::UncomparedOutput
-            | Self::ShellCommand
-            | Self::NoTest
-            | Self::Unreadable(_) => Severity::Warning,
-        }
     }
 }
 
@@ -291,12 +253,17 @@ impl Finding {
 
     /// Returns the message after the file's name and the line.
     pub(crate) fn in_file(&self, name: &str) -> String {
+        let mut text = self.kind.to_string();
+        // MDX refuses an HTML comment.
+        if name.to_ascii_lowercase().ends_with(".mdx") && text.contains("<!-- #!") {
+            text = text.replace("<!-- #!", "{/* #!").replace(" -->", " */}");
+        }
         match (self.line, &self.kind) {
             (Some(line), FindingKind::Directive { .. } | FindingKind::Unusable(_)) => {
-                format!("{name}: line {line}: {}", self.kind)
+                format!("{name}: line {line}: {text}")
             }
-            (Some(line), kind) => format!("{name}:{line}: {kind}"),
-            (None, kind) => format!("{name}: {kind}"),
+            (Some(line), _) => format!("{name}:{line}: {text}"),
+            (None, _) => format!("{name}: {text}"),
         }
     }
 }

@@ -10,13 +10,12 @@ use protocol::user::UserType;
 use super::banner;
 use super::failure::{UnplayedLine, UnplayedReason};
 use super::finding::{Finding, FindingKind};
-use super::line::{directive, redacted};
+use super::line::{directive, is_help, redacted};
 use super::password::login_name;
 use super::stage::Stage;
 use super::step::Source;
-use crate::cli;
 use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
-use crate::shell::{self, OnError, Shell, Tool, masked};
+use crate::shell::{self, OnError, Shell, Tool};
 use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused, directive_help};
 
 /// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
@@ -192,11 +191,6 @@ impl Journal {
         self.0.borrow_mut()
     }
 
-    /// Fails if a directive has.
-    pub(super) fn check_directives(&self) -> Result<(), Finding> {
-        self.log().error.take().map_or(Ok(()), Err)
-    }
-
     /// Records a comment, and runs it if it is a directive.
     pub(super) fn comment(&self, number: usize, line: &str, stage: &mut dyn Stage) {
         self.log().keep(line);
@@ -254,15 +248,7 @@ impl Command {
 
     /// Returns whether the command only prints help.
     pub(super) fn is_help(&self) -> bool {
-        let words: Vec<&str> = self.line().split_whitespace().collect();
-        match &self.typed {
-            Some((Tool::Cli, line)) => {
-                words.iter().any(|word| ["help", "--help", "-h"].contains(word))
-                    && cli::parse(line.expose()).is_err_and(|error| error.is_help)
-            }
-            Some(_) => self.name() == Some("help") || matches!(words.as_slice(), [_, "-h" | "--help"]),
-            None => false,
-        }
+        self.typed.as_ref().is_some_and(|(tool, line)| is_help(*tool, line.expose()))
     }
 
     /// Returns whether the HSMs have rejected a login as a user who exists only on an activated cluster.
@@ -310,12 +296,7 @@ impl Log {
         self.error.is_some()
     }
 
-    fn fail_directive(&mut self, number: usize, line: &str, mut reason: String) {
-        // The run ends without a diff, which would show a failure that has caused this one.
-        let cause = self.commands.iter().rev().find_map(|it| Some((it.number, it.result.error.as_ref()?)));
-        if let Some((number, error)) = cause {
-            reason.push_str(&format!("\nBefore that, line {number}: {}", masked(&error.message)));
-        }
+    fn fail_directive(&mut self, number: usize, line: &str, reason: String) {
         let finding = FindingKind::Directive { directive: redacted(line.trim_start()), reason }.at(number);
         self.shared_error.replace(Some(finding.clone().message()));
         self.error = Some(finding);

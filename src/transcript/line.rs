@@ -1,5 +1,6 @@
 //! The kinds of lines in a transcript.
 
+use crate::cli;
 use crate::cmu::{self, Caution, OnRefusal};
 use crate::console::entered;
 use crate::shell::Tool;
@@ -191,6 +192,16 @@ pub(super) fn is_quit(tool: Tool, typed: &str) -> bool {
         Tool::Keys => tool.command(typed) == Some("exit") && tool.accepts(typed),
         Tool::Cli => matches!(typed.trim(), "quit" | "exit"),
     }
+}
+
+/// Returns whether a command only prints help.
+pub(super) fn is_help(tool: Tool, typed: &str) -> bool {
+    let words: Vec<&str> = typed.split_whitespace().collect();
+    if tool != Tool::Cli {
+        return tool.command(typed) == Some("help") || matches!(words.as_slice(), [_, "-h" | "--help"]);
+    }
+    words.iter().any(|word| ["help", "--help", "-h"].contains(word))
+        && cli::parse(typed).is_err_and(|error| error.is_help)
 }
 
 /// Returns the answer that `--yes` or `--on-refusal` gives at a prompt.

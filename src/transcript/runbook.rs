@@ -1,6 +1,8 @@
 //! A transcript or a page as `check` reads it, once.
 
-use super::compare::evaluation::StopRule;
+use super::compare::evaluation::OnWarning;
+use super::compare::stop::StopRule;
+use super::compare::whole::removed_lines;
 use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
@@ -98,17 +100,30 @@ impl Runbook {
 
     /// Reports a lost step above a deletion, which may rely on it.
     pub(crate) fn deletion_below_lost_step(&self) -> Option<Finding> {
-        let lost = self.page.as_ref()?.first_lost?;
-        let mut below = self.layout.lines.iter().map(|line| &line.step);
-        below.nth(lost - 1);
-        let mut number = lost;
-        while let Some(step) = below.next() {
-            number += 1;
-            if step.deletes(below.clone()) {
-                return Some(FindingKind::DeletionBelowLostStep(number).at(lost));
-            }
-        }
-        None
+        let (lost, gap) = self.page.as_ref()?.first_lost?;
+        let line = self.deletions().find(|line| *line > lost)?;
+        Some(FindingKind::DeletionBelowLostStep { gap, line }.at(lost))
+    }
+
+    /// Returns the warnings that are known before anything runs.
+    pub(crate) fn warnings(&self, cluster: ClusterKind) -> Vec<Finding> {
+        let Some(page) = &self.page else { return Vec::new() };
+        let deletions: Vec<usize> =
+            if cluster == ClusterKind::Other { self.deletions().collect() } else { Vec::new() };
+        let above_deletion = |&(number, gap)| {
+            let line = *deletions.get(deletions.partition_point(|line| *line < number))?;
+            Some(FindingKind::GapAboveDeletion { gap, line }.at(number))
+        };
+        page.warnings.iter().cloned().chain(page.gaps.iter().filter_map(above_deletion)).collect()
+    }
+
+    /// Returns the numbers of the lines that delete a key or a user.
+    fn deletions(&self) -> impl Iterator<Item = usize> {
+        let below = |number: usize| self.layout.lines.iter().skip(number).map(|line| &line.step);
+        (1..)
+            .zip(self.layout.steps())
+            .filter(move |(number, step)| step.deletes(below(*number)))
+            .map(|(number, _)| number)
     }
 
     /// Reads the updated text, and reports the first line that it has lost or would read in another way.
@@ -142,12 +157,14 @@ impl Prepared<'_> {
         testbed: &Testbed,
         played_as: PlayedAs,
         stop_rule: StopRule,
+        on_warning: OnWarning,
     ) -> Result<Playback, Finding> {
         let Runbook { layout, turns, page } = self.runbook;
         let form = if page.is_some() { Form::Page } else { Form::of(&self.filled.transcript()) };
         let mut player =
             Player::of_steps(self.filled.steps().cloned().collect(), form, Strictness::AsSaved, testbed);
         player.played_as = played_as;
+        player.evaluation.on_warning = on_warning;
         Protection::assume_directories(form.assumes_directories());
         let mut played = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
@@ -156,11 +173,17 @@ impl Prepared<'_> {
             }
             error
         })?;
-        if page.is_none() {
+        let Some(Page { captions, spellings, .. }) = page else {
             layout.restore(&mut played, |_, line| line.to_owned());
             return Ok(played);
+        };
+        let mut removed = removed_lines(1, &played.changes).into_iter().map(|(number, _)| number);
+        if let Some(number) = removed.find(|number| captions.binary_search(number).is_ok()) {
+            played.findings.push(FindingKind::MayBeShell("output of the block above").at(number));
         }
-        layout.restore(&mut played, |index, line| self.values.write_back(index, &markdown::escaped(line)));
+        layout.restore(&mut played, |index, line| {
+            spellings.own(self.values.write_back(index, &spellings.escaped(&markdown::escaped(line))))
+        });
         self.conceal(&mut played);
         Ok(played)
     }

@@ -6,6 +6,7 @@ mod earlier_wording;
 mod forms;
 mod generated;
 mod golden;
+mod hints;
 mod lasting;
 mod lost_steps;
 mod markdown;
@@ -20,7 +21,9 @@ mod scenarios;
 mod sessions;
 mod shell_lines;
 mod skip;
+mod statements;
 mod steps;
+mod strict;
 mod unrepeatable;
 mod updates;
 mod world;
@@ -41,7 +44,7 @@ fn the_example_runbook_passes() {
 
 #[test]
 fn the_examples_pass_without_options_and_with_a_cluster() {
-    for options in [&["examples"][..], &["--dev", "2", "examples"]] {
+    for options in [&["--strict", "examples"][..], &["--dev", "2", "examples"]] {
         let played = check(options).with_code(0);
         assert!(
             played.stdout.ends_with("\n5 transcripts passed\n") && played.stderr.is_empty(),

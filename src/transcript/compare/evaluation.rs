@@ -4,44 +4,31 @@
 
 use std::mem::{Discriminant, discriminant};
 
-use super::doubt::{first_doubt, is_promptless};
+use super::doubt::{changed_name, first_doubt, has_other_handle, is_promptless};
 use super::excerpt::{Excerpt, Omissions, is_whole_banner};
 use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
-use super::reason::{reason, remedy};
+use super::reason::{reason, remedy, shell_hint};
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::{handles, hints, key_lengths};
-use super::whole::{Change, Comparison, differ, unchanged};
+use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
 use crate::outcome::Outcome;
 use crate::transcript::password::login_name;
 
 use crate::transcript::failure::{Failure, FailureKind};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::{Form, Guess};
+use crate::transcript::gap::Gap;
 use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation};
 use crate::transcript::step::{Source, Step};
 
-/// What ends a run early, so that later commands cannot do harm.
+/// What a warning does to a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum StopRule {
-    Never,
-    /// A deletion below a line that was not run, or that shows another handle than a new key has.
-    AtDoubtfulDeletion,
-    /// Such a deletion, or a command that fails although the file does not show that.
-    AtNewFailure,
-    /// Such a failure, any other difference in the output, or a line that was not played.
-    AtDifference,
-}
-
-impl StopRule {
-    /// Returns what remains of the rule for a file that says to go on after a failure.
-    pub(crate) fn despite_failures(self) -> Self {
-        match self {
-            Self::Never | Self::AtDifference => Self::Never,
-            Self::AtDoubtfulDeletion | Self::AtNewFailure => Self::AtDoubtfulDeletion,
-        }
-    }
+pub(crate) enum OnWarning {
+    Continue,
+    /// No further command runs. Nor does a deletion below any difference.
+    Stop,
 }
 
 pub(crate) struct Evaluation {
@@ -64,9 +51,10 @@ pub(crate) struct Evaluation {
     pub(crate) has_command: bool,
     /// The kinds of hints that were given, or that would mislead.
     hinted: Vec<Discriminant<FindingKind>>,
-    first_doubt: Option<usize>,
-    first_difference: Option<usize>,
-    first_regression: Option<usize>,
+    pub(super) first_doubt: Option<usize>,
+    pub(super) first_difference: Option<usize>,
+    pub(super) first_regression: Option<usize>,
+    pub(crate) on_warning: OnWarning,
     /// The line at which the stop rule has ended the run.
     pub(crate) stopped_at: Option<usize>,
 }
@@ -92,34 +80,13 @@ impl Evaluation {
             first_doubt: None,
             first_difference: None,
             first_regression: None,
+            on_warning: OnWarning::Continue,
             stopped_at: None,
         }
     }
 
     pub(crate) fn strictness(&self) -> Strictness {
         self.comparison.strictness
-    }
-
-    /// Returns whether the run must stop. No command may be running.
-    pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
-        if self.stopped_at.is_none() && matches!(rule, StopRule::AtNewFailure | StopRule::AtDifference) {
-            self.advance(log);
-            let unplayed = log.unplayed.first().map(|line| line.number);
-            let difference =
-                [self.first_regression, self.first_difference, unplayed].into_iter().flatten().min();
-            self.stopped_at = if rule == StopRule::AtDifference { difference } else { self.first_regression };
-        }
-        self.stopped_at.is_some()
-    }
-
-    /// Returns whether the run must stop before the deletion in the line with this number.
-    pub(crate) fn stops_in_doubt(&mut self, log: &Log, number: usize) -> bool {
-        self.advance(log);
-        if let Some(doubt) = self.first_doubt.or(log.unplayed.first().map(|line| line.number)) {
-            self.findings.push(FindingKind::DeletionBelowDoubt(doubt).at(number));
-            self.stopped_at = Some(number);
-        }
-        self.stopped_at.is_some()
     }
 
     /// Evaluates what the log has gained.
@@ -143,8 +110,7 @@ impl Evaluation {
             for ((at, output), changes) in group.iter().zip(self.compare(log, command, &outputs)) {
                 if differ(&changes) {
                     differs = true;
-                    self.first_doubt = self.first_doubt.or_else(|| first_doubt(command, output, &changes));
-                    self.first_difference.get_or_insert(command.map_or(output.number.max(1), |it| it.number));
+                    self.note_difference(command, output, &changes);
                 }
                 if let Some(slot) = self.compared.get_mut(*at) {
                     *slot = changes;
@@ -157,6 +123,25 @@ impl Evaluation {
             }
         }
         self.judge_silent(log, log.commands.len());
+    }
+
+    fn note_difference(&mut self, command: Option<&Command>, output: &Output, changes: &[Change]) {
+        self.first_doubt = self.first_doubt.or_else(|| first_doubt(command, output, changes));
+        self.first_difference.get_or_insert(command.map_or(output.number.max(1), |it| it.number));
+        let removed = removed_lines(output.number, changes);
+        for (number, text) in &removed {
+            self.findings
+                .extend(changed_name(text, changes, &self.comparison.bindings).map(|it| it.at(*number)));
+        }
+        if let Some(command) = command
+            && self.form.hides_directives()
+            && self.is_on_test_cluster
+            && removed.iter().any(|(_, line)| has_other_handle(line, command))
+        {
+            self.findings.push(FindingKind::OtherHandle.at(command.number));
+            // The commands below will not find the key, but no setup is missing.
+            self.hinted.push(discriminant(&FindingKind::NeedsKey));
+        }
     }
 
     /// Judges the commands before this index that have neither printed nor expected anything.
@@ -208,7 +193,7 @@ impl Evaluation {
                 && is_promptless(line, output, Guess::Narrow)
                 && !words(&output.printed).contains(&words(line))
             {
-                self.findings.push(FindingKind::LostStep.at(number));
+                self.findings.push(FindingKind::LostStep(Gap::LOST_STEP).at(number));
                 self.first_doubt.get_or_insert(number);
             }
         }
@@ -235,9 +220,8 @@ impl Evaluation {
             command.map(|it| Unrepeatable::of(it, &log.origins, self.is_on_test_cluster)).unwrap_or_default();
         let excerpt = Excerpt { expected, hsms: &self.hsms, omissions, unrepeatable: &unrepeatable };
         let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
-        let (changes, unmatched) = excerpt.changes(printed, unstable, &mut self.comparison);
-        self.findings
-            .extend(unmatched.into_iter().map(|offset| FindingKind::Unmatched.at(output.number + offset)));
+        let (changes, findings) = excerpt.changes(printed, unstable, &mut self.comparison);
+        self.findings.extend(findings.into_iter().map(|(offset, kind)| kind.at(output.number + offset)));
         changes
     }
 
@@ -281,6 +265,7 @@ impl Evaluation {
         };
         if kind == FailureKind::Regression {
             self.first_regression.get_or_insert(command.number);
+            self.findings.extend(shell_hint(command));
             if self.form.hides_directives() && self.is_on_test_cluster {
                 self.hint(command, &printed);
             }

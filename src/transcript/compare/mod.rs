@@ -11,6 +11,7 @@ pub(super) mod failure_words;
 mod numbered;
 pub(super) mod part;
 pub(super) mod pattern;
-mod reason;
+pub(super) mod reason;
+pub(super) mod stop;
 pub(super) mod tolerance;
 pub(super) mod whole;

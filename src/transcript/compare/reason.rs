@@ -3,9 +3,15 @@
 use super::failure_words::shows_failure;
 use crate::outcome::ErrorKind;
 use crate::shell::{Tool, program_named};
-use crate::transcript::finding::FindingKind;
-use crate::transcript::journal::Command;
-use crate::transcript::line::prompt_of;
+use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::form::Form;
+use crate::transcript::journal::{Command, Log};
+use crate::transcript::line::{named_tool, prompt_of};
+use crate::transcript::step::Source;
+
+/// The directive that activates a test cluster, as a transcript and as a page have it.
+const ACTIVATION: &str = "#! setup loginHSM CO admin password1";
+const HIDDEN_ACTIVATION: &str = "<!-- #! setup loginHSM CO admin password1 -->";
 
 /// Returns why a command has failed.
 pub(super) fn reason(command: &Command, printed: &str) -> String {
@@ -46,6 +52,9 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     if printed.contains("Invalid object handle") {
         return Some(FindingKind::NeedsKey);
     }
+    if command.name() == Some("shareKey") && printed.contains("Invalid input data") {
+        return Some(FindingKind::NeedsUser);
+    }
     let login = match command.typed.as_ref()?.0 {
         Tool::Console => "loginHSM TYPE NAME PASSWORD",
         Tool::Keys => "loginHSM -u CU -s NAME -p PASSWORD",
@@ -53,4 +62,17 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     };
     let lacks_login = printed.contains("No user is logged in") || printed.contains("Nobody is logged in");
     lacks_login.then_some(FindingKind::NeedsLogin(login))
+}
+
+/// Returns the hint for a line of a script that only begins like a command, as `find .` does.
+pub(super) fn shell_hint(command: &Command) -> Option<Finding> {
+    let is_misread = command.result.error.as_ref()?.kind != ErrorKind::Execution;
+    (is_misread && command.source == Source::Script && named_tool(command.line()).is_none())
+        .then(|| FindingKind::MayBeShell("an abbreviated command").at(command.number))
+}
+
+/// Returns the hint for the first login that has failed because the cluster is not activated.
+pub(crate) fn activation_hint(log: &Log, form: Form) -> Option<Finding> {
+    let directive = if form.hides_directives() { HIDDEN_ACTIVATION } else { ACTIVATION };
+    Some(FindingKind::NotActivated(directive).at(log.login_before_activation?))
 }

@@ -26,7 +26,7 @@ pub(crate) enum Change {
     Removed(String),
     /// Lines that were printed but not expected.
     Added(String),
-    /// A comment that was removed from the middle of some output, at its new place below that.
+    /// A new line that is no output: a comment at its place below the output that it stood in, or a missing `...`.
     Moved(String),
     /// A banner was printed and not expected, and the transcript abbreviates banners.
     AddedShorthand,

@@ -2,16 +2,17 @@
 
 use super::LeftOut;
 use super::element::CodeBlock;
+use super::lost_step::joined_lines;
 use super::reader::{Continued, Mode, Reader};
 use super::shell_line;
 use super::stray::{self, Place};
 use crate::cli;
 use crate::shell::Tool;
 use crate::transcript::banner;
-
+use crate::transcript::gap::Gap;
 use crate::transcript::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_open_confirmation, is_password_prompt,
-    is_quit, prompt_of,
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_help, is_open_confirmation,
+    is_password_prompt, is_quit, prompt_of,
 };
 use crate::transcript::password::is_masked_answer;
 use crate::transcript::read::layout::{Role, dedented, indentation};
@@ -27,6 +28,12 @@ struct Block<'b> {
     is_at_start: bool,
     /// The index of the first line with a prompt.
     first_input: Option<usize>,
+}
+
+impl Block<'_> {
+    fn is_above_prompts(&self, index: usize) -> bool {
+        self.first_input.map_or(self.mode == Mode::Session, |first| index < first)
+    }
 }
 
 impl Reader {
@@ -54,32 +61,62 @@ impl Reader {
             is_at_start: true,
             first_input: first_input.map(|(index, ..)| *index),
         };
+        let mut joined = joined_lines(code).into_iter().peekable();
+        let mut marked = 0..0;
         for (index, _, text) in &lines {
+            // Elsewhere, only a line with a shell's prompt is a shell command, with or without the mark.
+            if let Some(whole) = joined.next_if(|it| it.indices.start == *index)
+                && (mode == Mode::Script || block.is_above_prompts(*index))
+                && self.page.marks(index + 1, &whole.text)
+            {
+                marked = whole.indices;
+                self.leave_out_shell_command(*index, &mut block);
+            }
+            if marked.contains(index) {
+                continue;
+            }
             if mode == Mode::Script {
                 self.read_script_line(*index, text, Source::Script);
             } else {
                 self.read_line(*index, dedented(text, inner), &mut block);
             }
             self.refuse_skip_in_block(*index);
-            // Text above a block's first prompt is compared as the output of the block above, but may be a caption.
-            if mode == Mode::Session
-                && first_command.is_some_and(|first| *index < first)
-                && !self.turns.is_in_banner
-                && !self.is_in_file
-                && let Some(line) = self.layout.lines.get_mut(*index)
-            {
-                line.is_doubtful = true;
+            if mode == Mode::Session && first_command.is_some_and(|first| *index < first) {
+                self.note_caption(*index);
             }
         }
         self.continued = None;
         self.end_script();
     }
 
+    /// Text above a block's first prompt is compared as the output of the block above, but may be something else.
+    fn note_caption(&mut self, index: usize) {
+        let above = self.last_command.and_then(|at| self.layout.lines.get(at)?.step.command());
+        let is_uncompared = above.is_some_and(|(tool, typed)| is_help(tool, typed));
+        let Some(line) = self.layout.lines.get_mut(index) else { return };
+        if self.turns.is_in_banner || self.is_in_file {
+            return;
+        }
+        line.is_doubtful = true;
+        if line.step.kind == LineKind::Output {
+            self.page.captions.push(index + 1);
+            if is_uncompared {
+                self.page.gaps.push((index + 1, Gap::LINE));
+            }
+        }
+    }
+
+    fn leave_out_shell_command(&mut self, index: usize, block: &mut Block<'_>) {
+        self.page.left_out.push((index + 1, LeftOut::ShellCommand));
+        self.is_inside = false;
+        self.lacks_output = false;
+        block.is_at_start = false;
+    }
+
     fn read_line(&mut self, index: usize, line: &str, block: &mut Block<'_>) {
         let (text, mut kind) = self.classified(line, block.code);
         // Below a prompt, such a line could be a key's label.
-        let is_above_prompts = block.first_input.map_or(block.mode == Mode::Session, |first| index < first);
-        if kind == LineKind::Output && is_above_prompts && shell_line::is_for_shell(line) {
+        if kind == LineKind::Output && block.is_above_prompts(index) && shell_line::is_for_shell(line) {
             kind = LineKind::Shell;
         }
         let continues_above = block.mode == Mode::Output && block.is_at_start && !kind.is_lead();
@@ -90,10 +127,7 @@ impl Reader {
             LineKind::Blank if self.is_inside => return self.set(index, Step::new(kind, text), role),
             LineKind::Blank => return,
             LineKind::Shell => {
-                self.page.left_out.push((index + 1, LeftOut::ShellCommand));
-                self.is_inside = false;
-                self.lacks_output = false;
-                block.is_at_start = false;
+                self.leave_out_shell_command(index, block);
                 return self.report_stray(index, line, Place::Code);
             }
             LineKind::Command(tool) => {

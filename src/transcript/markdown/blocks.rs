@@ -57,7 +57,7 @@ pub fn code_blocks(text: &str) -> Vec<CodeBlock> {
             | Element::UnreadDirective(_)
             | Element::Strays(..)
             | Element::Heading(_)
-            | Element::Preformatted(_) => {}
+            | Element::Preformatted(..) => {}
         }
     }
     blocks.reverse();

@@ -15,6 +15,8 @@ pub(crate) enum PageDirective<'a> {
     Output,
     /// `var new password=password2`: a name and its value, or `None` if they are malformed.
     Variable(Option<(&'a str, &'a str)>),
+    /// `shell cd ssh`: the words with which shell commands begin.
+    Shell(&'a str),
 }
 
 impl<'a> PageDirective<'a> {
@@ -31,12 +33,17 @@ impl<'a> PageDirective<'a> {
             ("run", "") => Some(Self::RunBlock),
             ("run", line) => Some(Self::Run(line)),
             ("output", "") => Some(Self::Output),
+            ("shell", words) => Some(Self::Shell(words)),
             ("var", assignment) => {
                 let parts = assignment.split_once('=').map(|(name, value)| (name.trim(), value.trim()));
                 Some(Self::Variable(parts.filter(|(name, value)| !name.is_empty() && !value.is_empty())))
             }
             _ => None,
         }
+    }
+
+    pub(super) fn is_variable(self) -> bool {
+        matches!(self, Self::Variable(_))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The parts of a Markdown text that matter to `check`.
 
+use super::stray::Place;
 use crate::transcript::finding::FindingKind;
 
 /// A fenced or indented block, also inside a list or a quotation.
@@ -38,8 +39,8 @@ pub(super) enum Element {
     /// The lines of one paragraph or HTML block that look like steps.
     Strays(usize, Vec<Stray>),
     Heading(usize),
-    /// The last line of a `<pre>` block, beyond which `#! skip` does not reach.
-    Preformatted(usize),
+    /// The first and the last line of a `<pre>` block. It stands at the last, beyond which `#! skip` does not reach.
+    Preformatted(usize, usize),
     /// A MkDocs note or tab, or an indented block that holds a fence.
     Container(usize, Vec<Element>),
 }
@@ -49,6 +50,17 @@ pub(super) struct Stray {
     pub(super) index: usize,
     /// An error or a warning. `None` in a heading or a table, which only mention commands.
     pub(super) finding: Option<FindingKind>,
+}
+
+impl CodeBlock {
+    pub(super) fn language(&self) -> Option<&str> {
+        self.info.as_deref()?.split_whitespace().next()
+    }
+
+    pub(super) fn place(&self) -> Place {
+        let is_yaml = |language: &str| ["yaml", "yml"].iter().any(|it| language.eq_ignore_ascii_case(it));
+        if self.language().is_some_and(is_yaml) { Place::Yaml } else { Place::Code }
+    }
 }
 
 impl Stray {
@@ -65,7 +77,7 @@ impl Element {
             Self::Directive(start, _) | Self::ClusterComment(start) | Self::UnreadDirective(start) => *start,
             Self::Strays(start, _)
             | Self::Heading(start)
-            | Self::Preformatted(start)
+            | Self::Preformatted(_, start)
             | Self::Container(start, _) => *start,
         }
     }

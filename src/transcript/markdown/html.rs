@@ -22,7 +22,7 @@ pub(super) enum Context {
 /// Renders consecutive lines, and remembers the tags that are open.
 #[derive(Default)]
 pub(super) struct Renderer {
-    is_in_pre: bool,
+    pub(super) is_in_pre: bool,
     is_in_heading: bool,
     is_in_table: bool,
 }

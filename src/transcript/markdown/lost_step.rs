@@ -13,7 +13,8 @@ use super::stray::{Place, without_markers};
 use crate::cli;
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;
-use crate::transcript::line::{LineKind, shell_command};
+use crate::transcript::gap::Gap;
+use crate::transcript::line::{LineKind, command, shell_command};
 
 /// Commands of the tools that are also a shell's, and change nothing.
 const AMBIGUOUS: [&str; 5] = ["exit", "help", "info", "logout", "quit"];
@@ -26,7 +27,7 @@ impl Reader {
             let is_unread =
                 steps.iter().all(|line| matches!(line.step.kind, LineKind::Blank | LineKind::Comment));
             if is_unread && is_command_in_any_form(&lines.text, block.place()) {
-                self.lose_step(lines.indices.start, block.start);
+                self.lose_step(lines.indices.start, block.start, Gap::LOST_STEP);
             }
         }
     }
@@ -40,33 +41,34 @@ impl Reader {
             .get(index)
             .is_some_and(|line| is_command_in_any_form(&line.saved.replace('`', ""), Place::Prose))
         {
-            self.page.first_lost.get_or_insert(index + 1);
+            self.page.first_lost.get_or_insert((index + 1, Gap::IN_PROSE));
         }
     }
 
     /// Warns of a lost step, and counts it unless it is counted as a shell command or with its block.
-    pub(super) fn lose_step(&mut self, index: usize, block: usize) {
+    pub(super) fn lose_step(&mut self, index: usize, block: usize, gap: Gap) {
         let mut counted = self.page.left_out.iter().rev().take_while(|(number, _)| *number > block);
         if !counted.any(|(number, what)| *number == index + 1 || matches!(what, LeftOut::Block(_))) {
             self.page.left_out.push((index + 1, LeftOut::Step));
         }
-        self.page.warnings.push(FindingKind::LostStep.at(index + 1));
-        self.page.first_lost.get_or_insert(index + 1);
+        self.page.warnings.push(FindingKind::LostStep(gap).at(index + 1));
+        self.page.first_lost.get_or_insert((index + 1, gap));
         self.last_lost = Some(index);
     }
 }
 
 /// A line, with those that a backslash joins to it.
-struct Joined {
-    indices: Range<usize>,
-    text: String,
+pub(super) struct Joined {
+    pub(super) indices: Range<usize>,
+    pub(super) text: String,
 }
 
-fn joined_lines(block: &CodeBlock) -> Vec<Joined> {
+pub(super) fn joined_lines(block: &CodeBlock) -> Vec<Joined> {
     let mut joined: Vec<Joined> = Vec::new();
     for (span, line) in block.lines.iter().zip(block.text.lines().map(str::trim_end)) {
         if let Some(last) = joined.last_mut()
             && last.text.ends_with('\\')
+            && command(line.trim_start()).is_none()
         {
             last.text.pop();
             last.text.extend([" ", line.trim_start_matches([' ', '>'])]);

@@ -10,6 +10,7 @@ mod blocks;
 mod comments;
 mod directive;
 mod element;
+mod guard;
 mod html;
 mod lost_step;
 mod placeholders;
@@ -18,14 +19,21 @@ mod reader;
 mod script;
 mod script_lines;
 mod shell_line;
+mod shell_words;
 mod skip;
+mod spellings;
 mod stray;
 mod turns;
 
+use std::collections::HashMap;
+
 use super::compare::pattern::ESCAPE;
 use super::finding::Finding;
+use super::gap::Gap;
 use super::line::{LineKind, answer, command, is_fence};
 use super::step::Assignment;
+use crate::shell::Tool;
+use spellings::Spellings;
 use stray::Place;
 
 pub use super::compare::excerpt::as_shown;
@@ -42,8 +50,17 @@ pub(super) use reader::read;
 pub(crate) struct Page {
     /// What does not run, with the number of its first line.
     pub(crate) left_out: Vec<(usize, LeftOut)>,
-    /// The number of the first line with a valid command that does not run, in code or in prose.
-    pub(super) first_lost: Option<usize>,
+    /// The first line below which a lasting cluster refuses a deletion, such as a valid command that does not run.
+    pub(super) first_lost: Option<(usize, Gap)>,
+    /// What else is left out without the author's word, with the number of its first line.
+    pub(super) gaps: Vec<(usize, Gap)>,
+    /// The numbers of the lines above a block's first prompt that count as the output of the block above, in order.
+    pub(super) captions: Vec<usize>,
+    /// The tools that lines have started, each with the configuration that was named.
+    starts: Vec<(Tool, Option<String>)>,
+    /// The words of `#! shell`, each with the number of its line.
+    shell_words: HashMap<String, usize>,
+    pub(super) spellings: Spellings,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,
     pub(super) variables: Vec<Assignment>,

@@ -21,6 +21,9 @@ use crate::transcript::step::{Assignment, ClusterKind};
 /// The beginning of the variables' names. Without one, `<user>` and `<path>` would silently get the shell's values.
 const PREFIX: &str = "CLOUDHSM_VAR_";
 
+/// The characters with which another spelling of a placeholder begins.
+pub(super) const MARKS: [char; 3] = ['$', '[', '{'];
+
 /// The maximum length of a placeholder's name.
 const LONGEST_NAME: usize = 64;
 
@@ -305,7 +308,8 @@ pub(super) fn unused_variables(stated: &[Assignment], layout: &Layout) -> Vec<Fi
     let names = lines.flat_map(|line| placeholders(line).filter_map(|range| line.get(range)));
     let used: HashSet<String> = names.chain([PASSWORD]).map(variable).collect();
     let unused = stated.iter().filter(|it| !used.contains(&variable(&it.name)));
-    unused.map(|it| FindingKind::UnusedVariable(it.name.clone()).at(it.index + 1)).collect()
+    let shown = |name: &str| if name.starts_with(MARKS) { name.to_owned() } else { format!("<{name}>") };
+    unused.map(|it| FindingKind::UnusedVariable(shown(&it.name)).at(it.index + 1)).collect()
 }
 
 /// Returns whether a line is a valid command of a tool, with a number, a reference, a user type, a role or a filter in its placeholders.

@@ -11,6 +11,7 @@ use super::html::{Context, Renderer};
 use super::lost_step::is_command_in_any_form;
 use super::stray::{self, Place};
 use crate::transcript::finding::FindingKind;
+use crate::transcript::gap::Gap;
 
 impl Region<'_> {
     /// Returns the elements outside code and comments. Steps are grouped by paragraph or HTML block.
@@ -29,13 +30,15 @@ impl Region<'_> {
             let is_blank = line.trim_matches([' ', '\t', '>']).is_empty();
             if !is_code && !is_blank {
                 // A row is one of a table, even if the table is malformed.
-                let context =
-                    if stray::without_markers(line).starts_with('|') { Context::Table } else { context };
+                let is_row = stray::without_markers(line).starts_with('|') && !renderer.is_in_pre;
+                let context = if is_row { Context::Table } else { context };
                 let rendered = renderer.render(line, context);
                 if rendered.iter().any(|(_, context)| *context == Context::Heading) {
                     elements.push(Element::Heading(index));
                 }
                 match stray_in(index, &rendered) {
+                    // Not even `<pre>` makes a step of a cell.
+                    Some(_) if context == Context::Table => group.push(Stray { index, finding: None }),
                     Some(stray) => group.push(stray),
                     None if is_unread_directive(line) => elements.push(Element::UnreadDirective(index)),
                     None => {}
@@ -48,7 +51,9 @@ impl Region<'_> {
         elements.extend(grouped(&mut group));
         let is_preformatted = |lines: &&Range<usize>| self.line(lines.start).trim_start().starts_with("<pre");
         let preformatted = parsed.html_blocks.iter().filter(is_preformatted);
-        elements.extend(preformatted.map(|lines| Element::Preformatted(self.index(lines.end - 1))));
+        elements.extend(
+            preformatted.map(|it| Element::Preformatted(self.index(it.start), self.index(it.end - 1))),
+        );
         elements
     }
 
@@ -86,7 +91,7 @@ fn stray_in(index: usize, rendered: &[(String, Context)]) -> Option<Stray> {
     let stray = |(line, context): &(String, Context)| {
         let finding = match (stray::in_prose(line), context) {
             (None, Context::Preformatted) if is_command_in_any_form(line, Place::Code) => {
-                Some(FindingKind::LostStep)
+                Some(FindingKind::LostStep(Gap::IN_PRE))
             }
             (None, _) => return None,
             (Some(error), Context::Preformatted) => Some(error),

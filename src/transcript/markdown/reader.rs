@@ -3,9 +3,10 @@
 use super::blocks::elements;
 use super::directive::PageDirective;
 use super::element::{CodeBlock, Element, Stray};
-use super::placeholders::{has_placeholder, unused_variables};
+use super::placeholders::{MARKS, has_placeholder, unused_variables};
 use super::script::ScriptState;
 use super::shell_line;
+use super::spellings::placeholder_for;
 use super::stray::{self, Place};
 use super::turns::Turns;
 use super::{LeftOut, Page};
@@ -14,8 +15,9 @@ use crate::testbed::{Directive, directive};
 use crate::transcript::banner;
 use crate::transcript::failure::UnplayedReason;
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT};
+use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, answer, command, is_password_prompt, redacted, tool_of};
-use crate::transcript::read::layout::{Layout, Role};
+use crate::transcript::read::layout::{Layout, Line, Role};
 use crate::transcript::step::{Assignment, Source, Step, Turn};
 
 /// Phrases that are typical of the tools' output, and rare elsewhere.
@@ -84,11 +86,19 @@ pub(super) enum Continued {
 
 /// Returns the lines and the turns of a page, and what else it has.
 pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
-    let layout = Layout::of_prose(text);
-    let elements = elements(&layout.lines.iter().map(|line| line.saved.as_str()).collect::<Vec<_>>());
+    let mut layout = Layout::of_prose(text);
+    let mut elements = elements(&layout.lines.iter().map(|line| line.saved.as_str()).collect::<Vec<_>>());
+    let mut page = Page::default();
+    page.spellings.collect(&elements);
+    page.spellings.apply(&mut elements);
+    let respell = |line: &mut Line| {
+        let usual = page.spellings.usual(&line.saved);
+        std::mem::replace(&mut line.saved, usual)
+    };
+    let saved: Vec<String> = layout.lines.iter_mut().map(respell).collect();
     let mut reader = Reader {
         layout,
-        page: Page::default(),
+        page,
         turns: Turns::default(),
         pending: None,
         is_skip_distant: false,
@@ -108,10 +118,13 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     }
     reader.drop_pending();
     reader.mark_open_password_prompts();
-    let Reader { layout, mut page, turns, .. } = reader;
+    let Reader { mut layout, mut page, turns, .. } = reader;
     page.has_session = !turns.is_empty();
     page.left_out.sort_by_key(|(number, _)| *number);
     page.warnings.extend(unused_variables(&page.variables, &layout));
+    for (line, saved) in layout.lines.iter_mut().zip(saved) {
+        line.saved = saved;
+    }
     // Without a session, no player would report these.
     if let Some(index) =
         layout.lines.iter().position(|line| !page.has_session && line.step.kind.is_scripted_input())
@@ -141,7 +154,13 @@ impl Reader {
                 self.is_skip_distant = true;
             }
             Element::Code(block) => self.read_block(&block),
-            Element::Preformatted(_) | Element::Heading(_) => {}
+            Element::Preformatted(first, _) => {
+                // If the block has a step, that is reported, or has used up the `#! skip` for all of it.
+                if self.page.left_out.last().is_none_or(|(number, _)| *number <= first) {
+                    self.page.gaps.push((first + 1, Gap::PRE));
+                }
+            }
+            Element::Heading(_) => {}
             Element::UnreadDirective(index) => {
                 self.page.quotes_test = true;
                 self.page.warnings.push(FindingKind::UnreadDirective.at(index + 1));
@@ -160,7 +179,7 @@ impl Reader {
                         self.page.has_bare_step = true;
                     }
                     match finding {
-                        Some(FindingKind::LostStep) => self.lose_step(index, index),
+                        Some(FindingKind::LostStep(gap)) => self.lose_step(index, index, gap),
                         Some(FindingKind::LikeStep) => self.warn_of_prose(index),
                         Some(error) => self.fail(index, error),
                         None => {}
@@ -177,7 +196,13 @@ impl Reader {
             Some(PageDirective::RunBlock) => self.announce(index, Mode::Script),
             Some(PageDirective::Output) => self.announce(index, Mode::Output),
             Some(PageDirective::Run(typed)) => self.read_script_line(index, typed, Source::Hidden),
-            Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::MalformedVariable),
+            Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::Malformed("var NAME=VALUE")),
+            Some(PageDirective::Shell(words)) => self.page.add_shell_words(index + 1, words),
+            Some(PageDirective::Variable(Some((name, _))))
+                if name.starts_with(MARKS) && placeholder_for(name).is_none() =>
+            {
+                self.fail(index, FindingKind::ReservedSpelling);
+            }
             Some(PageDirective::Variable(Some((name, value)))) => {
                 self.page.variables.push(Assignment {
                     index,
@@ -255,6 +280,7 @@ impl Reader {
         if mode == Mode::Output && !begins_anew(block) {
             // The output is that of the nearest command above it, whether that runs or not.
             if self.last_skipped > self.last_command.max(self.last_lost) {
+                self.page.warnings.push(FindingKind::SkippedOutput.at(index + 1));
                 return self.leave_out_skipped(block.start);
             }
             if let Some(lost) = self.last_lost.filter(|lost| Some(*lost) > self.last_command) {
@@ -270,6 +296,8 @@ impl Reader {
             self.page.has_fenced_session = true;
         }
         self.read_lines(block, mode);
+        let gaps = self.gaps_in(block);
+        self.page.gaps.extend(gaps);
         self.find_lost_steps(block);
     }
 
@@ -289,6 +317,10 @@ impl Reader {
     fn leave_out(&mut self, block: &CodeBlock) {
         let language = block.language().map(str::to_owned);
         self.page.left_out.push((block.start + 1, LeftOut::Block(language)));
+        // The indented body of a note is prose, which `#! skip` passes over.
+        if !self.gaps_in(block).is_empty() && (block.info.is_some() || !block.is_doubtful) {
+            self.page.gaps.push((block.start + 1, Gap::BLOCK));
+        }
         for (span, line) in block.lines.iter().zip(block.text.lines()) {
             if matches!(Directive::in_line(line), Some(Directive::Cluster(..))) {
                 self.page.quotes_test = true;
@@ -320,17 +352,6 @@ impl Reader {
     }
 }
 
-impl CodeBlock {
-    fn language(&self) -> Option<&str> {
-        self.info.as_deref()?.split_whitespace().next()
-    }
-
-    pub(super) fn place(&self) -> Place {
-        let is_yaml = |language: &str| ["yaml", "yml"].iter().any(|it| language.eq_ignore_ascii_case(it));
-        if self.language().is_some_and(is_yaml) { Place::Yaml } else { Place::Code }
-    }
-}
-
 /// Returns whether an element has a command that is meant to run, whether it does or not. Accepts
 /// `aws-cloudhsm>listUsers` and `#! run`; rejects a block with only `listUsers`.
 fn has_prompt_or_run(element: &Element) -> bool {
@@ -342,7 +363,7 @@ fn has_prompt_or_run(element: &Element) -> bool {
         Element::ClusterComment(_)
         | Element::UnreadDirective(_)
         | Element::Heading(_)
-        | Element::Preformatted(_) => false,
+        | Element::Preformatted(..) => false,
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
         Element::Container(_, elements) => elements.iter().any(has_prompt_or_run),
     }

@@ -6,6 +6,8 @@ use crate::shell::Tool;
 
 const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
 
+pub(super) const CONFIG_VARIABLE: &str = "CLOUDHSM_CONFIG_FILENAME";
+
 /// A tool's program, and what stands before and after its name.
 pub(super) struct Invocation<'a> {
     /// The words `NAME=VALUE` before the name.
@@ -19,18 +21,38 @@ impl<'a> Invocation<'a> {
     pub(super) fn parse(line: &'a str) -> Option<Self> {
         let mut assignments = Vec::new();
         let mut rest = line;
-        let mut has_sudo = false;
         loop {
-            let (word, arguments) = first_word(rest);
-            rest = arguments;
-            match word {
-                "sudo" => has_sudo = true,
-                "-u" if has_sudo => rest = first_word(rest).1,
-                _ if has_sudo && word.starts_with('-') => {}
-                _ if assignment(word).is_some() => assignments.push(word),
-                _ => return Some(Self { assignments, tool: tool_of_program(word)?, arguments }),
+            let (word, arguments) = first_word(without_sudo(rest));
+            if assignment(word).is_none() {
+                return Some(Self { assignments, tool: tool_of_program(word)?, arguments });
             }
+            assignments.push(word);
+            rest = arguments;
         }
+    }
+
+    /// Returns whether the line only starts its tool. Unlike AWS's, this `key_mgmt_util` takes a configuration, too.
+    pub(super) fn is_start(&self) -> bool {
+        let tool = if self.tool == Tool::Keys { Tool::Console } else { self.tool };
+        Self { assignments: Vec::new(), tool, arguments: self.arguments }.start_options().is_some()
+    }
+
+    /// Returns the words by which a start line chooses its cluster. The tools' usual files in one directory are equal.
+    pub(super) fn configuration(&self) -> Option<String> {
+        let mut named = Vec::new();
+        let mut previous = "";
+        for word in self.assignments.iter().chain(&words(self.arguments)).flat_map(|word| word.split('=')) {
+            if ["--config", "--cluster-id", CONFIG_VARIABLE].contains(&previous)
+                || (word.contains(['.', '/', '<', '$']) && self.tool != Tool::Cli)
+            {
+                let path = word.trim_matches(['"', '\'']).trim_start_matches("./");
+                named.push(
+                    path.trim_end_matches("cloudhsm_mgmt_util.cfg").trim_end_matches("cloudhsm-cli.cfg"),
+                );
+            }
+            previous = word;
+        }
+        (!named.is_empty()).then(|| named.join(" "))
     }
 
     /// Returns the options of a line that only starts its tool, or `None` if the line does more.
@@ -56,6 +78,23 @@ pub(super) fn is_for_shell(line: &str) -> bool {
     let (word, arguments) = first_word(line);
     (["sudo", "export"].contains(&word) && !arguments.is_empty())
         || Invocation::parse(line).is_some_and(|it| it.start_options().is_some())
+}
+
+/// Returns a line without a leading `sudo` and its options.
+pub(super) fn without_sudo(line: &str) -> &str {
+    let ("sudo", mut rest) = first_word(line) else { return line };
+    while rest.starts_with('-') {
+        let (option, after) = first_word(rest);
+        rest = if option == "-u" { first_word(after).1 } else { after };
+    }
+    rest
+}
+
+/// Returns whether a line has one of these commands, and after it a variable with this text in its name.
+pub(super) fn sets_variable(line: &str, commands: &[&str], name: &str) -> bool {
+    let words = words(line).into_iter().flat_map(|word| word.split([' ', ';', '&', '(', '"', '\'']));
+    let mut arguments = words.skip_while(|word| !commands.contains(word));
+    arguments.any(|word| word.split('=').next().is_some_and(|it| it.contains(name) && !it.contains('$')))
 }
 
 /// Returns whether a word names a command of `cloudhsm-cli`. Options may stand before it.

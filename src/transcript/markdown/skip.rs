@@ -6,6 +6,7 @@ use super::element::{Element, Stray};
 use super::lost_step::has_command_in_any_form;
 use super::reader::{Mode, Reader, has_command_prompt};
 use crate::transcript::finding::FindingKind;
+use crate::transcript::gap::Gap;
 
 impl Reader {
     /// Applies a pending `#! skip` to an element. Returns whether that is not to be read.
@@ -20,6 +21,7 @@ impl Reader {
         }
         if self.is_skip_distant {
             self.page.warnings.push(FindingKind::DistantSkip(element.start() + 1).at(index + 1));
+            self.page.first_lost.get_or_insert((index + 1, Gap::DISTANT_SKIP));
         }
         self.pending = None;
         self.leave_out_skipped(element.start());
@@ -48,7 +50,7 @@ fn has_code_or_step(element: &Element) -> bool {
     match element {
         // The body of a note in a quotation is indented, and so is taken for code.
         Element::Code(block) => block.info.is_some() || !block.is_doubtful || has_command_to_skip(element),
-        Element::Preformatted(_) => true,
+        Element::Preformatted(..) => true,
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
         Element::Container(_, elements) => {
             elements.iter().any(|it| has_code_or_step(it) || is_hidden_step(it))
@@ -75,6 +77,6 @@ fn has_command_to_skip(element: &Element) -> bool {
         | Element::ClusterComment(_)
         | Element::UnreadDirective(_)
         | Element::Heading(_)
-        | Element::Preformatted(_) => false,
+        | Element::Preformatted(..) => false,
     }
 }

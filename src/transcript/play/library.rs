@@ -7,7 +7,8 @@ use super::sessions;
 use crate::console::Console;
 use crate::shell::{OnError, Shell, Tool};
 use crate::testbed::{SessionOptions, Site, Testbed};
-use crate::transcript::compare::evaluation::{Evaluation, StopRule};
+use crate::transcript::compare::evaluation::Evaluation;
+use crate::transcript::compare::stop::StopRule;
 use crate::transcript::compare::whole::Change;
 use crate::transcript::finding::Finding;
 use crate::transcript::form::Form;
@@ -104,13 +105,15 @@ pub(super) fn record_with(
     let lines: Vec<&str> = script.lines().collect();
     let journal = Journal::default();
     journal.log().origins = testbed.origins.clone();
+    let check_directives =
+        || Evaluation::new(&[], Form::Session, Strictness::Exact).check_directives(&journal);
     let mut has_skipped_prompts = false;
     for mut section in sections(&lines) {
         section.start_at_first_fault();
         journal.log().current = None;
         for (number, line) in (section.offset + 1..).zip(section.lead()) {
             journal.comment(number, line, &mut stage);
-            journal.check_directives()?;
+            check_directives()?;
         }
         journal.log().begin_session();
         let body = section.body();
@@ -125,7 +128,7 @@ pub(super) fn record_with(
         if recorder.has_skipped_prompts.get() {
             has_skipped_prompts = true;
         }
-        journal.check_directives()?;
+        check_directives()?;
     }
     if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));

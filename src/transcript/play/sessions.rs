@@ -11,7 +11,7 @@ use crate::console::Console;
 use crate::kmu;
 use crate::shell::{OnError, Tool};
 use crate::testbed::{PinUse, SessionOptions, Testbed, ToolSession};
-use crate::transcript::compare::evaluation::StopRule;
+use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::Finding;
 use crate::transcript::journal::Journal;
 use crate::transcript::password::pin_use;
@@ -65,13 +65,13 @@ pub(super) fn run_turns<S: Stage>(
             continue;
         }
         player.borrow_mut().read_comments();
-        journal.check_directives()?;
+        player.borrow_mut().evaluation.check_directives(&journal)?;
         let has_lines = !player.borrow().rest().is_empty();
         if has_lines && !journal.log().has_stopped {
             session(turn, turns.get(index + 1))?;
         }
         player.borrow_mut().finish_turn();
-        journal.check_directives()?;
+        player.borrow_mut().evaluation.check_directives(&journal)?;
     }
     let mut player = player.borrow_mut();
     // A divergence at the last command still concerns the files that would run next.

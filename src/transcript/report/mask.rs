@@ -236,7 +236,9 @@ fn hidden_directive(remark: &str) -> String {
         // No report shows a value.
         Some(PageDirective::Variable(Some((name, _)))) => format!("#! var {name}={STARS}"),
         Some(PageDirective::Variable(None)) => "#! var …".to_owned(),
-        Some(PageDirective::Skip | PageDirective::RunBlock | PageDirective::Output) => remark.to_owned(),
+        Some(
+            PageDirective::Skip | PageDirective::RunBlock | PageDirective::Output | PageDirective::Shell(_),
+        ) => remark.to_owned(),
     }
 }
 

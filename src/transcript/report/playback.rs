@@ -8,10 +8,10 @@ use super::diff::{first_difference, unified};
 use super::mask::Mask;
 use super::stabilize::Wildcards;
 use crate::outcome::{CommandResult, Unstable};
-use crate::testbed::{Testbed, Unused, is_encoded};
+use crate::testbed::{Testbed, Unused};
 use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
-use crate::transcript::compare::pattern::{Bindings, names};
+use crate::transcript::compare::reason::activation_hint;
 use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines};
 use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{Finding, FindingKind};
@@ -19,13 +19,6 @@ use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::LineKind;
 use crate::transcript::step::Source;
-
-/// The number of new lines in which a line with a changed name is looked for.
-const MAX_CANDIDATES: usize = 50;
-
-/// The directive that activates a test cluster, as a transcript and as a page have it.
-const ACTIVATION: &str = "#! setup loginHSM CO admin password1";
-const HIDDEN_ACTIVATION: &str = "<!-- #! setup loginHSM CO admin password1 -->";
 
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
@@ -64,16 +57,7 @@ impl Playback {
         let mut findings = mem::take(&mut log.findings);
         findings.append(&mut evaluation.findings);
         findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
-        if let Some(line) = log.login_before_activation {
-            findings.push(
-                FindingKind::NotActivated(if form.hides_directives() {
-                    HIDDEN_ACTIVATION
-                } else {
-                    ACTIVATION
-                })
-                .at(line),
-            );
-        }
+        findings.extend(activation_hint(&log, form));
         // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
         let bindings = &evaluation.comparison.bindings;
         let mut wildcards = Wildcards::new(bindings, &log.origins.stable());
@@ -82,7 +66,6 @@ impl Playback {
             if let Entry::Output(output) = entry {
                 for (number, text) in removed_lines(output.number, &compared) {
                     unplayed.extend(without_prompt(number, text, output, form));
-                    findings.extend(changed_name(text, &compared, bindings).map(|it| it.at(number)));
                 }
                 if let Some(command) = output.command.and_then(|index| log.commands.get(index)) {
                     wildcards.begin(&unstable(&command.result, testbed));
@@ -229,23 +212,4 @@ fn without_prompt(number: usize, text: &str, output: &Output, form: Form) -> Opt
         reason: UnplayedReason::NoPrompt,
         line: text.trim().to_owned(),
     })
-}
-
-/// Reports a removed line if it was printed, but with another value than one of its names or texts has elsewhere.
-fn changed_name(text: &str, changes: &[Change], bindings: &Bindings) -> Option<FindingKind> {
-    if text.split(|it: char| !is_encoded(it)).any(|word| bindings.is_paired(word.trim_start_matches("0x"))) {
-        return Some(FindingKind::TextDiffers);
-    }
-    names(text).next()?;
-    let added =
-        changes.iter().filter_map(|change| if let Change::Added(line) = change { Some(line) } else { None });
-    for line in added.take(MAX_CANDIDATES) {
-        let mut own = Bindings::default();
-        if own.matches(text.trim(), line.trim()) {
-            let differs =
-                |(name, value): &(&str, &str)| bindings.get(name).is_some_and(|other| other != *value);
-            return own.iter().find(differs).map(|(name, _)| FindingKind::NameDiffers(name.to_owned()));
-        }
-    }
-    None
 }

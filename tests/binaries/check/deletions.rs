@@ -11,10 +11,10 @@ const LOGIN: &str = "Command: loginHSM -u CU -s alice -p crypto123";
 const GO_ON: [&str; 2] = ["--on-error", "continue"];
 
 /// A running cluster with the CU alice.
-struct Lasting(Cluster, Process);
+pub(super) struct Lasting(Cluster, Process);
 
 impl Lasting {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let cluster = Cluster::activated(1);
         let daemon = cluster.run();
         cluster
@@ -24,7 +24,7 @@ impl Lasting {
     }
 
     /// Checks the files, the last of which ends by deleting a new user. Returns whether that ran, and the report.
-    fn deletes(&self, files: &[&str], deletion: &str, options: &[&str]) -> (bool, String) {
+    pub(super) fn deletes(&self, files: &[&str], deletion: &str, options: &[&str]) -> (bool, String) {
         self.0.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU bob crypto123\ny\n"));
         let home = Page::new("");
         let mut command = testutils::process::console(&["check", "--config", utf8(&self.0.config())]);
@@ -40,7 +40,7 @@ impl Lasting {
     }
 }
 
-fn deletion() -> String {
+pub(super) fn deletion() -> String {
     format!("aws-cloudhsm>loginHSM CO admin {CO_PASSWORD}\naws-cloudhsm>deleteUser CU bob")
 }
 
@@ -67,6 +67,11 @@ fn only_the_command_line_lets_a_deletion_run_below_a_step_that_has_not() {
             "this deletion did not run",
         ),
         (&["Command: exSymKey -k 6 -w 7 -out backup.key\n\n"], &[], "0.md:1: nothing was run"),
+        (
+            &["<!-- #! skip -->\n## Export\n\n```\nls\n```\n\n"],
+            &[],
+            "0.md:1: nothing was run, because this `#! skip`",
+        ),
         (&[&other_handle], &["--update"], "this deletion did not run, because line 5"),
     ] {
         let (has_run, report) = cluster.deletes(files, &deletion(), options);
@@ -97,6 +102,41 @@ fn a_deletion_runs_if_nothing_above_it_is_in_doubt() {
     ] {
         let (has_run, report) = cluster.deletes(&[&above], &(deletion() + below), options);
         assert!(has_run, "{above}\n{report}");
+    }
+}
+
+#[test]
+fn nothing_is_deleted_below_a_turn_to_another_cluster() {
+    let cluster = Lasting::new();
+    for (first, second, differs) in [
+        ("", "export CLOUDHSM_CONFIG_FILENAME=west.cfg", true),
+        ("", "$ export CLOUDHSM_ROLE=admin CLOUDHSM_CONFIG_FILENAME=west.cfg", true),
+        ("cloudhsm_mgmt_util east.cfg", "$ sudo /opt/cloudhsm/bin/cloudhsm_mgmt_util west.cfg", true),
+        ("cloudhsm_mgmt_util <east>", "cloudhsm_mgmt_util <west>", true),
+        ("cloudhsm_mgmt_util", "cloudhsm_mgmt_util west.cfg", true),
+        ("cloudhsm_mgmt_util east.cfg", "./cloudhsm_mgmt_util './east.cfg' # Again.", false),
+        ("cloudhsm_mgmt_util east.cfg", "key_mgmt_util\ncloudhsm-cli interactive", false),
+        ("cloudhsm_mgmt_util", "cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg", false),
+        ("", "# export CLOUDHSM_CONFIG_FILENAME=west.cfg\nexport OLD=$CLOUDHSM_CONFIG_FILENAME", false),
+    ] {
+        for mark in ["", "<!-- #! run -->\n"] {
+            let page = [first, second].map(|line| format!("{mark}{}", fenced(line))).concat();
+            let (has_run, report) = cluster.deletes(&[&page], &deletion(), &[]);
+            assert_eq!(
+                (has_run, report.contains("one page for each cluster")),
+                (!differs, differs),
+                "{page}{report}"
+            );
+        }
+    }
+    for (second, differs) in [
+        ("cloudhsm-cli interactive --config east/cloudhsm-cli.cfg", false),
+        ("cloudhsm-cli interactive --config=west/cloudhsm-cli.cfg", true),
+        ("CLOUDHSM_CONFIG_FILENAME=west.cfg cloudhsm-cli interactive", true),
+        ("key_mgmt_util west.cfg", true),
+    ] {
+        let page = fenced(&format!("$ cloudhsm_mgmt_util east/cloudhsm_mgmt_util.cfg\n$ {second}"));
+        assert_eq!(cluster.deletes(&[&page], &deletion(), &[]).0, !differs, "{second}");
     }
 }
 

@@ -18,6 +18,7 @@ fn only_a_prompt_with_a_whole_command_is_an_error_in_prose() {
         ("<h2>aws-cloudhsm&gt; listUsers</h2>", 0, false),
         ("<table>\n<tr><td>\naws-cloudhsm> listUsers\n</td></tr>\n</table>", 0, false),
         ("Step | Who\n--- | ---\naws-cloudhsm> listUsers | anyone", 0, false),
+        ("| Step |\n| --- |\n| <pre>aws-cloudhsm> listUsers</pre> |", 0, false),
         ("1. AWS CloudHSM > Clusters > Backups", 0, true),
         ("Server 0 > Server 1 is the direction", 0, true),
         ("The console shows\naws-cloudhsm> when it has connected.", 0, true),

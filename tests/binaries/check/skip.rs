@@ -6,7 +6,9 @@ const GOOD: &str = "```\naws-cloudhsm>listUsers\n```\n\n";
 const FAILING: &str = "aws-cloudhsm>deleteUser CU nobody";
 
 /// What has neither code nor a step, and whether passing over it earns a warning.
-const BETWEEN: [(&str, bool); 12] = [
+const BETWEEN: [(&str, bool); 14] = [
+    ("| Step |\n| --- |\n| <pre>aws-cloudhsm> listUsers</pre> |", true),
+    ("Step | Who\n--- | ---\nFirst <pre>listUsers</pre> | anyone", true),
     ("Some prose.", false),
     ("<!-- #! var password=crypto123 -->", false),
     ("> [!WARNING]\n> Only when Bob has left.", false),

@@ -14,7 +14,11 @@ pub(super) fn account(name: &str, page: &Page, played: &Playback, is_verbose: bo
     ];
     let mut list = String::new();
     // What help has hidden is known only after the run.
-    let lost = played.findings.iter().filter(|it| it.kind == FindingKind::LostStep).filter_map(|it| it.line);
+    let lost = played
+        .findings
+        .iter()
+        .filter(|it| matches!(it.kind, FindingKind::LostStep(_)))
+        .filter_map(|it| it.line);
     for (number, left_out) in page.left_out.iter().cloned().chain(lost.map(|number| (number, LeftOut::Step)))
     {
         let [blocks, shell, steps, skipped] = &mut counts;

@@ -13,7 +13,7 @@ use std::thread;
 use std::time::Instant;
 
 use clap::Args;
-use files::AccessLog;
+use files::{AccessLog, UnusualSpace};
 
 use super::batch::{self, Ended, Worker};
 use super::hsms::{HsmArguments, Hsms};
@@ -24,7 +24,7 @@ use crate::console;
 use crate::sanitize::printed;
 
 use crate::testbed::Testbed;
-use crate::transcript::{Finding, FindingKind, Kind, Playback, PlayedAs, Prepared, StopRule};
+use crate::transcript::{Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule};
 use case::Case;
 use search::Found;
 use verdict::{Mode, Verdict};
@@ -42,11 +42,13 @@ use verdict::{Mode, Verdict};
 /// In a Markdown page, the code blocks that show a prompt run in order, on one cluster; no shell is run. A page may omit
 /// output, whole or with a line `...`, but a command must succeed unless its failure is shown. Any HSM address matches.
 /// Directives can stand in HTML comments: `#! skip` leaves out what follows, `#! run COMMAND` types a hidden line,
-/// `#! run` takes the next block as commands, `#! output` takes it as output, and `#! var NAME=VALUE` fills a placeholder;
-/// docs/runbooks.md explains them. On a test cluster, confirmations that the page does not show are answered.
+/// `#! run` takes the next block as commands, `#! output` takes it as output, `#! shell WORD...` marks the shell commands
+/// that begin with these words, and `#! var NAME=VALUE` fills the placeholder <NAME>, or declares a spelling such as $NAME
+/// or [NAME]; docs/runbooks.md explains them. On a test cluster, confirmations that the page does not show are answered.
 ///
 /// On any other cluster, an invalid file or the first command that differs or fails unexpectedly ends the whole check, and
-/// no deletion runs below a command that did not run, unless you pass --on-error continue.
+/// no deletion runs below a command that did not run or a turn to another cluster, unless you pass --on-error continue.
+/// Whatever else a page leaves out above a deletion gets a warning.
 #[derive(Args)]
 #[expect(
     rustdoc::broken_intra_doc_links,
@@ -72,6 +74,11 @@ pub(super) struct CheckArguments {
     #[arg(long, requires = "update")]
     accept_failures: bool,
 
+    /// Fail a file that gets a warning, and do not update it. On a cluster that keeps its changes, no further command
+    /// runs, and --update deletes nothing below a difference
+    #[arg(long)]
+    strict: bool,
+
     /// Also write the results to this file, as JUnit XML; - is standard output, and moves all else to standard error
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -93,7 +100,8 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  every transcript passed, or was updated
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
-  2  usage or configuration error, or an invalid transcript or set-up";
+  2  usage or configuration error, or an invalid transcript or set-up
+With --strict, a warning gives 2 if it is known before the file runs, and otherwise 1.";
 
 /// The result of one file, before anything is printed or written.
 struct Checked {
@@ -174,7 +182,7 @@ impl CheckArguments {
                 Ok((self.play(hsms, &file, worker)?, file))
             });
             match played {
-                Ok((played, file)) => self.judge(file, played, &mut checked),
+                Ok((played, file)) => self.judge(hsms, file, played, &mut checked),
                 Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
             }
             checked.reports = reports;
@@ -187,10 +195,13 @@ impl CheckArguments {
         checked
     }
 
-    fn judge(&self, file: TextFile, played: Playback, checked: &mut Checked) {
+    fn judge(&self, hsms: &Hsms, file: TextFile, played: Playback, checked: &mut Checked) {
         let mut findings = verdict::findings(&played);
+        if self.strict {
+            verdict::escalate(&mut findings, FindingKind::WarnedAtRun);
+        }
+        findings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(hsms.kind())));
         if let Some(page) = file.page() {
-            findings.extend(page.warnings.iter().cloned());
             checked.account = left_out::account(&file.name, page, &played, self.verbose);
         }
         if played.differs() {
@@ -214,6 +225,18 @@ impl CheckArguments {
         }
     }
 
+    /// Under `--strict`, fails if reading has found a warning.
+    fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
+        if !self.strict {
+            return Ok(());
+        }
+        let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
+        let mut warnings: Vec<Finding> =
+            spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
+        warnings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(hsms.kind())));
+        if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
+    }
+
     fn play(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, Vec<Finding>> {
         let played = match (&file.runbook, file.saved.kind()) {
             (Some(runbook), _) => {
@@ -223,6 +246,7 @@ impl CheckArguments {
                 {
                     return Err(vec![error]);
                 }
+                self.refuse_warnings(hsms, file)?;
                 if !runbook.has_sessions() {
                     return Ok(Playback::default());
                 }
@@ -235,6 +259,7 @@ impl CheckArguments {
             }
             (None, Kind::Script) if self.update => {
                 reject_passwords(&self.hsms, file)?;
+                self.refuse_warnings(hsms, file)?;
                 let setup = self.hsms.setup.as_deref();
                 Recording { script: file, setup, directives: &[], destination: file.directory() }
                     .run(hsms, worker)
@@ -286,7 +311,8 @@ impl CheckArguments {
             Mode::Update => StopRule::AtNewFailure,
             Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
         };
-        let play = |testbed: &Testbed| prepared.replay(testbed, played_as, stop_rule);
+        let on_warning = if self.strict && hsms.needs_care() { OnWarning::Stop } else { OnWarning::Continue };
+        let play = |testbed: &Testbed| prepared.replay(testbed, played_as, stop_rule, on_warning);
         if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 }

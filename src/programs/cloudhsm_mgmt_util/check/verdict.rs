@@ -68,6 +68,15 @@ pub(crate) fn unplayed(played: &Playback) -> Vec<Finding> {
     findings
 }
 
+/// Adds the finding by which `--strict` fails a file, at its first warning. Returns whether there is one.
+pub(super) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> bool {
+    findings.sort_by_key(|finding| finding.line);
+    let first = findings.iter().find(|finding| finding.is_warning());
+    let Some(line) = first.map(|warning| warning.line) else { return false };
+    findings.push(Finding { line, kind: failure });
+    true
+}
+
 /// Returns the verdict, and the findings that are worth reporting with it, in the order of the file.
 pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Finding>) {
     let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
@@ -87,7 +96,9 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         Verdict::Updated
     };
     let has_failure = has(&|kind| matches!(kind, FindingKind::Failed(_) | FindingKind::RecordedFailure(_)));
+    let has_warned = has(&|kind| *kind == FindingKind::WarnedAtRun);
     findings.retain(|finding| match finding.kind.severity() {
+        Severity::Caveat if has_warned => true,
         Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning => true,
         Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::Kept | Verdict::Updated),
         Severity::Explanation => verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failure),

@@ -5,6 +5,7 @@ mod tables;
 use std::ops::Range;
 
 use super::align::{Fit, Weight, align};
+use super::failure_words::shows_failure;
 use super::part::{Part, Strictness, expected_parts, printed_parts};
 use super::pattern::Bindings;
 use super::tolerance::random::Unrepeatable;
@@ -12,6 +13,7 @@ use super::tolerance::variation::Variations;
 use super::whole::{Change, Comparison, new_text, unchanged};
 use crate::outcome::Unstable;
 use crate::transcript::banner::OBSOLETE_FLAG;
+use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{is_ellipsis, is_open_confirmation};
 
 /// The words by which the console reports that one server has done its part.
@@ -79,13 +81,13 @@ pub(crate) fn is_whole_banner(expected: &str, printed: &str) -> bool {
 }
 
 impl Excerpt<'_> {
-    /// Returns what must change so that the excerpt is true, and the indices of the lines that cannot be corrected.
+    /// Returns what must change so that the excerpt is true, and what there is to say about some of its lines, by index.
     pub(crate) fn changes(
         &self,
         printed: &str,
         unstable: &[Unstable],
         comparison: &mut Comparison,
-    ) -> (Vec<Change>, Vec<usize>) {
+    ) -> (Vec<Change>, Vec<(usize, FindingKind)>) {
         let expected = expected_parts(self.expected, Strictness::AsSaved);
         let variations = Variations::new(self.hsms, self.unrepeatable, self.expected, printed);
         let start = Part { text: "", key: "".into() };
@@ -109,13 +111,36 @@ impl Excerpt<'_> {
         let mut alignment = self.alignment(&start, &expected, &parts, &variations);
         alignment.mark_misplaced_rows(&mut comparison.bindings);
         self.omit_success_lines(&mut alignment);
+        let mut findings = Vec::new();
+        // A `...` would hide a failure that no line names.
+        let may_end_early = self.omissions != Omissions::Marked || shows_failure(self.expected, "");
+        if self.omissions != Omissions::None
+            && may_end_early
+            && alignment.is_beginning(&mut comparison.bindings)
+        {
+            let lines: Vec<&str> = self.expected.split_inclusive('\n').collect();
+            let (shown, blank) = lines.split_at(self.expected.trim_end().lines().count());
+            let last = shown.len().saturating_sub(1);
+            findings.push((last, FindingKind::EndsEarly));
+            // Without any `...`, the missing lines have their place, and the diff shows them.
+            if self.expected.lines().any(is_ellipsis) {
+                findings.push((last, FindingKind::Incomplete));
+                let ellipsis = vec![Change::Moved("...\n".to_owned())];
+                return (
+                    [unchanged(&shown.concat()), ellipsis, unchanged(&blank.concat())].concat(),
+                    findings,
+                );
+            }
+        }
         if !alignment.correct(&mut comparison.bindings) {
             if alignment.floating.is_empty() {
-                return (comparison.align(&expected, &printed), Vec::new());
+                return (comparison.align(&expected, &printed), findings);
             }
             alignment.give_up();
         }
-        alignment.into_changes(&expected, &parts, comparison)
+        let (changes, unmatched) = alignment.into_changes(&expected, &parts, comparison);
+        findings.extend(unmatched.into_iter().map(|index| (index, FindingKind::Unmatched)));
+        (changes, findings)
     }
 
     fn alignment<'a>(
@@ -201,6 +226,15 @@ impl Alignment<'_> {
             }
             true
         })
+    }
+
+    /// Returns whether the excerpt shows something, and would be true with an ellipsis at its end.
+    fn is_beginning(&mut self, bindings: &mut Bindings) -> bool {
+        let [_, .., last] = self.shown.as_slice() else { return false };
+        self.shown.push(Shown { is_ellipsis: true, added_below: Vec::new(), ..*last });
+        let fits = bindings.probe(|bindings| self.fits(bindings).then_some(()));
+        self.shown.pop();
+        fits.is_some()
     }
 
     fn fit(&self, shown: &Shown<'_>, printed: &Part<'_>, bindings: &mut Bindings) -> Option<Fit> {

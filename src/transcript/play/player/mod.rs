@@ -14,8 +14,9 @@ use protocol::Secret;
 use crate::cmu::{self, Caution, OnRefusal};
 use crate::testbed::SessionOptions;
 use crate::transcript::banner::is_goodbye;
-use crate::transcript::compare::evaluation::{Evaluation, StopRule};
+use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::Strictness;
+use crate::transcript::compare::stop::StopRule;
 use crate::transcript::failure::{UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
 use crate::transcript::form::Form;
@@ -199,7 +200,7 @@ impl<S: Stage> Player<S> {
         {
             self.journal.discard_last_prompt(mark);
         }
-        if self.evaluation.stopped_at.is_some() {
+        if self.evaluation.stopped_at.is_some() || self.journal.log().has_failed_directive() {
             return self.abandon_turn();
         }
         let last = if self.form.has_prose_below_goodbye() { goodbye } else { None };

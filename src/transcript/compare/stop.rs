@@ -1,0 +1,82 @@
+//! What ends a run early: a rule for clusters that keep their changes, or a directive that has failed.
+
+use super::evaluation::{Evaluation, OnWarning};
+use super::reason::activation_hint;
+use crate::shell::masked;
+use crate::transcript::failure::FailureKind;
+use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::journal::{Journal, Log};
+use crate::transcript::severity::Severity;
+
+/// What ends a run early, so that later commands cannot do harm.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StopRule {
+    Never,
+    /// A deletion below a line that was not run, or that shows another handle than a new key has.
+    AtDoubtfulDeletion,
+    /// Such a deletion, or a command that fails although the file does not show that.
+    AtNewFailure,
+    /// Such a failure, any other difference in the output, or a line that was not played.
+    AtDifference,
+}
+
+impl StopRule {
+    /// Returns what remains of the rule for a file that says to go on after a failure.
+    pub(crate) fn despite_failures(self) -> Self {
+        match self {
+            Self::Never | Self::AtDifference => Self::Never,
+            Self::AtDoubtfulDeletion | Self::AtNewFailure => Self::AtDoubtfulDeletion,
+        }
+    }
+}
+
+impl Evaluation {
+    /// Returns whether the run must stop. No command may be running.
+    pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
+        if self.stopped_at.is_none() && matches!(rule, StopRule::AtNewFailure | StopRule::AtDifference) {
+            self.advance(log);
+            let unplayed = log.unplayed.first().map(|line| line.number);
+            let difference =
+                [self.first_regression, self.first_difference, unplayed].into_iter().flatten().min();
+            self.stopped_at = if rule == StopRule::AtDifference { difference } else { self.first_regression };
+        }
+        if self.stopped_at.is_none() && self.on_warning == OnWarning::Stop {
+            self.advance(log);
+            let warnings = log.findings.iter().chain(&self.findings).filter(|it| it.is_warning());
+            self.stopped_at = warnings.filter_map(|it| it.line).min();
+        }
+        self.stopped_at.is_some()
+    }
+
+    /// Returns whether the run must stop before the deletion in the line with this number.
+    pub(crate) fn stops_in_doubt(&mut self, log: &Log, number: usize) -> bool {
+        self.advance(log);
+        let doubt = self.first_doubt.or(log.unplayed.first().map(|line| line.number));
+        let reason = match (doubt, self.first_difference.or(self.first_regression), self.on_warning) {
+            (Some(line), ..) => FindingKind::DeletionBelowDoubt(line),
+            (None, Some(line), OnWarning::Stop) => FindingKind::DeletionBelowDifference(line),
+            (None, None, _) | (None, _, OnWarning::Continue) => return self.stopped_at.is_some(),
+        };
+        self.findings.push(reason.at(number));
+        self.stopped_at = Some(number);
+        true
+    }
+
+    /// Fails if a directive has. The run then ends without a diff, so the error names the failure that may be the cause.
+    pub(crate) fn check_directives(&mut self, journal: &Journal) -> Result<(), Finding> {
+        let mut log = journal.log();
+        let Some(mut error) = log.error.take() else { return Ok(()) };
+        self.advance(&log);
+        if let FindingKind::Directive { reason, .. } = &mut error.kind
+            && let Some(cause) = self.failures.iter().find(|it| it.kind != FailureKind::Expected)
+        {
+            reason.push_str(&format!("\nBefore that, line {}: {}", cause.number, masked(&cause.reason)));
+            for hint in self.findings.iter().cloned().chain(activation_hint(&log, self.form)) {
+                if hint.kind.severity() == Severity::Explanation && hint.line <= Some(cause.number) {
+                    reason.push_str(&format!("\n{}", hint.message()));
+                }
+            }
+        }
+        Err(error)
+    }
+}

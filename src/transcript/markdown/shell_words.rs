@@ -1,0 +1,61 @@
+//! `#! shell`, by which an author marks the lines of code that are meant for a shell.
+
+use super::Page;
+use super::lost_step::is_command_in_any_form;
+use super::placeholders::with_sample_values;
+use super::shell_line::{before_operator, first_word, sets_variable, tool_of_program, without_sudo};
+use super::stray::Place;
+use crate::cli;
+use crate::shell::Tool;
+use crate::transcript::finding::FindingKind;
+use crate::transcript::line::shell_command;
+
+impl Page {
+    /// Takes the words of the directive in the line with this number.
+    pub(super) fn add_shell_words(&mut self, number: usize, words: &str) {
+        let is_reserved = |word: &str| {
+            let is_of = |tool: Tool| tool.command(word).is_some_and(|name| name.eq_ignore_ascii_case(word));
+            tool_of_program(word).is_some()
+                || cli::is_command(word)
+                || is_of(Tool::Console)
+                || is_of(Tool::Keys)
+        };
+        if words.is_empty() {
+            self.errors.push(FindingKind::Malformed("shell WORD…").at(number));
+        }
+        for word in words.split_whitespace() {
+            if is_reserved(word) {
+                self.errors.push(FindingKind::ReservedWord(word.to_owned()).at(number));
+            }
+            self.shell_words.entry(word.to_owned()).or_insert(number);
+        }
+    }
+
+    /// Returns whether a directive above the line with this number marks it. The text includes its continued lines.
+    pub(super) fn marks(&self, number: usize, text: &str) -> bool {
+        let line = shell_command(text.trim_start()).unwrap_or(text);
+        let begins = |line: &str| {
+            let (word, _) = first_word(line);
+            let mut declared =
+                [word, before_operator(word)].into_iter().filter_map(|it| self.shell_words.get(it));
+            declared.any(|at| *at < number)
+        };
+        (begins(line) || begins(without_sudo(line))) && !concerns_tools(line)
+    }
+}
+
+/// Returns whether a line for a shell gives a tool commands, valid or not, or changes the variables that it reads.
+/// Accepts `ssh host key_mgmt_util < script`; rejects `ssh host key_mgmt_util`.
+pub(super) fn concerns_tools(line: &str) -> bool {
+    let gives_commands = |word: &str| {
+        cli::is_command(word)
+            || word.starts_with('<')
+            || ["singlecmd", "-c", "-f", "--command", "--file"].contains(&word)
+    };
+    let sample = with_sample_values(line);
+    let words = sample.split(|it: char| it.is_whitespace() || "\"'`(;&|=".contains(it));
+    let words = words.take_while(|word| *word != "#");
+    words.skip_while(|word| tool_of_program(word).is_none()).any(gives_commands)
+        || is_command_in_any_form(line, Place::Code)
+        || sets_variable(line, &["export", "unset"], "CLOUDHSM_")
+}

@@ -1,0 +1,110 @@
+//! What each finding means for the verdict.
+
+use super::finding::{Finding, FindingKind};
+
+/// What a finding means for the verdict.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Severity {
+    /// The file is invalid, or could not be played to its end.
+    Error,
+    /// The file fails, and is not updated.
+    Failure,
+    /// The file fails, but an update can accept the new output.
+    Difference,
+    /// The file is not updated. Without `--update`, this is not reported.
+    Refusal,
+    /// An update may hide a regression. Without `--update`, the diff shows it.
+    Caveat,
+    /// The likely cause, if the file fails.
+    Explanation,
+    Warning,
+}
+
+impl Finding {
+    /// Returns whether `--strict` counts this.
+    pub(crate) fn is_warning(&self) -> bool {
+        self.kind.severity() == Severity::Warning
+            || matches!(self.kind, FindingKind::NowSucceeds | FindingKind::NameDiffers(_))
+    }
+}
+
+impl FindingKind {
+    #[expect(clippy::too_many_lines, reason = "it is a table")]
+    pub(crate) fn severity(&self) -> Severity {
+        match self {
+            Self::Unusable(_)
+            | Self::Directive { .. }
+            | Self::Script
+            | Self::Transcript
+            | Self::NoScript
+            | Self::NoCluster
+            | Self::NoTestInDirectory
+            | Self::NoSession
+            | Self::MaskedInTranscript
+            | Self::MaskedInPage
+            | Self::WouldRecordPassword(_)
+            | Self::Crowded
+            | Self::OutsideCode
+            | Self::BehindText
+            | Self::MisspeltPrompt { .. }
+            | Self::NoBlock(_)
+            | Self::NothingToContinue
+            | Self::OutputOfLostStep(_)
+            | Self::SkipInBlock
+            | Self::DeletionBelowLostStep { .. }
+            | Self::WarnedAtReading
+            | Self::NeedsShell
+            | Self::OneShotLogin
+            | Self::InteractiveOptions
+            | Self::Malformed(_)
+            | Self::ReservedWord(_)
+            | Self::ReservedSpelling
+            | Self::NoValue { .. }
+            | Self::LineBreak(_)
+            | Self::NoPassword
+            | Self::NeedsTestCluster(_) => Severity::Error,
+            Self::Unplayed { .. }
+            | Self::MoreUnplayed(_)
+            | Self::OtherPrompt { .. }
+            | Self::OtherTool(_)
+            | Self::NoCommand
+            | Self::OnlyQuit
+            | Self::OnlyHidden
+            | Self::DeletionBelowDoubt(_)
+            | Self::DeletionBelowDifference(_)
+            | Self::WarnedAtRun
+            | Self::Stopped
+            | Self::AfterStop(_) => Severity::Failure,
+            Self::Failed(_) | Self::Differs(_) => Severity::Difference,
+            Self::NewlyFails
+            | Self::NoPlaceForFailure
+            | Self::NoBlocks
+            | Self::Unmatched
+            | Self::WouldLose
+            | Self::Incomplete
+            | Self::ChangedOnDisk => Severity::Refusal,
+            Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
+            Self::NotActivated(_)
+            | Self::NeedsLogin(_)
+            | Self::NeedsKey
+            | Self::OtherHandle
+            | Self::NeedsUser
+            | Self::EndsEarly
+            | Self::MayBeShell(_)
+            | Self::NeverAsked => Severity::Explanation,
+            Self::TextDiffers
+            | Self::LostStep(_)
+            | Self::GapAboveDeletion { .. }
+            | Self::SkippedOutput
+            | Self::UnusualSpace
+            | Self::LikeStep
+            | Self::DistantSkip(_)
+            | Self::UnreadDirective
+            | Self::UnusedVariable(_)
+            | Self::UncomparedOutput
+            | Self::ShellCommand
+            | Self::NoTest
+            | Self::Unreadable(_) => Severity::Warning,
+        }
+    }
+}

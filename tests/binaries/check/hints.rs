@@ -1,0 +1,95 @@
+//! The hints of a report name the edit that makes the page pass.
+
+use std::fs;
+use std::process::Command;
+
+use testutils::process::{run, utf8};
+
+use super::check;
+use super::page::{HEAD, Page, assert_has, fenced};
+
+const KEYS: &str = "Command: loginHSM -u CU -s alice -p crypto123";
+
+#[test]
+fn another_handle_or_user_id_is_chosen_by_the_directive_that_the_hint_names() {
+    let generate = fenced(&format!(
+        "{KEYS}\nCommand: genSymKey -t 31 -s 32 -l a\n...\nSymmetric Key Created. Key Handle: 262177\n..."
+    ));
+    let create = fenced("aws-cloudhsm>loginHSM CO admin password1\naws-cloudhsm>createUser CU bob crypto456");
+    let share = fenced("aws-cloudhsm>loginHSM CU alice crypto123\naws-cloudhsm>shareKey 262177 9 1");
+    let page = |above: &str| Page::with(&format!("{above}\n{generate}{create}{share}"));
+    let report = page("").report(&[], 1);
+    assert_has(&report, "page.md:11: hint: the new key has another handle; <!-- #! next key HANDLE -->");
+    assert_eq!(report.matches("hint:").count(), 1, "{report}");
+    assert_has(&page("<!-- #! next key 262177 -->").report(&[], 1), "<!-- #! next user ID -->");
+    page("<!-- #! next key 262177 -->\n<!-- #! next user 9 -->").report(&[], 0);
+}
+
+#[test]
+fn an_excerpt_that_ends_early_is_told_so_and_loses_no_line() {
+    for shown in
+        ["Users on server 0(10.0.0.1):", "...\n1 CO admin [..]", "...\nUsers on server 1(10.0.0.2):\n"]
+    {
+        let page = Page::of(&[&format!("aws-cloudhsm>listUsers\n{shown}")]);
+        let report = page.report(&[], 1);
+        assert_has(&report, "end the excerpt with a line `...`");
+        assert!(!report.contains("\n-"), "{report}");
+        page.report(&["--update"], i32::from(shown.starts_with("...")));
+        assert_has(&page.text(), shown);
+        Page::of(&[&format!("aws-cloudhsm>listUsers\n{shown}\n...")]).report(&[], 0);
+    }
+    assert!(!Page::of(&["aws-cloudhsm>listUsers\n...\nWrong."]).report(&[], 1).contains("hint"));
+}
+
+#[test]
+fn a_failed_directive_names_the_first_unexpected_failure_with_its_hint() {
+    let expected = "aws-cloudhsm>getKeyInfo\n...\ngetKeyInfo failed[..]\n...";
+    let failing =
+        fenced(&format!("{expected}\naws-cloudhsm>deleteUser CU alice\naws-cloudhsm>deleteUser CU bob"));
+    let directive = "<!-- #! setup createUser CU alice crypto123 -->\n";
+    let report =
+        Page::with(&format!("{failing}{directive}{}", fenced("aws-cloudhsm>listUsers"))).report(&[], 2);
+    assert_has(&report, "\nBefore that, line 13: deleteUser failed");
+    assert_has(&report, "\nline 13: hint: if the page leaves the login to its reader");
+}
+
+#[test]
+fn an_mdx_page_is_advised_to_use_its_own_comments() {
+    let page = Page::with(&fenced("Command: listUsers"));
+    for (name, head) in [("a.mdx", "{/* #! cluster 1 */}\n"), ("b.mdx", "")] {
+        fs::write(
+            page.0.path().join(name),
+            format!("{head}{}{}", fenced("listUsers"), fenced("Command: findKey")),
+        )
+        .unwrap();
+    }
+    let report = check(&[utf8(page.0.path())]).stderr;
+    for advice in ["{/* #! run */} or {/* #! skip */}", "{/* #! run loginHSM", "{/* #! cluster N */}"] {
+        assert_has(&report, advice);
+    }
+    assert!(!report.contains("-->"), "{report}");
+}
+
+#[test]
+fn a_strict_search_passes_over_side_files_and_pages_without_a_cluster() {
+    let page = Page::with(&fenced("Command: listUsers"));
+    let path = |name: &str| page.0.path().join(name);
+    fs::write(path("._page.transcript"), [0, 5, 22, 7, 255]).unwrap();
+    fs::write(path("._page.md"), HEAD).unwrap();
+    fs::write(path("notes.md"), fenced("listUsers\nCommand: listUsers")).unwrap();
+    std::os::unix::fs::symlink("ops@host.1", path(".#page.transcript")).unwrap();
+    let ended = check(&["--strict", utf8(page.0.path())]).with_code(0);
+    assert!(
+        ended.stderr.lines().count() == 1 && ended.stderr.contains("notes.md: skipped"),
+        "{}",
+        ended.stderr
+    );
+}
+
+#[test]
+fn a_low_soft_limit_on_open_files_is_raised() {
+    let page = Page::with(&fenced("Command: listUsers"));
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "ulimit -Sn 24 && exec \"$0\" check --jobs 4 page.md page.md page.md page.md"]);
+    run(shell.arg(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")).current_dir(page.0.path()), "").with_code(0);
+}
