@@ -29,6 +29,14 @@ pub(crate) fn is_command(word: &str) -> bool {
     <LineCommand as Subcommand>::has_subcommand(word) || word == "exit"
 }
 
+/// Returns whether a line begins with a command, or with an option that may stand before one. So may a blank line.
+pub(crate) fn names_command(line: &str) -> bool {
+    let first = line.split_ascii_whitespace().next().unwrap_or("help").trim_matches(['"', '\'']);
+    is_command(first)
+        || first.starts_with("--cluster-id")
+        || ["help", "-h", "--help", "--allow-unreachable"].contains(&first)
+}
+
 /// Returns whether a word is the name of a command, that of an option without its dashes, or one of an option's choices.
 pub(super) fn knows(word: &str) -> bool {
     static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| vocabulary(&Line::command()));

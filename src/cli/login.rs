@@ -177,6 +177,10 @@ pub(super) fn log_in(
     password: Secret,
     second_factor: Option<SignedDigests>,
 ) -> Result<(), CliError> {
+    // No user has an empty password, so it would only count as a failed login.
+    if password.expose().is_empty() {
+        return Err(CliError::new("No password was given"));
+    }
     let login = session::Login { user_type, name: name.to_owned(), password, second_factor };
     let logged_in = session.wait(async |cluster| cluster.log_in(login).await);
     if let Err(Error::Refused(Refusal::LoginFailure)) = logged_in {

@@ -27,12 +27,12 @@ mod user;
 use clap::Subcommand;
 
 pub use crate::deprecated::cli::*;
-pub(crate) use grammar::{accepts, is_command};
+pub(crate) use grammar::{accepts, is_command, names_command};
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};
-pub(crate) use line::{is_login_by_pin, parse};
+pub(crate) use line::{LineError, is_login_by_pin, parse};
 pub(crate) use quoting::Quoting;
-pub(crate) use redact::redact;
+pub(crate) use redact::{lacks_password, redact, without_quoted_secrets};
 pub use response::{CliError, CliResult, text};
 pub use session::{Account, ClusterConfig, Session};
 

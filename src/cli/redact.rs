@@ -30,12 +30,16 @@ pub(crate) fn redact(line: &str) -> String {
 }
 
 /// Returns the message about an invalid line, without the quoted words that may be its password.
-pub(super) fn without_quoted_secrets(message: &str, line: &str) -> String {
+pub(crate) fn without_quoted_secrets(message: &str, line: &str) -> String {
     let redacted = entered(redact, line);
     let is_separator = |it: char| it.is_whitespace() || matches!(it, '=' | '"' | '\'');
     let is_secret = |word: &&str| word.len() >= SHORTEST && !redacted.contains(word);
     // A misspelt option is what the message is about.
-    let is_option = |word: &str| word.starts_with("--") && !word.contains(|it: char| it.is_ascii_digit());
+    let is_option = |word: &str| {
+        word.starts_with("--")
+            && !word.contains(|it: char| it.is_ascii_digit())
+            && redact(line).contains(word)
+    };
     let secrets = line.split(is_separator).filter(is_secret).filter(|word| !is_option(word));
     let secrets: Vec<&str> = secrets.collect();
     let mask = |piece: &str| match piece.trim_end_matches(is_separator) {
@@ -58,18 +62,28 @@ pub(super) fn without_secrets(line: &str) -> String {
     kept.join(" ")
 }
 
-fn resembles_secret(line: &str) -> bool {
+/// Returns whether the line resembles a command with a password, and has none.
+pub(crate) fn lacks_password(line: &str) -> bool {
+    let words: Vec<&str> = [""].into_iter().chain(line.split_whitespace().take(5)).collect();
+    let has_value =
+        |option: &str| option.starts_with("--") && option != "--allow-unreachable" && !option.contains('=');
+    let is_name = |pair: &[&str]| matches!(pair, [before, word] if !has_value(before) && names_secret(word));
+    words.windows(2).any(is_name) && redact(line) == line
+}
+
+/// Returns whether a word resembles the name of a command with a password.
+fn names_secret(word: &str) -> bool {
+    let word = word.to_ascii_lowercase();
     // Every line is tested, so the costly comparison comes last.
-    let is_like = |word: &str, name: &str| {
+    WITH_PASSWORD.iter().any(|name| {
         let is_near = word.len().abs_diff(name.len()) <= 1 && word.get(..1) == name.get(..1);
-        word.starts_with(name) || is_near && strsim::osa_distance(word, name) <= 1
-    };
-    let names_one = |word: &str| {
-        let word = word.to_ascii_lowercase();
-        WITH_PASSWORD.iter().any(|name| is_like(&word, name))
-    };
+        word.starts_with(name) || is_near && strsim::osa_distance(&word, name) <= 1
+    })
+}
+
+fn resembles_secret(line: &str) -> bool {
     // Global options and their values may come first.
-    line.split_whitespace().take(5).any(names_one)
+    line.split_whitespace().take(5).any(names_secret)
         || line.split(|it: char| it.is_whitespace() || it == '=').any(is_password_flag)
 }
 

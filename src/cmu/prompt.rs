@@ -101,7 +101,12 @@ impl<T: Copy + PartialEq> Prompt<T> {
                 Some(Input::Interrupted) => {
                     return Err(self.record_unanswered(tally, PromptError::Interrupted));
                 }
-                Some(Input::Ended) => return Err(self.record_unanswered(tally, PromptError::Ended)),
+                Some(Input::Ended) => {
+                    if self.text == CONTINUE.text && console.ended_by().is_none() {
+                        console.blame("to confirm, put y on the next line, or pass --yes");
+                    }
+                    return Err(self.record_unanswered(tally, PromptError::Ended));
+                }
             }
         }
     }

@@ -151,6 +151,14 @@ impl<A: ?Sized> Table<A> {
         self.get(word).is_some_and(|command| self.read(command, arguments).is_ok())
     }
 
+    /// Returns whether the line is a valid command, or asks for one's help, and does not abbreviate its name.
+    pub(crate) fn is_whole(&self, line: &str) -> bool {
+        let (word, arguments) = split(line).unwrap_or_default();
+        let Some(command) = self.get(word) else { return false };
+        let is_alias = self.names != Names::Prefix && word != "?";
+        (command.name == word || is_alias) && (arguments.trim_start() == HELP || self.accepts(line))
+    }
+
     /// Returns the user IDs in a command's arguments.
     pub(crate) fn user_ids(&self, command: &Command<A>, arguments: &str) -> Vec<protocol::user::UserId> {
         let Ok(args) = ParsedArgs::read(self.layout, command.arguments, arguments) else { return Vec::new() };

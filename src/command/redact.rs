@@ -2,7 +2,7 @@
 
 use super::redactor::Redactor;
 use super::{Argument, Command, Kind, Layout, LookupError, PROMPTED, ParsedArgs, Table, split};
-use crate::console::known_words;
+use crate::console::{DASHES, is_like_prompted, known_words};
 use protocol::user::UserType;
 
 impl<A: ?Sized> Table<A> {
@@ -29,6 +29,19 @@ impl<A: ?Sized> Table<A> {
             return redacted;
         }
         known_words(&redacted, |word| self.knows(word))
+    }
+
+    /// Returns whether the line resembles a command with a password, and does not have or name that password.
+    pub(crate) fn lacks_password(&self, line: &str) -> bool {
+        if !self.resembles_secret(line) {
+            return false;
+        }
+        let redacted = self.redact(line);
+        let mut words = line.split_whitespace().zip(redacted.split_whitespace());
+        // In an invalid line, a flag may have moved into the password's place.
+        let has_none =
+            words.find(|(word, shown)| word != shown).is_none_or(|(word, _)| word.starts_with(DASHES));
+        line.split_whitespace().any(is_like_prompted) || (has_none && !self.accepts(line))
     }
 
     /// Returns whether the line begins with the name of a command with a password, perhaps misspelt.

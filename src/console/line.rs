@@ -2,7 +2,6 @@
 
 use zeroize::Zeroizing;
 
-use super::{PROMPTED, Redact};
 use files::{AccessError, Text};
 
 /// The result of reading one line of a script.
@@ -18,19 +17,6 @@ pub(super) enum RawLine {
 pub(super) fn starts_with_hash(line: &str) -> bool {
     line.trim_start().starts_with('#')
 }
-
-/// Returns whether the script's author has put a password on the next line.
-///
-/// That is so if the line contains [`PROMPTED`], possibly misspelled, and its command takes a password. The latter is
-/// detected by appending a word and checking whether it is redacted.
-pub(crate) fn expects_password_line(line: &str, redact: Redact) -> bool {
-    let is_prompted =
-        |word: &str| word.starts_with('-') && strsim::damerau_levenshtein(word, PROMPTED) <= MAX_TYPOS;
-    line.split_ascii_whitespace().any(is_prompted) && redact(&format!("{line} x")).ends_with('*')
-}
-
-/// The largest edit distance at which a word still counts as [`PROMPTED`].
-const MAX_TYPOS: usize = 2;
 
 /// The maximum length of a line, in bytes. It exceeds what any command needs, and keeps a file without line breaks from
 /// exhausting memory.

@@ -9,6 +9,7 @@ mod diagnostics;
 mod fold;
 mod json;
 mod line;
+mod line_rules;
 mod no_echo;
 mod pager;
 mod pump;
@@ -23,6 +24,7 @@ mod utf8;
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::path::Path;
+use std::rc::Rc;
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -31,10 +33,11 @@ pub(crate) use diagnostics::capture_reports;
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
-pub(crate) use line::expects_password_line;
-pub(crate) use redaction::{PASSWORD_WORDS, entered, is_password_flag, known_words};
+pub(crate) use line_rules::{LineRules, expects_password_line, is_like_prompted, is_remark};
+pub(crate) use redaction::{DASHES, PASSWORD_WORDS, entered, is_password_flag, known_words, stars};
 use script::Format;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
+pub(crate) use script::{MissingPassword, NOT_A_PASSWORD};
 use signals::SignalWatch;
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
@@ -73,6 +76,16 @@ pub trait Console {
     /// Prepares a terminal for an interactive session, in which lines may be pasted. Call it once the mode is set, and
     /// before any output. If `is_command` accepts the next pasted line, it waits for the answer to a prompt.
     fn expect_pastes(&mut self, _is_command: fn(&str) -> bool) {}
+
+    /// Tells a script that commands of this grammar may follow, which a password prompt must not take.
+    #[doc(hidden)]
+    #[expect(private_interfaces, reason = "only this crate's tools have such rules")]
+    fn expect_commands(&mut self, _rules: Rc<dyn LineRules>, _missing: MissingPassword) {}
+
+    /// Returns whether the last command line may be a password, so that no message may quote it.
+    fn masks_line(&self) -> bool {
+        false
+    }
 
     /// Discards the rest of a paste after one of its lines has failed. Only a terminal with line editing does this.
     fn drop_paste(&mut self) {}
@@ -176,6 +189,9 @@ pub trait Console {
     /// results before the program exits. The command's remaining prompts get no answers.
     #[doc(alias = "begin_command")]
     fn commence(&mut self) {}
+
+    /// Marks the end of a command's output. If the reader closes the pipe now, it has missed no result.
+    fn conclude(&mut self) {}
 
     /// Returns the signal that ended the session, which the program should then exit with.
     fn ended_by(&self) -> Option<i32> {

@@ -3,7 +3,7 @@
 use super::Redact;
 
 /// The hyphen, and the dashes that word processors put in its place.
-const DASHES: [char; 9] =
+pub(crate) const DASHES: [char; 9] =
     ['-', '\u{2010}', '\u{2011}', '\u{2012}', '\u{2013}', '\u{2014}', '\u{2015}', '\u{2212}', '\u{ff0d}'];
 
 /// The words that introduce a password, as the name of a flag or the end of a variable's.
@@ -14,6 +14,11 @@ pub(crate) fn entered(redact: Redact, line: &str) -> String {
     let mut redacted = redact(&format!("{line}\n"));
     redacted.pop();
     redacted
+}
+
+/// Redacts a line that may be a password as a whole.
+pub(crate) fn stars(line: &str) -> String {
+    line.chars().map(|it| if it.is_ascii_whitespace() { it } else { '*' }).collect()
 }
 
 /// Returns an invalid line with `*` for each character of an unknown word, because its password may be anywhere. The

@@ -5,7 +5,7 @@ use super::commands::help::{list, page};
 use super::failure_summary::summarize_failure;
 use super::{COMMANDS, Session};
 use crate::command::{UsageError, split};
-use crate::console::entered;
+use crate::console::{entered, stars};
 use crate::outcome::{ErrorKind, Outcome};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
@@ -28,7 +28,8 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
         Ok(command) => command,
         Err(unknown) => {
             // AWS's KMU prints only the list, which would not show in a log what went wrong.
-            let line = COMMANDS.redact(line.trim_ascii());
+            let line = line.trim_ascii();
+            let line = if session.console.masks_line() { stars(line) } else { COMMANDS.redact(line) };
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
             return Outcome::Failed;

@@ -2,6 +2,7 @@
 
 use super::{COMMANDS, Logins, Session, run_line};
 use crate::command::PROMPTED;
+use crate::console::entered;
 use crate::outcome::Outcome;
 use protocol::Access;
 
@@ -18,12 +19,16 @@ pub enum SingleError {
     /// There is no command after `singlecmd`, or after the login.
     #[error("singlecmd: a command is missing")]
     Nothing,
-    /// A word is empty or contains whitespace, so it would not survive being joined into a line and split again.
+    /// A word is empty or contains whitespace, so it would not survive being joined into a line and split again. A
+    /// password in it is masked.
     #[error("singlecmd: {0:?} is empty or contains whitespace, which separates words")]
     Blank(String),
     /// The password ends in a line break. The message does not show it.
     #[error("singlecmd: {0} A script can pass it with loginHSM -env NAME.")]
     LineBreak(&'static str),
+    /// The command has moved into the password's place, as after an unset variable.
+    #[error("singlecmd: the password is missing: -p is followed by the name of a command")]
+    NoPassword,
 }
 
 /// The number of words in a login: the command, and three options with their values.
@@ -37,18 +42,26 @@ impl SingleCommand {
     ///
     /// # Errors
     ///
-    /// Fails if there is no command, or if a word is empty or contains whitespace.
+    /// Fails if there is no command or no password, or if a word is empty or contains whitespace.
     pub fn parse(words: &[String]) -> Result<Self, SingleError> {
         let password = words.iter().skip_while(|word| *word != "-p").nth(1);
         if let Some(note) = password.and_then(|password| files::line_break_note(password)) {
             return Err(SingleError::LineBreak(note));
         }
-        let is_split = |word: &&String| word.is_empty() || word.contains(|at: char| at.is_ascii_whitespace());
-        if let Some(word) = words.iter().find(is_split) {
-            return Err(SingleError::Blank(word.clone()));
-        }
         let (login, command) = words.split_at(login_words(words));
-        if command.is_empty() {
+        if let Some(word) = blank_word(login).or_else(|| blank_word(command)) {
+            return Err(SingleError::Blank(word));
+        }
+        let is_command = |word: &String| COMMANDS.get(word).is_some();
+        let has_command = !login.is_empty() && command.first().is_some_and(is_command);
+        if words.first().is_some_and(|word| is_login(word))
+            && password.is_some_and(is_command)
+            && !has_command
+        {
+            return Err(SingleError::NoPassword);
+        }
+        // The error about an unknown command would show a doubled password.
+        if command.is_empty() || (!login.is_empty() && !has_command && command.first() == password) {
             return Err(SingleError::Nothing);
         }
         let login = Some(login.to_vec()).filter(|login| !login.is_empty());
@@ -89,6 +102,18 @@ impl SingleCommand {
 fn login_words(words: &[String]) -> usize {
     let is_prompted = words.iter().take(PROMPTED_LOGIN_WORDS).any(|word| word == PROMPTED);
     let count = if is_prompted { PROMPTED_LOGIN_WORDS } else { LOGIN_WORDS };
-    let is_login = |word: &String| COMMANDS.find(word).is_ok_and(|command| command.name == "loginHSM");
-    if words.first().is_some_and(is_login) && words.len() > count { count } else { 0 }
+    if words.first().is_some_and(|word| is_login(word)) && words.len() > count { count } else { 0 }
+}
+
+fn is_login(word: &str) -> bool {
+    COMMANDS.get(word).is_some_and(|command| command.name == "loginHSM")
+}
+
+/// Returns the first word of a command that is empty or contains whitespace, with any password in it masked.
+fn blank_word(words: &[String]) -> Option<String> {
+    let is_split = |word: &String| word.is_empty() || word.contains(|at: char| at.is_ascii_whitespace());
+    let (before, rest) = words.split_at(words.iter().position(is_split)?);
+    let start = before.iter().map(|word| word.chars().count() + 1).sum();
+    let redacted = entered(|line| COMMANDS.redact(line), &words.join(" "));
+    Some(redacted.chars().skip(start).take(rest.first()?.chars().count()).collect())
 }

@@ -102,7 +102,7 @@ type Cluster = (Option<String>, Settings);
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments = Arguments::try_parse_from(with_bare_dev(arguments(password)))
+    let arguments: Arguments = super::usage::parse(Tool::Cli, &with_bare_dev(arguments(password)))
         .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &crate::cli::with_successor(error)));
     let ran = match (arguments.generate, arguments.mode.is_some()) {
         (Some(artifact), _) => generate(Arguments::command(), artifact, ManualSection::Commands, &[])
@@ -123,7 +123,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let mut console = open(&arguments, &interrupt).map_err(usage_error)?;
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
-    console.expect_pastes(Tool::Cli.is_command());
+    console.expect_pastes(Tool::Cli.is_pasted_command());
     let mut testbed = testbed(&arguments)?;
     testbed.environment.cluster_id = arguments.cluster_id;
     let program = Program {

@@ -16,6 +16,7 @@ use tokio::runtime::Builder;
 
 use super::options::{DevArguments, TerminalArguments, build_from_env, with_bare_dev};
 use super::sessions::{NOT_STARTED, Program};
+use super::usage;
 use crate::arguments::arguments;
 use crate::command::CompletionData;
 use crate::configure::advice;
@@ -92,7 +93,7 @@ impl Arguments {
     }
 
     fn parse_line(line: &[OsString]) -> Self {
-        Self::try_parse_from(line).unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage))
+        usage::parse(Tool::Keys, line).unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage))
     }
 }
 
@@ -193,7 +194,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
     let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
     if is_typed {
-        console.expect_pastes(Tool::Keys.is_command());
+        console.expect_pastes(Tool::Keys.is_pasted_command());
     }
     let Target { testbed, minimum_nodes, listed } = open(arguments, config)?;
     session.minimum_nodes.get_or_insert(minimum_nodes);
@@ -249,7 +250,8 @@ impl Source {
         match self {
             Self::Session | Self::Single(_) => Ok(Lines::Stdin),
             Self::File(path) => {
-                let failed = |error| usage_error(format!("{}: {}", path.display(), os_error_text(&error)));
+                let name = usage::shown(Tool::Keys, &[], &path.to_string_lossy());
+                let failed = |error| usage_error(format!("{name}: {}", os_error_text(&error)));
                 Lines::of_file(path).map_err(failed)
             }
         }
@@ -266,6 +268,18 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitErro
     if config.is_some() && arguments.dev.is_given() {
         return Err(usage_error("either a configuration file or a development cluster, not both"));
     }
+    let unknown = |at: usize| {
+        let (before, rest) = words.split_at(at);
+        let word = usage::shown(Tool::Keys, before, rest.first().map_or("", String::as_str));
+        usage_error(format!("Error: Unknown commandline arguments: {word}{}", usage_hint(rest)))
+    };
+    // The error about a missing file would quote its name.
+    if config
+        .and_then(Path::to_str)
+        .is_some_and(|name| usage::shown(Tool::Keys, &[], name) != name && !Path::new(name).exists())
+    {
+        return Err(unknown(0));
+    }
     match rest {
         [] => Ok((config, Source::Session)),
         [first, command @ ..] if first == SINGLE => {
@@ -273,15 +287,13 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitErro
         }
         [first, file] if first == FILE => Ok((config, Source::File(file.into()))),
         [first, ..] if first == FILE => Err(usage_error("scriptfile: it takes one file")),
-        [first, ..] => {
-            Err(usage_error(format!("Error: Unknown commandline arguments: {first}{}", usage_hint(rest))))
-        }
+        [_, ..] => Err(unknown(words.len() - rest.len())),
     }
 }
 
 /// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.
 fn usage_hint(words: &[String]) -> String {
-    let command = words.iter().find_map(|word| for_command_line(word, Prompt::Keys));
+    let command = words.iter().find_map(|word| for_command_line(word.split(' ').next()?, Prompt::Keys));
     let (what, how) = match (command, words) {
         (Some(command), _) => ("a command", command),
         (None, [option, ..]) if option == "-f" => ("the commands of a file", format!("{FILE} <FILE>")),

@@ -16,6 +16,7 @@ pub mod key_mgmt_util;
 pub mod multicall;
 mod options;
 mod sessions;
+mod usage;
 
 use std::alloc::System;
 use std::net::SocketAddr;

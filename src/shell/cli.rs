@@ -1,8 +1,10 @@
 //! `cloudhsm-cli` as a shell.
 
 use super::{Shell, state};
-use crate::cli::{Command, Failure, Line, LineCommand, Session, parse, text};
-use crate::console::{Console, Input};
+use crate::cli::{
+    Command, Failure, Line, LineCommand, LineError, Session, parse, text, without_quoted_secrets,
+};
+use crate::console::{Console, Input, stars};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::sanitize::{PASSWORD_PROMPT, disarmed, escaped};
 use client::Coverage;
@@ -27,7 +29,9 @@ impl Shell for Session<'_> {
     /// Joins a line that ends with a backslash with the next one.
     fn run_line(&mut self, line: &str) -> Outcome {
         let mut line = line.to_owned();
-        while let Some(begun) = line.strip_suffix('\\') {
+        while !self.console.masks_line()
+            && let Some(begun) = line.strip_suffix('\\')
+        {
             let Input::Given(next) = self.console.line("> ") else { return Outcome::Failed };
             line = format!("{begun}{next}");
         }
@@ -52,24 +56,7 @@ impl Shell for Session<'_> {
                 self.console.print(&error.text);
                 Outcome::Done
             }
-            Err(error) => {
-                // Programs that parse standard output expect only JSON there.
-                let is_shown = !self.console.prints_only_answers();
-                if is_shown {
-                    self.console.print(&with_harmless_tip(
-                        self.console,
-                        &error.text,
-                        error.successor.as_deref(),
-                    ));
-                }
-                let summary = error.summary(&line);
-                self.console.blame(&summary.message);
-                self.result.error = Some(summary);
-                if let Some(tip) = error.successor.filter(|_| !is_shown) {
-                    self.console.hint(&tip);
-                }
-                Outcome::Failed
-            }
+            Err(error) => self.reject(&line, error),
         }
     }
 
@@ -86,6 +73,34 @@ impl Session<'_> {
     /// Prepares the console for a single command.
     pub fn commence(&mut self) {
         self.console.commence();
+    }
+
+    /// Prints why a line is not a command.
+    fn reject(&mut self, line: &str, mut error: LineError) -> Outcome {
+        let tip = error.successor.take();
+        let is_masked = self.console.masks_line();
+        if is_masked && let Err(masked) = parse(&stars(line)) {
+            error = masked;
+        }
+        // Programs that parse standard output expect only JSON there.
+        let is_shown = !self.console.prints_only_answers();
+        if is_shown {
+            // The output of a script is often logged.
+            let is_script = self.console.has_diagnostics()
+                && !self.console.has_person()
+                && !self.console.expects_the_original();
+            let text = if is_script { &without_quoted_secrets(&error.text, line) } else { &error.text };
+            self.console.print(&with_harmless_tip(self.console, text, tip.as_deref()));
+        }
+        let summary = error.summary(line);
+        self.console.blame(&summary.message);
+        self.result.error = Some(summary);
+        if let Some(tip) = tip
+            && (is_masked || !is_shown)
+        {
+            self.console.hint(&tip);
+        }
+        Outcome::Failed
     }
 
     /// Prints why a command failed.

@@ -4,7 +4,7 @@ use super::misplaced::{self, Prompt};
 use super::{Shell, state};
 use crate::cmu::{COMMANDS, Session};
 use crate::command::split;
-use crate::console::{Console, Input, entered};
+use crate::console::{Console, Input, entered, stars};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 
 impl Shell for Session<'_> {
@@ -32,6 +32,7 @@ impl Shell for Session<'_> {
     /// Ignores blank lines.
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
+        let shown = if self.console.masks_line() { stars } else { str::to_owned };
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
                 let (command, arguments) = COMMANDS.or_help(command, arguments);
@@ -46,7 +47,7 @@ impl Shell for Session<'_> {
                 (command.name, outcome)
             }
             Err(unknown) => {
-                self.console.print(&format!("{unknown}\n").replacen(word, &redacted(word), 1));
+                self.console.print(&format!("{unknown}\n").replacen(word, &redacted(&shown(word)), 1));
                 self.fail(ErrorKind::UnknownCommand, &unknown.without_word());
                 // Without line editing, even the current prompt is not accepted.
                 let other_mode =
@@ -60,7 +61,7 @@ impl Shell for Session<'_> {
                 ("", Outcome::Failed)
             }
         };
-        self.record(name, line, outcome);
+        self.record(name, &shown(line), outcome);
         outcome
     }
 

@@ -5,6 +5,7 @@
 mod cli;
 mod cmu;
 mod kmu;
+mod lines;
 mod masked;
 mod misplaced;
 mod startup;
@@ -160,6 +161,7 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
             shell.console().commence();
             // A signal that came with the line is already ending the program.
             let outcome = shell.console().ended_by().is_none().then(|| shell.run_line(&line))?;
+            shell.console().conclude();
             if outcome == Outcome::Done && is_help(&line) {
                 shell.console().mention_directives();
             }

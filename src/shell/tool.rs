@@ -95,18 +95,6 @@ impl Tool {
         }
     }
 
-    /// Returns the function that tells whether a line is, or begins, a valid command.
-    pub(crate) fn is_command(self) -> fn(&str) -> bool {
-        match self {
-            Self::Console => |line| Self::Console.accepts(line),
-            Self::Keys => |line| Self::Keys.accepts(line),
-            Self::Cli => |line| match line.strip_suffix('\\').and_then(split) {
-                Some((word, _)) => cli::is_command(word),
-                None => cli::accepts(line),
-            },
-        }
-    }
-
     pub(crate) fn is_answer(self) -> IsAnswer {
         match self {
             Self::Console => cmu::is_answer,

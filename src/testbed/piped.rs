@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
 use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive, help};
-use crate::console::{self, Console, DirectiveSupport};
+use crate::console::{self, Console, DirectiveSupport, MissingPassword};
 use crate::outcome::Effect;
 use crate::shell::{self, Event, OnError, Operator, SessionStatus, Shell, Tool, code};
 
@@ -158,6 +158,10 @@ impl Piped {
 
     /// Runs a session's command loop.
     pub(crate) fn run_commands(&self, shell: &mut dyn Shell, tool: Tool, options: SessionOptions) -> Ending {
+        // The console's hints have `-hpswd`, which a person may copy to `-c` or `-f`.
+        let missing =
+            if self.0.own == Tool::Console { MissingPassword::IsAsked } else { MissingPassword::Fails };
+        shell.console().expect_commands(Rc::new(tool), missing);
         let status = shell::run_observed(shell, options.on_error, |event| {
             let is_used = match event {
                 Event::Ran(result) => {

@@ -2,9 +2,13 @@
 //! JSON output.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
+mod arguments;
 mod canary;
+mod closed_pipe;
 mod mode;
+mod passwords;
 mod process_list;
+mod slips;
 
 use std::fs;
 

@@ -6,7 +6,7 @@ use std::process::Command;
 use testutils::process::{Process, console, utf8};
 
 /// Arguments, and what the process list shows of them. `|` separates them.
-const ARGUMENTS: [(&str, &str); 13] = [
+const ARGUMENTS: [(&str, &str); 15] = [
     ("-c|loginHSM CO admin password1", "-c|loginHSM CO admin ********"),
     ("-clogin CO admin password1", "-clogin CO admin ********"),
     ("-yc|loginHSM CO admin *password1", "-yc|loginHSM CO admin ********"),
@@ -20,6 +20,11 @@ const ARGUMENTS: [(&str, &str); 13] = [
         "-c|createUser CU bob -hpswd|-c|listUsers|-c|listUsers|-c|y",
         "-c|createUser CU bob -hpswd|-c|********|-c|********|-c|y",
     ),
+    (
+        "-c|createUser CU bob -hpswd|-c|# twice|-c|exit sesame|-c|exit sesame|-c|y",
+        "-c|createUser CU bob -hpswd|-c|********|-c|********|-c|********|-c|y",
+    ),
+    ("-c|loginHSM CO admin|-c|exit sesame", "-c|loginHSM CO ********|-c|********"),
     (
         "-c|createUser CU eve -hpswd|-c|password1|-c|password2",
         "-c|createUser CU eve -hpswd|-c|********|-c|********",

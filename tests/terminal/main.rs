@@ -37,6 +37,7 @@ mod quorum_hints;
 mod recovery;
 mod retry;
 mod screens;
+mod script_passwords;
 mod second_factor;
 mod secrets;
 mod state;

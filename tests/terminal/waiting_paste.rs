@@ -124,3 +124,21 @@ fn any_other_answer_or_prompt_drops_what_waits() {
     let listed = CONSOLE.enter(&mut session, "listUsers");
     assert!(listed.matches(" x ").count() == 2 && !listed.contains(STOPS), "{listed}");
 }
+
+#[test]
+fn comments_wait_with_the_command_below_them() {
+    let mut session = logged_in();
+    session.paste("createUser CU dave crypto456\r# The next step\rdeleteUser CU dave\r");
+    assert_waits(&mut session, "2 lines", CONFIRMATION);
+    session.send("y\r");
+    session.wait_for("# The next step");
+    session.wait_for("deleteUser success");
+    for tool @ Tool { prompt, prompted_login, list, .. } in TOOLS {
+        let mut session = tool.start_as_job("");
+        session.paste(&format!("{prompted_login}\r# Its password\rsesame01\r{list}\r"));
+        assert_stops(&mut session, "3 lines were", "password:");
+        session.wait_for(prompt);
+        session.paste(&format!("{prompted_login}\r# The end\r"));
+        assert_waits(&mut session, "1 line", "password:");
+    }
+}

@@ -6,7 +6,7 @@ use std::env;
 
 use crate::cmu::{Session, Stop};
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
-use crate::console::{Input, ask_password};
+use crate::console::{DASHES, Input, ask_password, is_like_prompted};
 use files::{AccessError, is_standard_input, read_line};
 use protocol::Secret;
 
@@ -16,6 +16,9 @@ pub(in crate::cmu) const PASSWORD: Argument =
 const ENV: Argument = Argument::flag("-env", "NAME", Kind::Text, "name of the environment variable");
 const FILE: Argument = Argument::flag("-file", "PATH", Kind::File, "path of the password file");
 const FD: Argument = Argument::flag("-fd", "N", Kind::Number, "number of the open file");
+
+const MISSPELT_FLAG: &str =
+    "the third argument looks like a misspelt flag; if it is none, enter it at the prompt";
 
 /// The source of a password.
 pub(in crate::cmu) enum Password {
@@ -60,6 +63,8 @@ impl Password {
             Self::File(args.text(&FILE)?)
         } else if args.has(&FD) {
             Self::Fd(args.number(&FD)?)
+        } else if is_misspelt_flag(args.word(&PASSWORD)?) {
+            return Err(UsageError::Wrong(MISSPELT_FLAG));
         } else {
             Self::Typed(Secret::new(args.text(&PASSWORD)?))
         })
@@ -126,6 +131,13 @@ impl Password {
             }
         }
     }
+}
+
+/// Returns whether a word is meant as one of the flags of [`PASSWORD`]. A non-breaking space joins a flag to its value.
+fn is_misspelt_flag(word: &str) -> bool {
+    let first = word.split_whitespace().next().unwrap_or_default();
+    let is_flag = |flag: &Argument| flag.flag == Some(&first.replace(DASHES, "-"));
+    is_like_prompted(first) || (first != word && PASSWORD.instead.iter().any(is_flag))
 }
 
 /// Reads one line of a file. This runs on a separate thread, because reading a pipe can block and must remain

@@ -5,7 +5,7 @@ use std::{fs, mem};
 
 use zeroize::Zeroizing;
 
-use super::{Origin, Script};
+use super::{Origin, Output, Script};
 use crate::console::line::{MAX_LINE, RawLine, decode};
 use crate::console::signals::has_input;
 use files::{AccessError, limit, os_error_text};
@@ -63,8 +63,9 @@ impl<R: Read, W: Write> Script<R, W> {
         if length > 0 && !self.lost && self.signals.caught().is_none() { decode(&line) } else { RawLine::End }
     }
 
-    fn would_wait(&self) -> bool {
-        self.input.buffer().is_empty()
+    pub(super) fn would_wait(&self) -> bool {
+        self.pushed_back.is_none()
+            && self.input.buffer().is_empty()
             && match &self.origin {
                 Some(Origin::StandardInput) => !has_input(),
                 Some(Origin::Named(name)) => fs::metadata(name).is_ok_and(|source| !source.is_file()),
@@ -77,8 +78,11 @@ impl<R: Read, W: Write> Script<R, W> {
     fn buffered(&mut self) -> &[u8] {
         if self.input.buffer().is_empty() && !self.lost {
             // The sender of the next line may be waiting for our output.
-            self.lost = self.output.flush().is_err();
+            self.write(Output::flush);
+            // Nobody reads the prompt, so more input is not worth waiting for.
+            self.lost |= self.closed_at.is_some() && self.would_wait();
             let has_input = match self.origin {
+                _ if self.lost => false,
                 Some(Origin::StandardInput) => self.signals.await_input(),
                 // Check for a signal before each read, because a device may supply input forever.
                 Some(Origin::Named(_)) | None => self.signals.caught().is_none(),

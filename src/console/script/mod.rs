@@ -3,25 +3,26 @@
 mod file;
 mod input;
 mod output;
+mod passwords;
 
 use std::collections::VecDeque;
 use std::io::{self, BufReader, IsTerminal, Write};
-use std::mem;
-
-use zeroize::Zeroizing;
+use std::rc::Rc;
 
 use super::diagnostics::{report, report_advice};
-use super::line::{RawLine, expects_password_line, starts_with_hash};
+use super::line::{RawLine, starts_with_hash};
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
-use super::{Console, Input, IsAnswer, OnComment, Redact};
+use super::{Console, Input, IsAnswer, LineRules, OnComment, Redact};
 use files::{AccessError, UnusualSpace, Utf8Reader, is_comment};
 use input::Waiting;
 use output::Output;
+use passwords::Passwords;
 use protocol::Secret;
 
 pub use file::{read_script, warn_of_spaces};
 pub(super) use output::Format;
+pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
 
 /// The maximum number of lines that are searched for another session after `quit`. A pipe such as `yes` never ends.
 const MAX_SKIPPED: usize = 10_000;
@@ -36,6 +37,10 @@ pub struct Script<R, W> {
     /// Set after a `\r`, so that a following line feed counts as part of the same line ending.
     after_return: bool,
     lost: bool,
+    /// The number of lines that had been read when the reader closed the pipe between two commands.
+    closed_at: Option<usize>,
+    /// Set while the output is a command's.
+    is_in_command: bool,
     origin: Option<Origin>,
     /// The number of lines read so far.
     line_number: usize,
@@ -44,8 +49,7 @@ pub struct Script<R, W> {
     signals: SignalWatch,
     /// A command that was read in place of an answer, and is to be returned next.
     pushed_back: Option<String>,
-    /// Set if the next line is a password that the last command has not prompted for yet.
-    password_pending: bool,
+    passwords: Passwords,
     on_comment: OnComment,
     /// Set once the directive listener has ended the session.
     is_halted: bool,
@@ -83,12 +87,14 @@ impl<R: io::Read, W: Write> Script<R, W> {
             echoed_by,
             after_return: false,
             lost: false,
+            closed_at: None,
+            is_in_command: false,
             origin: None,
             line_number: 0,
             command_line_number: 0,
             signals: SignalWatch::default(),
             pushed_back: None,
-            password_pending: false,
+            passwords: Passwords::default(),
             on_comment: Box::new(|_| true),
             is_halted: false,
             directives: VecDeque::new(),
@@ -105,12 +111,14 @@ impl<R: io::Read, W: Write> Script<R, W> {
             echoed_by: self.echoed_by,
             after_return: self.after_return,
             lost: self.lost,
+            closed_at: self.closed_at,
+            is_in_command: self.is_in_command,
             origin: self.origin,
             line_number: self.line_number,
             command_line_number: self.command_line_number,
             signals: self.signals,
             pushed_back: self.pushed_back,
-            password_pending: self.password_pending,
+            passwords: self.passwords,
             on_comment: self.on_comment,
             is_halted: self.is_halted,
             directives: self.directives,
@@ -135,6 +143,11 @@ impl<R: io::Read, W: Write> Script<R, W> {
         Self { is_answer, ..self }
     }
 
+    /// Returns whether a prompt has left the last line that was read for the next command.
+    pub(crate) fn has_pushed_back(&self) -> bool {
+        self.pushed_back.is_some()
+    }
+
     /// Prints a message to standard error, prefixed with the script's name and a line number.
     fn report_at(&self, line: usize, message: &str) {
         let name = match (&self.origin, self.echoed_by) {
@@ -152,7 +165,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
 
     /// Prints a prompt, and reads lines until `keep` accepts one.
     fn next_line_after_prompt(&mut self, prompt: &str, mut keep: impl FnMut(&str) -> bool) -> RawLine {
-        self.lost |= self.output.prompt(prompt).is_err();
+        self.write_prompt(prompt);
         while !self.is_halted {
             match self.next(Waiting::Allowed) {
                 RawLine::Line(line) if !keep(&line) => {
@@ -176,7 +189,11 @@ impl<R: io::Read, W: Write> Script<R, W> {
     }
 
     fn echo(&mut self, text: &str) {
-        self.lost |= self.output.echo(text).is_err();
+        self.write(|output| output.echo(text));
+    }
+
+    fn write_prompt(&mut self, prompt: &str) {
+        self.write(|output| output.prompt(prompt));
     }
 
     /// Runs the pending directives, then echoes the redacted line after its prompt.
@@ -195,6 +212,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
                     self.echo(&format!("{}\n", super::entered(redact, &line)));
                 }
                 // A command must not run if its output cannot be written.
+                self.lost |= self.is_cut_off(&line);
                 if self.lost { Input::Ended } else { Input::Given(line) }
             }
             RawLine::Rejected(_, reason) => {
@@ -209,50 +227,33 @@ impl<R: io::Read, W: Write> Script<R, W> {
             }
         }
     }
-
-    /// Prints a prompt, reads lines until `keep` accepts one, and echoes that line redacted.
-    fn read_input(&mut self, prompt: &str, keep: impl FnMut(&str) -> bool, redact: Redact) -> Input<String> {
-        if self.signals.caught().is_some() {
-            return Input::Ended;
-        }
-        let read = self.next_line_after_prompt(prompt, keep);
-        self.echo_line(read, redact)
-    }
 }
 
 impl<R: io::Read, W: Write> Console for Script<R, W> {
     fn line(&mut self, prompt: &str) -> Input<String> {
         self.signals.set_running(false);
-        // A command that fails before it prompts, for example on an invalid argument, leaves its password line unread.
-        // Skip that line: treated as a command, it would be echoed.
-        let mut is_password = mem::take(&mut self.password_pending) && self.echoed_by == EchoedBy::Console;
-        let mut skipped = None;
-        let is_answer = self.is_answer;
-        let keep = |line: &str| {
-            if mem::take(&mut is_password) {
-                // A new password is given twice, so remember it to skip the repetition too.
-                skipped = Some(Zeroizing::new(line.to_owned()));
-                return false;
-            }
-            let is_repeated = skipped.take().is_some_and(|skipped: Zeroizing<String>| *skipped == line);
-            !is_repeated && !starts_with_hash(line) && !is_answer(line)
-        };
-        let input = self.read_input(prompt, keep, self.redact);
+        if self.signals.caught().is_some() {
+            return Input::Ended;
+        }
+        let input = self.read_command(prompt);
         self.command_line_number = self.line_number;
-        if let Input::Given(line) = &input {
-            self.password_pending = expects_password_line(line, self.redact);
-            if let Some(space) = UnusualSpace::find(line) {
-                self.blame(&space.to_string());
-            }
+        if let Input::Given(line) = &input
+            && let Some(space) = UnusualSpace::find(line)
+        {
+            self.blame(&space.to_string());
         }
         input
     }
 
     fn answer(&mut self, prompt: &str) -> Input<String> {
+        if self.signals.caught().is_some() {
+            return Input::Ended;
+        }
         // A file's name may begin with `#`, too.
         let is_answer = |line: &str| !["# ", "#!"].iter().any(|mark| line.trim_start().starts_with(mark));
+        let read = self.next_line_after_prompt(prompt, is_answer);
         // Redact the answer, because the line may have been meant as a command with a password.
-        self.read_input(prompt, is_answer, self.redact)
+        self.echo_line(read, self.redact)
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
@@ -269,26 +270,34 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        self.password_pending = false;
+        if self.signals.caught().is_some() {
+            return Input::Ended;
+        }
         let hidden = (self.echoed_by == EchoedBy::Terminal).then(NoEcho::on_stdin);
-        let input = self.read_input(prompt, |_| true, |_| String::new());
-        if hidden.is_some() {
+        let input = self.read_password(prompt);
+        if hidden.is_some() && !self.has_pushed_back() {
             // The Enter after the password was not echoed either.
             self.echo("\n");
         }
-        match input {
-            Input::Given(line) => Input::Given(Secret::new(line)),
-            Input::Interrupted => Input::Interrupted,
-            Input::Ended => Input::Ended,
-        }
+        input
+    }
+
+    #[expect(private_interfaces, reason = "only this crate's tools have such rules")]
+    fn expect_commands(&mut self, rules: Rc<dyn LineRules>, missing: MissingPassword) {
+        self.passwords.rules = Some(rules);
+        self.passwords.missing = missing;
+    }
+
+    fn masks_line(&self) -> bool {
+        self.passwords.is_masked
     }
 
     fn print(&mut self, text: &str) {
-        self.lost |= self.output.print(text).is_err();
+        self.write(|output| output.print(text));
     }
 
     fn record(&mut self, make: &mut dyn FnMut(&str) -> String) {
-        self.lost |= self.output.record(make).is_err();
+        self.write(|output| output.record(make));
     }
 
     fn blame(&mut self, message: &str) {
@@ -349,6 +358,11 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn commence(&mut self) {
         self.signals.set_running(true);
+        self.is_in_command = true;
+    }
+
+    fn conclude(&mut self) {
+        self.is_in_command = false;
     }
 
     fn ended_by(&self) -> Option<i32> {

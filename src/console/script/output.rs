@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 use std::mem;
 
+use super::{MAX_SKIPPED, Script};
 use crate::sanitize::{escaped, printed};
 
 /// Sends a script's prompts and its commands' text where its [`Format`] wants them.
@@ -19,6 +20,26 @@ pub(in crate::console) enum Format {
     Json(String),
     /// Only the commands' text, which another program parses. Prompts go to this stream.
     Separate(Box<dyn Write>),
+}
+
+impl<R, W> Script<R, W> {
+    /// Writes output. A failure ends the script, but a pipe that is closed between commands only if another follows.
+    pub(super) fn write(&mut self, write: impl FnOnce(&mut Output<W>) -> io::Result<()>) {
+        match write(&mut self.output) {
+            Ok(()) => {}
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe && !self.is_in_command => {
+                self.closed_at.get_or_insert(self.line_number);
+            }
+            Err(_) => self.lost = true,
+        }
+    }
+
+    /// Returns whether a closed pipe keeps this line from running. A blank line and `quit` have no result to lose.
+    pub(super) fn is_cut_off(&self, line: &str) -> bool {
+        let Some(closed_at) = self.closed_at else { return false };
+        let is_quit = self.passwords.rules.as_ref().is_some_and(|rules| rules.is_quit(line));
+        !(is_quit || line.trim().is_empty()) || self.line_number.saturating_sub(closed_at) > MAX_SKIPPED
+    }
 }
 
 impl<W: Write> Output<W> {

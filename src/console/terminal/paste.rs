@@ -7,11 +7,11 @@
 use rustyline::{
     Cmd, ConditionalEventHandler, Event, EventContext, EventHandler, KeyEvent, Movement, RepeatCount,
 };
-use zeroize::Zeroizing;
 
 use super::{Audience, Terminal};
+use crate::console::line_rules::is_spaced_comment;
 use crate::console::tty_modes::TtyPhase;
-use crate::console::{Console, Input, PROMPTED};
+use crate::console::{Console, Input};
 
 /// The text by which a confirmation is told from other prompts.
 const CONFIRMATION: &str = "(y/n)";
@@ -26,11 +26,11 @@ pub(super) struct PastedCommands {
 }
 
 impl PastedCommands {
-    fn contains(&self, line: &str) -> bool {
+    /// Returns whether the first line that is not a comment is a command, if there is such a line.
+    fn begins(&self, text: &str) -> bool {
         let Some(is_command) = self.is_command else { return false };
-        let line = without_prompt(line, &self.prompt);
-        // A person may leave out the password, and is then prompted for it.
-        is_command(line) || is_command(&format!("{line} {PROMPTED}"))
+        let mut lines = lines_with_text(text).map(|line| without_prompt(line, &self.prompt));
+        lines.find(|line| !is_spaced_comment(line)).is_none_or(is_command)
     }
 }
 
@@ -59,8 +59,11 @@ impl Terminal {
     /// Keeps the rest of a paste from the prompt that follows. It waits for the end of the command if it goes on with
     /// another command, and is dropped otherwise.
     pub(super) fn hold_paste(&mut self) {
-        let Some(next) = self.next_pasted_line() else { return };
-        if !self.pasted_commands.contains(&next) || self.keyboard.rest_of_paste().contains(CTRL_C) {
+        if !self.has_pasted_line() {
+            return;
+        }
+        let rest = self.keyboard.rest_of_paste();
+        if !self.pasted_commands.begins(rest) || rest.contains(CTRL_C) {
             return self.stop_paste();
         }
         self.keyboard.hold_paste();
@@ -86,7 +89,7 @@ impl Terminal {
             line.trim_start().starts_with(['n', 'N']) && !self.keyboard.waiting().is_empty()
         } else {
             // A paste that began at this prompt has failed, and its next line must not answer the repeated prompt.
-            self.next_pasted_line().is_some()
+            self.has_pasted_line()
         };
         if stops {
             self.stop_paste();
@@ -94,13 +97,14 @@ impl Terminal {
         input
     }
 
-    /// Returns the next line of a paste that is not blank. A paste that has none left is discarded.
-    fn next_pasted_line(&mut self) -> Option<Zeroizing<String>> {
-        let next = lines_with_text(self.rest_of_paste()?).next().map(|line| Zeroizing::new(line.to_owned()));
-        if next.is_none() {
+    /// Returns whether a paste has another line that is not blank. A paste that has none left is discarded.
+    fn has_pasted_line(&mut self) -> bool {
+        let Some(rest) = self.rest_of_paste() else { return false };
+        let has_line = lines_with_text(rest).next().is_some();
+        if !has_line {
             self.keyboard.discard_paste();
         }
-        next
+        has_line
     }
 
     /// Returns the rest of a paste, once all of it has arrived, or `None` outside a paste.

@@ -1,23 +1,25 @@
 //! The command-line arguments of `cloudhsm_mgmt_util`.
 
+use std::ffi::OsString;
 use std::io::{self, Cursor, IsTerminal};
-use std::path::PathBuf;
-use std::{env, process};
+use std::path::{Path, PathBuf};
+use std::process;
 
 use clap::{ArgGroup, Parser, Subcommand};
 
 use super::check::CheckArguments;
 use super::commands::CommandsArguments;
 use super::record::RecordArguments;
-use super::secrets::secret;
+use super::secrets::{command, secret};
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
-use crate::console::{self, Lines, Output};
+use crate::console::{self, LineRules, Lines, Output, is_remark};
 use crate::generate::Artifact;
 use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
-use crate::programs::{help, with_manual};
-use crate::shell::{OnError, Prompt, code, for_command_line};
+use crate::programs::{help, usage, with_manual};
+use crate::sanitize::shell_argument;
+use crate::shell::{OnError, Prompt, Tool, code, for_command_line};
 use crate::testbed::{Driver, SessionArguments};
 
 /// The CloudHSM management console
@@ -109,11 +111,19 @@ impl Arguments {
             return Err("--output json reads commands from -c, -f or a pipe, not from a terminal".to_owned());
         }
         if !self.commands.is_empty() {
-            let lines = Box::new(Cursor::new(self.commands.join("\n")));
+            let mut text = self.commands.join("\n");
+            // An empty last `-c` adds no line. But in a password's place it is an unset variable, and must be seen.
+            if text.ends_with('\n')
+                && text.lines().rfind(|line| !is_remark(line)).is_some_and(Tool::may_precede_password)
+            {
+                text.push('\n');
+            }
+            let lines = Box::new(Cursor::new(text));
             return Ok(Lines::Named { name: "-c".to_owned(), lines });
         }
         let Some(path) = &self.file else { return Ok(Lines::Stdin) };
-        Lines::of_file(path).map_err(|error| format!("{}: {error}", path.display()))
+        let name = usage::shown(Tool::Console, &[], &path.to_string_lossy());
+        Lines::of_file(path).map_err(|error| format!("{name}: {error}"))
     }
 
     /// Returns the options of the sessions, with this program's defaults.
@@ -137,32 +147,31 @@ impl Arguments {
     }
 }
 
-/// Parses the program's arguments. If they are invalid and contain a console command, explains how to run it.
+/// Parses the program's arguments. If they are invalid and contain a command or a script, explains how to run it.
 pub(super) fn parse() -> Arguments {
-    match Arguments::try_parse_from(with_bare_dev(arguments(secret))) {
+    let words = with_bare_dev(arguments(secret));
+    match usage::parse::<Arguments>(Tool::Console, &words) {
         Ok(arguments) => {
-            let missing = arguments.config.iter().filter(|path| !path.exists());
-            let Some(hint) = missing.filter_map(|path| path.to_str()).find_map(hint) else {
-                return arguments;
-            };
-            let has_file = arguments.config.iter().any(|path| path.exists());
-            let error = if has_file {
-                "a command is not a configuration file"
-            } else {
-                "the configuration file is missing"
-            };
-            console::report(&format!("{}: {error}\n{hint}", super::PROGRAM));
+            let Some(error) = misplaced(&arguments.config, &words) else { return arguments };
+            console::report(&format!("{}: {error}", super::PROGRAM));
             process::exit(code::WRONG.into())
         }
         Err(error) if error.use_stderr() => {
             // If printing the error fails, there is nowhere to report that.
             let _ = error.print();
-            let words = env::args_os().skip(1);
-            if let Some(hint) = words.filter_map(|word| word.into_string().ok()).find_map(|word| hint(&word))
+            let words: Vec<&str> = words.iter().filter_map(|word| word.to_str()).collect();
+            let is_misplaced = |(previous, word): &(&&str, &&str)| {
+                command(previous, word).is_none() && !["-f", "-yf", "--file", "--setup"].contains(previous)
+            };
+            // The subcommands take scripts and the names of commands.
+            let has_subcommand = words.get(1).is_some_and(|word| Subcommands::has_subcommand(word));
+            let mut misplaced = words.iter().zip(words.iter().skip(1)).filter(is_misplaced);
+            if !has_subcommand
+                && let Some(hint) = misplaced.find_map(|(_, word)| hint(word).or_else(|| script_hint(word)))
             {
                 console::report(&hint);
             }
-            if env::args_os().len() == 1 {
+            if words.len() == 1 {
                 console::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
             }
             process::exit(error.exit_code())
@@ -171,7 +180,45 @@ pub(super) fn parse() -> Arguments {
     }
 }
 
+/// Returns the error if a command, a password or a script stands in place of a configuration file.
+fn misplaced(config: &[PathBuf], words: &[OsString]) -> Option<String> {
+    let names = config.iter().filter_map(|path| path.to_str());
+    let (files, missing): (Vec<&str>, Vec<&str>) = names.partition(|name| Path::new(name).exists());
+    if let Some(hint) = missing.iter().find_map(|name| hint(name)) {
+        let error = if files.is_empty() {
+            "the configuration file is missing"
+        } else {
+            "a command is not a configuration file"
+        };
+        return Some(format!("{error}\n{hint}"));
+    }
+    if let Some(name) = missing.first()
+        && let shown = usage::shown(Tool::Console, &usage::before(words, name), name)
+        && shown != *name
+    {
+        return Some(format!(
+            "{shown}: no such configuration file\nEach command and each answer needs its own -c"
+        ));
+    }
+    files
+        .into_iter()
+        .find_map(script_hint)
+        .map(|hint| format!("a script is not a configuration file\n{hint}"))
+}
+
 fn hint(word: &str) -> Option<String> {
-    let option = for_command_line(word, Prompt::Console)?;
+    if word == "--json" {
+        return Some("For JSON, use --output json".to_owned());
+    }
+    let option = for_command_line(word.split(' ').next()?, Prompt::Console)?;
     Some(format!("To run a command: {} <CONFIG> {option}", super::PROGRAM))
+}
+
+/// Returns a hint if this file has commands, and no JSON. A pipe is not examined, because it can be read only once.
+fn script_hint(name: &str) -> Option<String> {
+    let path = Some(Path::new(name)).filter(|path| path.is_file())?;
+    let text = files::read_text_or_pipe(path, files::limit::SCRIPT).ok()?;
+    let is_script = text.lines().any(|line| Tool::Console.is_whole_command(line))
+        && !text.lines().any(|line| line.trim_start().starts_with('{'));
+    is_script.then(|| format!("To run its commands, put -f before it: -f {}", shell_argument(path)))
 }

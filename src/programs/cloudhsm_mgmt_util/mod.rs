@@ -64,7 +64,7 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     if let Some(mode) = arguments.terminal.terminal {
         console.set_mode(mode);
     }
-    console.expect_pastes(Tool::Console.is_command());
+    console.expect_pastes(Tool::Console.is_pasted_command());
     let files =
         ConfigFiles::load(&arguments.config, arguments.all_members.then(|| arguments.session.limits()))?;
     let testbed = match &files {

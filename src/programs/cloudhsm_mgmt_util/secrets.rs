@@ -1,7 +1,7 @@
 //! Finds the passwords in the console's command-line arguments, which the process list must not show.
 
 use crate::cmu::is_answer;
-use crate::console::{entered, expects_password_line};
+use crate::console::{entered, is_remark};
 use crate::shell::{Tool, masked};
 
 /// Returns the end of an argument from its first password on, given the arguments before it.
@@ -17,7 +17,7 @@ fn variable<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
 }
 
 /// Returns the value of `-c` in an argument, however the option is written.
-fn command<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
+pub(super) fn command<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
     // `-y` is the only flag that can stand before `c` in the same argument.
     fn after_short_option(word: &str) -> Option<&str> {
         word.strip_prefix('-')?.trim_start_matches('y').strip_prefix('c')
@@ -33,28 +33,28 @@ fn command<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
 fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
     let commands =
         before.iter().zip(before.get(1..)?).rev().filter_map(|(previous, word)| command(previous, word));
-    let mut earlier = commands.flat_map(|value| value.lines().rev()).filter(|line| !line.is_empty());
+    let is_input = |line: &str| !line.is_empty() && !is_remark(line);
+    let mut earlier = commands.flat_map(|value| value.lines().rev()).filter(|line| is_input(line));
     let mut last = earlier.next();
     let mut last_but_one = earlier.next();
     let mut rest = value;
     for piece in value.split_inclusive('\n') {
         let line = piece.trim_end_matches(['\r', '\n']);
         // A password may look like a command. A new one is given twice.
+        let prompts = Tool::may_precede_password;
         let is_prompted =
             last.is_some_and(prompts) || (last == Some(line) && last_but_one.is_some_and(prompts));
-        if !line.is_empty() {
-            if let Some(start) = if is_prompted { Some(0) } else { start_of_secret(line) } {
-                return rest.get(start..);
-            }
+        if !line.is_empty()
+            && let Some(start) = if is_prompted { Some(0) } else { start_of_secret(line) }
+        {
+            return rest.get(start..);
+        }
+        if is_input(line) {
             last_but_one = last.replace(line);
         }
         rest = rest.strip_prefix(piece)?;
     }
     None
-}
-
-fn prompts(line: &str) -> bool {
-    [Tool::Console, Tool::Keys].into_iter().any(|tool| expects_password_line(line, tool.redact()))
 }
 
 /// Returns the position of the first word that may be a password. After `#! tool`, the line is another tool's.

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::io::{self, Read, Sink};
 use std::rc::Rc;
 
-use crate::console::{Console, EchoedBy, Input, Script, entered};
+use crate::console::{Console, EchoedBy, Input, MissingPassword, NOT_A_PASSWORD, Script, entered, report};
 use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::Stage;
@@ -52,12 +52,14 @@ impl<'a> Recorder<'a> {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
         let read = Rc::default();
         let reader = LineReader { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
+        let mut script =
+            Script::new(reader, io::sink(), tool.redact(), EchoedBy::Console).skipping(tool.is_answer());
+        script.expect_commands(Rc::new(tool), MissingPassword::Fails);
         Self {
             tool,
             stage,
             has_skipped_prompts: Cell::default(),
-            script: Script::new(reader, io::sink(), tool.redact(), EchoedBy::Console)
-                .skipping(tool.is_answer()),
+            script,
             lines,
             offset,
             read,
@@ -182,6 +184,12 @@ impl Console for Recorder<'_> {
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         let input = self.script.secret(prompt);
+        if self.script.has_pushed_back() {
+            // The line stays for the next prompt, and so do the directives above it.
+            report(&format!("line {}: {NOT_A_PASSWORD}", self.offset + *self.read.borrow() - 1));
+            self.journal.log().keep(&format!("{prompt}^C"));
+            return input;
+        }
         self.record_input(
             prompt,
             match &input {

@@ -1,0 +1,141 @@
+//! Keeps a script's commands and its passwords apart.
+
+use std::io::{self, IsTerminal, Read, Write};
+use std::mem;
+use std::rc::Rc;
+
+use protocol::Secret;
+use rustix::process::getpgrp;
+use rustix::termios::tcgetpgrp;
+use zeroize::Zeroizing;
+
+use super::{EchoedBy, Origin, Script};
+use crate::console::line::{RawLine, starts_with_hash};
+use crate::console::line_rules::{LineRules, expects_password_line, is_remark};
+use crate::console::{Console, Input, Stream, report, stars};
+
+/// The reason why a password prompt has not taken the next line.
+pub(crate) const NOT_A_PASSWORD: &str = "the password is missing: the next line is a command or an answer";
+
+/// What happens if a script that is not on standard input has no line for a password prompt.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum MissingPassword {
+    #[default]
+    Fails,
+    /// A person at the terminal is prompted, if there is one.
+    IsAsked,
+}
+
+/// What a script's earlier lines say about the next one.
+#[derive(Default)]
+pub(super) struct Passwords {
+    /// `None` if no command can follow a password prompt, which then takes any line.
+    pub(super) rules: Option<Rc<dyn LineRules>>,
+    pub(super) missing: MissingPassword,
+    /// Set if the next line is a password that the last command has not prompted for yet.
+    is_pending: bool,
+    /// Set if the last command has prompted for a password, or has lacked one.
+    is_likely: bool,
+    /// Set if the last command has found an empty line in place of a password, as an unset variable leaves.
+    is_after_empty: bool,
+    /// Set if the last line names no command, and may be a password.
+    pub(super) is_masked: bool,
+    /// The earlier lines of a command that continues.
+    begun: Option<Zeroizing<String>>,
+}
+
+impl<R: Read, W: Write> Script<R, W> {
+    /// Reads and echoes the next command line.
+    pub(super) fn read_command(&mut self, prompt: &str) -> Input<String> {
+        // A command that fails before it prompts, for example on an invalid argument, leaves its password line unread.
+        // Skip that line: treated as a command, it would be echoed.
+        let mut is_password =
+            mem::take(&mut self.passwords.is_pending) && self.echoed_by == EchoedBy::Console;
+        let mut skipped = None;
+        let is_answer = self.is_answer;
+        let rules = self.passwords.rules.clone();
+        let keep = |line: &str| {
+            if mem::take(&mut is_password) && !rules.as_ref().is_some_and(|it| it.is_whole_command(line)) {
+                // A new password is given twice, so remember it to skip the repetition too.
+                skipped = Some(Zeroizing::new(line.to_owned()));
+                return false;
+            }
+            let is_repeated = skipped.take().is_some_and(|skipped: Zeroizing<String>| *skipped == line);
+            !is_repeated && !starts_with_hash(line) && !is_answer(line)
+        };
+        let read = self.next_line_after_prompt(prompt, keep);
+        let begun = self.passwords.begun.take();
+        self.passwords.is_masked = false;
+        self.passwords.is_after_empty = false;
+        // After a directive that ends the session, the line is another tool's, and is read again.
+        self.run_directives();
+        if let (RawLine::Line(line), false) = (&read, self.is_halted) {
+            self.passwords.is_pending = expects_password_line(line, self.redact);
+            self.note_command(begun, line);
+        }
+        self.echo_line(read, if self.passwords.is_masked { stars } else { self.redact })
+    }
+
+    fn note_command(&mut self, begun: Option<Zeroizing<String>>, line: &str) {
+        let passwords = &mut self.passwords;
+        let Some(rules) = &passwords.rules else { return };
+        let whole = Zeroizing::new([begun.as_deref().map_or("", String::as_str), line].concat());
+        if whole.trim().is_empty() {
+            return;
+        }
+        let is_named = rules.names_command(&whole);
+        // A terminal has shown the line already, and a recording must be able to replay it.
+        let may_mask = self.origin.is_some() && self.echoed_by == EchoedBy::Console && begun.is_none();
+        passwords.is_masked =
+            may_mask && !is_named && (passwords.is_likely || rules.resembles_password(line));
+        passwords.is_likely = rules.lacks_password(&whole) || (passwords.is_likely && !is_named);
+        if !passwords.is_masked {
+            passwords.begun = rules.continued(&whole).map(|begun| Zeroizing::new(begun.to_owned()));
+        }
+    }
+
+    /// Prompts for a password. A line that is none stays unread, and cancels the prompt unless a person can answer it.
+    pub(super) fn read_password(&mut self, prompt: &str) -> Input<Secret> {
+        self.passwords.is_pending = false;
+        self.passwords.is_likely = true;
+        let rules = self.passwords.rules.clone();
+        let is_asked = self.passwords.missing == MissingPassword::IsAsked
+            && matches!(self.origin, Some(Origin::Named(_)));
+        let may_ask = is_asked && !self.passwords.is_after_empty && is_in_foreground();
+        // Show a person the prompt only once. But the sender of a line that has not arrived may be waiting for it.
+        let (early, late) = if may_ask && !self.would_wait() { ("", prompt) } else { (prompt, "") };
+        let read = self.next_line_after_prompt(early, |line| rules.is_none() || !is_remark(line));
+        let is_refused = |line: &str| {
+            let confirms = ["y", "yes"].iter().any(|yes| line.trim().eq_ignore_ascii_case(yes));
+            (is_asked && confirms) || rules.as_ref().is_some_and(|rules| rules.is_whole_command(line))
+        };
+        match read {
+            RawLine::Line(line) if is_refused(&line) => self.pushed_back = Some(line),
+            RawLine::End if may_ask && !self.lost && !self.is_halted => {}
+            read => {
+                self.passwords.is_after_empty |= matches!(&read, RawLine::Line(line) if line.is_empty());
+                self.write_prompt(late);
+                return match self.echo_line(read, |_| String::new()) {
+                    Input::Given(line) => Input::Given(Secret::new(line)),
+                    Input::Interrupted => Input::Interrupted,
+                    Input::Ended => Input::Ended,
+                };
+            }
+        }
+        if may_ask {
+            let terminal = Script::new(io::stdin(), Stream::Error, self.redact, EchoedBy::Terminal);
+            return terminal.named(Origin::StandardInput).with_signals(self.signals.clone()).secret(prompt);
+        }
+        self.echo("\n");
+        match self.echoed_by {
+            EchoedBy::Console => self.blame(NOT_A_PASSWORD),
+            EchoedBy::Terminal => report(NOT_A_PASSWORD),
+        }
+        Input::Interrupted
+    }
+}
+
+/// Returns whether a person can see a prompt on standard error, and answer it on standard input.
+fn is_in_foreground() -> bool {
+    io::stderr().is_terminal() && tcgetpgrp(io::stdin()).is_ok_and(|foreground| foreground == getpgrp())
+}

@@ -1,0 +1,54 @@
+//! Keeps passwords out of the errors about a program's arguments.
+
+use std::ffi::OsString;
+
+use clap::Parser;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+use crate::console::{LineRules, entered, is_password_flag};
+use crate::shell::{Tool, masked};
+
+/// Parses a tool's arguments. The error quotes no word that may be a password.
+pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap::Error> {
+    A::try_parse_from(words).map_err(|mut error| {
+        let place = match error.kind() {
+            ErrorKind::UnknownArgument => ContextKind::InvalidArg,
+            ErrorKind::InvalidSubcommand => ContextKind::InvalidSubcommand,
+            _ => ContextKind::InvalidValue,
+        };
+        let Some(word) = error.get(place).map(ToString::to_string) else { return error };
+        let similar =
+            [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand, ContextKind::SuggestedValue];
+        let mut similar = similar.into_iter().filter_map(|kind| error.get(kind)).map(ToString::to_string);
+        // A typo is what the message is about.
+        let is_typo = similar.any(|names| names.split(", ").any(|it| strsim::osa_distance(it, &word) <= 2));
+        let before = before(words, &word);
+        let shown = shown(tool, &before, &word);
+        if shown != word && (!is_typo || before.last().is_some_and(|last| is_password_flag(last))) {
+            error.insert(place, ContextValue::String(shown));
+            error.remove(ContextKind::Suggested);
+        }
+        error
+    })
+}
+
+/// Returns the arguments before the last one that begins with this text, or has it as its value.
+pub(super) fn before(words: &[OsString], text: &str) -> Vec<String> {
+    let mut words: Vec<String> = words.iter().skip(1).map(|word| word.to_string_lossy().into()).collect();
+    let is_it = |word: &String| word.starts_with(text) || word.ends_with(&format!("={text}"));
+    words.truncate(words.iter().rposition(is_it).unwrap_or(words.len()));
+    words
+}
+
+/// Returns an invalid argument as an error may quote it. It may be a password, or a whole command with one.
+pub(super) fn shown(tool: Tool, before: &[String], word: &str) -> String {
+    let is_name = |word: &str| word.chars().all(|it| it.is_ascii_alphabetic() || it == '-');
+    let is_in_command = before.iter().any(|word| is_name(word) && tool.lacks_password(word));
+    // A new password is given twice.
+    let is_due = |last: &String| is_password_flag(last) || Tool::may_precede_password(last) || last == word;
+    let last = before.iter().rfind(|word| !["-c", "--command"].contains(&word.as_str()));
+    if !word.is_empty() && !is_password_flag(word) && (is_in_command || last.is_some_and(is_due)) {
+        return "********".to_owned();
+    }
+    masked(&Tool::intended(word).map_or_else(|| word.to_owned(), |tool| entered(tool.redact(), word)))
+}

@@ -1,0 +1,91 @@
+//! Each tool's answers to the questions whether a line is a command, and whether it may be a password.
+
+use super::Tool;
+use super::misplaced::{self, Prompt};
+use crate::command::{LookupError, split};
+use crate::console::{LineRules, PROMPTED, expects_password_line};
+use crate::{cli, cmu, kmu};
+use protocol::user::PASSWORD_LENGTHS;
+
+impl Tool {
+    /// Returns the function that tells whether a pasted line is a command. A person may abbreviate its name, and may
+    /// leave out the password to be prompted for it.
+    pub(crate) fn is_pasted_command(self) -> fn(&str) -> bool {
+        fn is_command(tool: Tool, line: &str) -> bool {
+            tool.is_whole_command(line) || tool.accepts(line) || tool.accepts(&format!("{line} {PROMPTED}"))
+        }
+        match self {
+            Self::Console => |line| is_command(Self::Console, line),
+            Self::Keys => |line| is_command(Self::Keys, line),
+            Self::Cli => |line| is_command(Self::Cli, line),
+        }
+    }
+
+    /// Returns whether a password may follow this line, in whichever tool it is for.
+    pub(crate) fn may_precede_password(line: &str) -> bool {
+        [Self::Console, Self::Keys].into_iter().any(|tool| expects_password_line(line, tool.redact()))
+            || Self::intended(line).is_some_and(|tool| tool.lacks_password(line))
+    }
+
+    /// Returns whether the error about an unknown word says what it may have meant.
+    fn has_suggestion(self, word: &str) -> bool {
+        let (unknown, prompt) = match self {
+            Self::Console => (cmu::COMMANDS.find(word).err(), Prompt::Console),
+            Self::Keys => (kmu::COMMANDS.find(word).err(), Prompt::Keys),
+            Self::Cli => return cli::parse(word).is_err_and(|error| error.successor.is_some()),
+        };
+        !matches!(unknown, Some(LookupError::Nothing { nearest: None, .. }))
+            || misplaced::advice(word, prompt).is_some()
+    }
+}
+
+impl LineRules for Tool {
+    fn is_whole_command(&self, line: &str) -> bool {
+        let first = |line| split(line).map_or("", |(word, _)| word);
+        match (self, self.continued(line)) {
+            (Self::Console, _) => cmu::COMMANDS.is_whole(line),
+            (Self::Keys, _) => kmu::COMMANDS.is_whole(line),
+            // The rest of the command has not been read yet.
+            (Self::Cli, Some(begun)) => cli::is_command(first(begun)),
+            (Self::Cli, None) => {
+                let is_named = first(line) == "help" || cli::is_command(first(line));
+                cli::accepts(line) || is_named && cli::parse(line).is_err_and(|error| error.is_help)
+            }
+        }
+    }
+
+    fn names_command(&self, line: &str) -> bool {
+        match self {
+            Self::Console | Self::Keys => self.command(line).is_some(),
+            Self::Cli => cli::names_command(self.continued(line).unwrap_or(line)),
+        }
+    }
+
+    fn lacks_password(&self, line: &str) -> bool {
+        match self {
+            Self::Console => cmu::COMMANDS.lacks_password(line),
+            Self::Keys => kmu::COMMANDS.lacks_password(line),
+            Self::Cli => cli::lacks_password(line),
+        }
+    }
+
+    /// Most passwords have a digit, and hardly any command.
+    fn resembles_password(&self, line: &str) -> bool {
+        let Some((word, "")) = split(line) else { return false };
+        word.contains(|it: char| it.is_ascii_digit())
+            && word.chars().count() >= *PASSWORD_LENGTHS.start()
+            && !self.has_suggestion(word)
+    }
+
+    fn continued<'l>(&self, line: &'l str) -> Option<&'l str> {
+        if *self == Self::Cli { line.strip_suffix('\\') } else { None }
+    }
+
+    fn is_quit(&self, line: &str) -> bool {
+        match self {
+            Self::Console => self.command(line) == Some("quit") && self.accepts(line),
+            Self::Keys => self.command(line) == Some("exit") && self.accepts(line),
+            Self::Cli => matches!(line.trim(), "quit" | "exit"),
+        }
+    }
+}
