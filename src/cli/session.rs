@@ -6,6 +6,7 @@ use std::rc::Rc;
 use tokio::runtime::Runtime;
 
 use super::response::CliError;
+use crate::common::start_advice_after;
 use crate::console::Console;
 use crate::outcome::CommandResult;
 use crate::waiting::watched;
@@ -211,8 +212,11 @@ impl<'a> Session<'a> {
     }
 
     pub(super) fn connect(&mut self) -> Result<(), CliError> {
-        self.wait(Connection::connect)
-            .map_err(|error| CliError(format!("Failed to initialize hsm1 context: {error}")))
+        let Err(error) = self.wait(Connection::connect) else { return Ok(()) };
+        if let Some(advice) = start_advice_after(&error, &self.cluster().settings().seeds) {
+            self.console.warn(&advice);
+        }
+        Err(CliError(format!("Failed to initialize hsm1 context: {error}")))
     }
 
     /// Sends a request to all HSMs, and returns the responses.

@@ -14,6 +14,7 @@ use files::config::{Config, KeyConfig};
 use files::os_error_text;
 use tokio::runtime::Builder;
 
+use super::cloudhsm_mgmt_util::startup_failure::of_discovery;
 use super::options::{DevArguments, TerminalArguments, build_from_env, with_bare_dev};
 use super::sessions::{NOT_STARTED, Program};
 use super::usage;
@@ -329,7 +330,7 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, ExitErro
         KeyConfig::Client(client) => {
             let runtime = Builder::new_current_thread().enable_all().build().map_err(usage_error)?;
             let members = runtime.block_on(members(client, arguments.session.limits()));
-            members.map_err(|error| (NOT_STARTED, error.to_string()))?
+            members.map_err(|error| (NOT_STARTED, of_discovery(&error, client)))?
         }
         KeyConfig::Console(config) => {
             config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(usage_error)?

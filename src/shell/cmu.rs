@@ -56,6 +56,7 @@ impl Shell for Session<'_> {
                     .or_else(|| misplaced::advice(word, Prompt::Console))
                     .or_else(|| misplaced::from_cli(line, Prompt::Console))
                 {
+                    let advice = self.with_dev_dir(advice, "key_mgmt_util");
                     self.console.hint(&advice);
                 }
                 ("", Outcome::Failed)

@@ -32,6 +32,7 @@ impl Shell for Session<'_> {
             && let Some(advice) =
                 misplaced::advice(word, Prompt::Keys).or_else(|| misplaced::from_cli(line, Prompt::Keys))
         {
+            let advice = self.with_dev_dir(advice, "cloudhsm_mgmt_util");
             self.console.hint(&advice);
         }
         outcome

@@ -186,7 +186,7 @@ impl Create {
 impl Delete {
     fn run(self, session: &mut Session<'_>) -> CliResult {
         self.approval_option.submit(session)?;
-        let found = self.user.existing(session)?;
+        let found = self.user.found(session)?;
         let lacking = numbers(&found, Option::is_none);
         if lacking == session.cluster().members() {
             return Err(Refusal::NoSuchUser.into());

@@ -5,6 +5,7 @@ use std::io::{self, Cursor, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process;
 
+use clap::error::ErrorKind;
 use clap::{ArgGroup, Parser, Subcommand};
 
 use super::check::CheckArguments;
@@ -14,6 +15,7 @@ use super::secrets::{command, secret};
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
+use crate::configure::exec_advice;
 use crate::console::{self, LineRules, Lines, Output, is_remark};
 use crate::generate::Artifact;
 use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
@@ -171,7 +173,11 @@ pub(super) fn parse() -> Arguments {
             {
                 console::report(&hint);
             }
-            if words.len() == 1 {
+            let lacks_cluster =
+                error.kind() == ErrorKind::MissingRequiredArgument && error.to_string().contains("|CONFIG|");
+            if lacks_cluster && let Some(advice) = exec_advice() {
+                console::report(&format!("\n{advice}"));
+            } else if words.len() == 1 {
                 console::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
             }
             process::exit(error.exit_code())
