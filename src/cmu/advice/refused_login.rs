@@ -66,7 +66,8 @@ pub(in crate::cmu) fn difference(
     (!numbers.is_empty()).then(|| {
         format!(
             "The {secret} of {user} differs on {}.\n\
-             If a server has missed a change, select it, log in with the earlier {secret}, and repeat changePswd.",
+             If a server has missed a change, log in there in server mode with the earlier {secret}, and repeat \
+             changePswd.",
             servers(&numbers)
         )
     })

@@ -48,7 +48,7 @@ pub(super) fn remedy(refusal: Refusal) -> Remedy {
         R::MxnAuthFailed => Approvals,
 
         R::InvalidHandle => Remedy::Key,
-        R::KeyAccessDenied => Line("The key belongs to another CU, who has to do this"),
+        R::KeyAccessDenied => Line("Another CU owns this key. Only the owner can change it, or share it with you: shareKey"),
         R::UserOwnsKeys => Line(
             "List the keys first, with listKeys, since others may use them. Their owner deletes them with deleteKey in \
              key_mgmt_util. If the owner has left, a CO can take over the account with changePswd.",

@@ -60,7 +60,11 @@ impl Action for ChangePswd {
         // `listUsers` shows that a PRECO has become a CO, but no password, and only a CO may compare those.
         if user_type != UserType::PreCo {
             let is_officer = user.as_ref().is_some_and(|user| user.user_type == UserType::Co);
-            change.verification = is_officer.then(|| "Use compareHSM to see what is there.\n".to_owned());
+            let line = match session.pinned {
+                None => "Use compareHSM to see what is there.\n",
+                Some(_) => "Use exit, and then compareHSM, to see what is there.\n",
+            };
+            change.verification = is_officer.then(|| line.to_owned());
         }
         let digest = GetDigest { purpose: Purpose::ChangePassword, user_type, name };
         let result = match &second_factor {
