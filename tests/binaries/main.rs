@@ -25,6 +25,7 @@ mod exec;
 mod exec_net;
 mod exit_code;
 mod faults;
+mod followed_hints;
 mod generate;
 mod help;
 mod hints;

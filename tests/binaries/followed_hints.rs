@@ -1,0 +1,292 @@
+//! Hints are followed literally, and lead to the result that they promise.
+
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
+
+use testutils::cluster::{Cluster, edit_servers};
+use testutils::needs;
+use testutils::process::{Exited, Process, cli, console, hsmd, kmu, program_path, run, utf8};
+
+const USERS: &str = "#! setup createUser CU alice crypto123\n";
+
+/// Returns the part of a text between two others.
+#[track_caller]
+fn between<'t>(text: &'t str, before: &str, after: &str) -> &'t str {
+    text.split_once(before).and_then(|(_, rest)| rest.split_once(after)).expect(text).0
+}
+
+/// Returns a shell that runs a line with the programs in its `PATH`.
+fn shell(line: &str, directory: &Path) -> Command {
+    let path = format!("{}:{}", program_path("hsmd").parent().unwrap().display(), env::var("PATH").unwrap());
+    let mut command = Command::new("sh");
+    command.args(["-ec", line]).env("PATH", path).current_dir(directory);
+    command
+}
+
+fn play(script: &str) -> Exited {
+    run(&mut console(&["--dev", "2", "--yes", "--on-refusal", "ignore"]), &format!("{USERS}{script}\n"))
+}
+
+const MISSED_CHANGE: &str =
+    "loginHSM CO admin password1\n#! server 1 is down\nchangePswd CO admin password2\n#! server 1 is back\n";
+
+#[test]
+fn a_login_that_one_server_has_refused_is_not_offered_again_until_it_is_repaired() {
+    let differs = "The secret of admin(CO) differs on server 1.\n";
+    let commands = "findAllKeys 0 0\ncompareHSM\ncreateUser CU bob crypto123\nserver 1\nfindAllKeys 0 0\n\
+        server 0\nsyncUser alice 1\nexit\n";
+    for login in [
+        "loginHSM CO admin password2",
+        "server 1\nloginHSM CO admin password2\nexit",
+        "loginHSM CU alice crypto123\nloginHSM CO admin password2",
+    ] {
+        let log = play(&format!("{MISSED_CHANGE}{login}\n{commands}")).stderr;
+        assert!(log.contains("loginHSM needs the earlier secret"), "{log}");
+        assert!(log.matches(differs).count() >= 5 && !log.contains("loginHSM CO admin"), "{log}");
+    }
+    let repair = "server 1\nloginHSM CO admin password1\nchangePswd CO admin password2\nlogoutHSM\nexit\n";
+    let output = play(&format!(
+        "{MISSED_CHANGE}loginHSM CO admin password2\n{repair}findAllKeys 0 0\nloginHSM CO admin password2\ncompareHSM"
+    ));
+    assert!(output.stderr.ends_with("on server 1: loginHSM CO admin -hpswd\n"), "{}", output.stderr);
+}
+
+#[test]
+fn a_mistyped_password_is_not_said_to_differ() {
+    for login in ["loginHSM CO admin mistyped1", "server 1\nloginHSM CO admin mistyped1"] {
+        let log =
+            play(&format!("loginHSM CO admin password1\n{login}\nserver 1\nlogoutHSM\nfindAllKeys 0 0"))
+                .stderr;
+        assert!(!log.contains("differs") && log.ends_with("loginHSM CO admin -hpswd\n"), "{log}");
+    }
+}
+
+#[test]
+fn a_password_change_in_doubt_names_a_command_that_shows_it_to_this_user() {
+    let in_doubt = |login: &str, user: &str| {
+        format!("loginHSM {login}\n#! server 1 dies after 1\nchangePswd {user} crypto456\n")
+    };
+    let officer = play(&in_doubt("CO admin password1", "CU alice"));
+    assert_eq!(between(&officer.stdout, "\nUse ", " to see"), "compareHSM");
+    assert!(!officer.stderr.contains("earlier"), "{}", officer.stderr);
+    let selected = play(
+        &(in_doubt("CO admin password1\nserver 1", "CU alice")
+            + "#! server 1 is back\nexit\nloginHSM CO admin password1\ncompareHSM"),
+    )
+    .stdout;
+    assert_eq!(between(&selected, "\nUse ", " to see"), "exit, and then compareHSM,");
+    assert!(selected.contains("User alice(CU): server 0: credentials A"), "{selected}");
+    let user = play(&in_doubt("CU alice crypto123", "CU alice")).stdout;
+    assert!(user.contains("may have been done") && !user.contains("to see what is there"), "{user}");
+}
+
+#[test]
+fn no_hint_names_a_user_or_a_login_that_cannot_help() {
+    let script = "logoutHSM\nloginHSM CO admin password1\ndeleteUser CU alice1\ndeleteUser CO admin\n\
+        #! tool key_mgmt_util\nlogoutHSM\nloginHSM -u CU -s admin -p password1";
+    let log = play(script).stderr;
+    assert!(["Log in first", "Did you mean", "Another CO"].iter().all(|hint| !log.contains(hint)), "{log}");
+    assert!(log.contains("The only CO") && log.contains("A CO creates users"), "{log}");
+}
+
+#[test]
+fn the_ca_certificate_of_another_server_is_not_to_be_overwritten() {
+    let own = Cluster::new(1);
+    let other = Cluster::new(1);
+    let _daemons = (own.run(), other.run());
+    let foreign = other.servers().remove(0);
+    edit_servers(&own, |servers| {
+        servers.push(servers[0].clone());
+        for key in ["name", "hostname", "port"] {
+            servers[1][key] = foreign[key].clone();
+        }
+    });
+    for program in [console, kmu] {
+        let log = run(&mut program(&[utf8(&own.config())]), "").stderr;
+        assert!(log.contains("belongs to another cluster") && !log.contains("customerCA.crt"), "{log}");
+    }
+    run(&mut console(&[utf8(&own.config()), "-c", "enable_e2e"]), "").with_code(1);
+}
+
+#[test]
+fn a_missing_or_wrong_ca_certificate_is_copied_to_its_absolute_path() {
+    let cluster = Cluster::new(1);
+    let other = Cluster::new(1);
+    let _daemon = cluster.run();
+    edit_servers(&cluster, |servers| servers[0]["e2e_encryption"]["owner_cert_path"] = "ca.crt".into());
+    let path = cluster.path("ca.crt");
+    let update = format!("configure --cmu {} --port {} --cmu-config", cluster.address(0), cluster.port);
+    for (program, is_wrong) in [
+        ("cloudhsm_mgmt_util", false),
+        ("cloudhsm_mgmt_util", true),
+        ("key_mgmt_util", false),
+        ("key_mgmt_util", true),
+        (&update, false),
+    ] {
+        if is_wrong {
+            fs::copy(other.path("customerCA.crt"), &path).unwrap();
+        }
+        let start = || run(&mut shell(&format!("{program} cloudhsm_mgmt_util.cfg"), &cluster.path("")), "");
+        let output = start();
+        assert!(output.stderr.contains(&format!(" to {}", path.display())), "{}", output.stderr);
+        assert!(!output.stdout.contains(utf8(&path)) && !output.stderr.contains("--cluster"));
+        fs::copy(cluster.path("customerCA.crt"), &path).unwrap();
+        assert!(!start().with_code(0).stderr.contains("customerCA.crt"));
+        fs::remove_file(&path).unwrap();
+    }
+}
+
+#[test]
+fn stopped_hsms_are_started_by_the_first_advice_of_every_tool() {
+    let cluster = Cluster::new(1);
+    let config = cluster.config();
+    let client = cluster.write_client_config(0, 1);
+    let applications = cluster.path("cloudhsm-pkcs11.cfg");
+    let mut advice = String::new();
+    for mut tool in [
+        kmu(&[utf8(&config)]),
+        kmu(&[utf8(&config), "singlecmd", "listUsers"]),
+        kmu(&[utf8(&client)]),
+        cli(&["--config", utf8(&applications), "user", "list"]),
+        console(&[utf8(&config)]),
+    ] {
+        advice = run(&mut tool, "").stderr;
+        let start = format!("exec {}", between(&advice, "`", "`"));
+        let daemon = Process::start(shell(&start, Path::new("/")).env("RUST_LOG", "info"));
+        daemon.wait_for_log("ready");
+        assert_eq!(run(&mut tool, "").with_code(0).stderr, "");
+    }
+    let _daemon = cluster.run();
+    let update = between(&advice, "out of date, `", "`").replace("<address of an HSM>", &cluster.address(0));
+    assert!(update.contains(" --cmu-config "), "{update}");
+    run(&mut shell(&update, &cluster.path("")), "").with_code(0);
+}
+
+#[test]
+fn both_tools_share_a_development_cluster_by_the_option_that_they_name() {
+    let home = tempfile::tempdir().unwrap();
+    let advice = run(&mut console(&["--dev", "1"]), "genSymKey\n").stderr;
+    assert!(run(&mut kmu(&["--dev", "1"]), "createUser\n").stderr.contains("the same --dev-dir DIR"));
+    let option = between(&advice, "start both tools with the same ", "\n");
+    let users = "loginHSM PRECO admin password\nchangePswd PRECO admin password1\ny\ncreateUser CU alice crypto123\ny\n";
+    run(&mut shell(&format!("cloudhsm_mgmt_util {option}"), home.path()), users).with_code(0);
+    let keys = "loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 32 -l payments\n";
+    run(&mut shell(&format!("key_mgmt_util {option}"), home.path()), keys).with_code(0);
+
+    let cluster = Cluster::new(1);
+    let _daemon = cluster.run();
+    assert!(!cluster.play("genSymKey\n").stderr.contains("--dev-dir"));
+}
+
+#[test]
+fn a_clusters_directory_leads_to_its_configuration() {
+    let cluster = Cluster::new(1);
+    let _daemon = cluster.run();
+    let directory = cluster.path("");
+    for program in [console, kmu] {
+        let advice = run(&mut program(&[utf8(&directory)]), "").with_code(2).stderr;
+        run(&mut program(&[between(&advice, "in it: ", ", or")]), "listUsers\n").with_code(0);
+        let advice = run(&mut program(&[utf8(&cluster.path("own.cfg"))]), "").with_code(2).stderr;
+        assert!(!advice.contains("configure --cluster"), "{advice}");
+    }
+    let list = |config: &str| run(&mut cli(&["--config", config, "user", "list"]), "");
+    list(between(&list(utf8(&directory)).with_code(2).stderr, "for cloudhsm-cli ", "\n")).with_code(0);
+}
+
+#[test]
+fn under_exec_a_tool_without_a_file_names_the_variable() {
+    // Without a file, key_mgmt_util would connect to the HSMs of an installed configuration.
+    let is_installed = Path::new(cloudhsm::configure::CLIENT_FILE).exists();
+    for program in ["cloudhsm_mgmt_util", "key_mgmt_util"].iter().take(if is_installed { 1 } else { 2 }) {
+        let exec = |line: &str| {
+            run(&mut shell(&format!("hsmd exec -- sh -c '{line}'"), Path::new("/")), "listUsers\n")
+        };
+        let advice = exec(program).with_code(2).stderr;
+        exec(&format!("{program} {}", between(&advice, "first argument: ", "\n"))).with_code(0);
+    }
+}
+
+#[test]
+fn a_kept_cluster_starts_again_without_its_setup() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("setup"), "createUser CU alice crypto123\n").unwrap();
+    fs::write(home.path().join("wrong"), "deleteUser CU alice\n").unwrap();
+    let start = |options: &str| {
+        run(&mut shell(&format!("cloudhsm_mgmt_util --dev 1 {options}"), home.path()), "listUsers\n")
+    };
+    start("--dev-dir kept --setup setup").with_code(0);
+    assert!(start("--dev-dir kept --setup setup").with_code(2).stderr.ends_with("leave out --setup.\n"));
+    assert!(start("--dev-dir kept").with_code(0).stdout.contains("alice"));
+    assert!(!start("--dev-dir new --setup wrong").with_code(2).stderr.contains("leave out"));
+}
+
+#[test]
+fn a_backups_key_that_is_elsewhere_is_named_by_its_option() {
+    let cluster = Cluster::new(1);
+    let in_cluster = |line: &str| run(&mut shell(line, &cluster.path("")), "");
+    in_cluster("hsmd backup hsm0 --out backup --key-file apart").with_code(0);
+    for line in ["hsmd check-backup backup", "hsmd cluster init --dir ../restored --from-backup backup"] {
+        let advice = in_cluster(line).with_code(1).stderr;
+        in_cluster(&format!("{line} {} apart", between(&advice, "name it with ", "\n"))).with_code(0);
+    }
+    assert!(!in_cluster("hsmd check-backup absent").stderr.contains("--key-file"));
+}
+
+#[test]
+fn the_export_after_init_holds_in_any_directory() {
+    let home = tempfile::tempdir().unwrap();
+    let steps = run(hsmd(&["cluster", "init", "--dir", "my cluster"]).current_dir(home.path()), "").stdout;
+    let line =
+        format!("{}; test -f \"$CLOUDHSM_CONFIG_FILENAME\"", between(&steps, "Applications need:", "\n"));
+    run(&mut shell(&line, Path::new("/")), "").with_code(0);
+}
+
+#[test]
+fn a_host_with_one_loopback_address_runs_the_cluster_that_the_error_names() {
+    needs!("ip", "unshare");
+    let home = tempfile::tempdir().unwrap();
+    let isolated = |script: &str| {
+        let network =
+            "ip link set lo up; ip address del 127.0.0.1/8 dev lo; ip address add 127.0.0.1/32 dev lo";
+        fs::write(home.path().join("script"), format!("{network}\n{script}")).unwrap();
+        run(&mut shell("unshare --map-root-user --net timeout 60 sh -e script", home.path()), "")
+    };
+    let advice = isolated("hsmd cluster init --dir first; hsmd run first").with_code(1).stderr;
+    let output = isolated(&format!(
+        "{}; hsmd run NEW_DIR & trap \"kill $!\" EXIT\n\
+         until cloudhsm_mgmt_util NEW_DIR/cloudhsm_mgmt_util.cfg -c 'loginHSM PRECO admin password'; do sleep 0.2; done",
+        between(&advice, "`", "`")
+    ));
+    assert_eq!(output.with_code(0).stdout.matches("loginHSM success").count(), 3);
+}
+
+#[test]
+fn a_filter_without_a_value_changes_no_key() {
+    let script = "#! setup createUser CU bob crypto123\n#! tool cloudhsm-cli\n\
+        login --username alice --role crypto-user --password crypto123\n\
+        key generate-symmetric aes --key-length-bytes 32 --label only\n\
+        key share --filter --username bob --role crypto-user\nkey unshare --filter --username bob --role crypto-user\n\
+        key set-attribute --filter --name label --value other\nkey delete --filter\n\
+        key list --filter";
+    let output = play(script).with_code(1).stdout;
+    assert_eq!(output.matches("--filter needs a value").count(), 4, "{output}");
+    assert!(output.rsplit_once("key list").unwrap().1.contains("\"label\": \"only\""), "{output}");
+}
+
+#[test]
+fn sessions_with_the_hints_of_release_1_3_pass() {
+    let saved = fs::read_to_string("tests/earlier/f065bcb2-hints.transcript").unwrap();
+    let home = tempfile::tempdir().unwrap();
+    let check = |text: &str| {
+        fs::write(home.path().join("copied"), text).unwrap();
+        run(&mut console(&["check", utf8(&home.path().join("copied"))]), "")
+    };
+    check(&saved).with_code(0);
+    // A CO read the same line as a CU.
+    let officer = saved.replace("exit\naws-cloudhsm>loginHSM CU bob password1\nloginHSM success on server 0(127.0.1.1)\nloginHSM success on server 1(127.0.1.2)\n", "exit\n");
+    assert_ne!(officer, saved);
+    check(&officer).with_code(0);
+    let failure = "findAllKeys failed on server 0(127.0.1.1)\n";
+    check(&saved.replace("Nobody is logged in", &format!("{failure}Nobody is logged in"))).with_code(1);
+}
