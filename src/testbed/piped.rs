@@ -192,7 +192,8 @@ impl Piped {
 
 impl Listener {
     /// Looks for another session below `quit`, as `record` would run it. On other clusters than a test's, `quit` is the
-    /// end: operators keep commands below it that must not run.
+    /// end: operators keep commands below it that must not run. This does not wait for input, so a pipe must send
+    /// `quit` and the directive together.
     fn after_quit(&self, console: &mut dyn Console) -> Option<Stop> {
         if self.testbed.supports_directives() && console.ended_by().is_none() && !console.is_lost() {
             console.skip_to_directive(Directive::is_session_start);

@@ -1,6 +1,10 @@
 //! The key handles and user IDs that a test has chosen, so that a script with real numbers runs on a test cluster.
 //!
 //! No request can choose a number, and no store holds the choices: they are an input of [`Hsm::decide_with`].
+//!
+//! A key takes its handle when an HSM creates it, also a session key. If a fault loses that response, and the client
+//! creates the key again on another HSM, the second key takes the next number. Later keys and users may continue above
+//! a chosen number, but never get it again.
 
 use std::collections::BTreeSet;
 use std::fmt;

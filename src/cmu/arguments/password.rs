@@ -1,5 +1,8 @@
 //! Password arguments. A password is given on the command line, at a prompt, or from a source that appears in no
 //! transcript or process list.
+//!
+//! A file's byte order mark and line ending are not part of the password. Trailing spaces are, and so is a line break
+//! at the end of a variable.
 
 use std::collections::BTreeMap;
 use std::env;

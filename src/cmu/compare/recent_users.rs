@@ -1,4 +1,7 @@
 //! The users of the servers, kept for a few seconds, so that a run of `syncKey` lines does not fetch them for each key.
+//!
+//! Any other command or directive makes the next `syncKey` fetch them again. While the credentials of any CU differ,
+//! each line also takes a third round trip, which finds the key's users.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
