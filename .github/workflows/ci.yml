@@ -39,7 +39,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: cargo build --locked && echo "$PWD/target/debug" >> "$GITHUB_PATH"
       - run: cloudhsm_mgmt_util --dev 3 < examples/first_session.txt
-      - run: cloudhsm_mgmt_util check --dev 2 examples/runbook.transcript
+      - run: cloudhsm_mgmt_util check --strict --dev 2 examples/runbook.transcript
       - run: |
           hsmd cluster init --nodes 3 --dir /tmp/cluster --host 127.0.0.1 --port 22250
           hsmd run /tmp/cluster &
