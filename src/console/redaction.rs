@@ -3,8 +3,10 @@
 use super::Redact;
 
 /// The hyphen, and the dashes that word processors put in its place.
-pub(crate) const DASHES: [char; 9] =
-    ['-', '\u{2010}', '\u{2011}', '\u{2012}', '\u{2013}', '\u{2014}', '\u{2015}', '\u{2212}', '\u{ff0d}'];
+pub(crate) const DASHES: [char; 12] = [
+    '-', '\u{2010}', '\u{2011}', '\u{2012}', '\u{2013}', '\u{2014}', '\u{2015}', '\u{2043}', '\u{2212}',
+    '\u{fe58}', '\u{fe63}', '\u{ff0d}',
+];
 
 /// The words that introduce a password, as the name of a flag or the end of a variable's.
 pub(crate) const PASSWORD_WORDS: [&str; 7] = ["pass", "passwd", "password", "pin", "pswd", "pw", "pwd"];

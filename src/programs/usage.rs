@@ -7,6 +7,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use crate::console::{LineRules, entered, is_password_flag};
 use crate::shell::{Tool, masked};
+use protocol::user::PASSWORD_LENGTHS;
 
 /// Parses a tool's arguments. The error quotes no word that may be a password.
 pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap::Error> {
@@ -23,8 +24,12 @@ pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap
         // A typo is what the message is about.
         let is_typo = similar.any(|names| names.split(", ").any(|it| strsim::osa_distance(it, &word) <= 2));
         let before = before(words, &word);
-        let shown = shown(tool, &before, &word);
-        if shown != word && (!is_typo || before.last().is_some_and(|last| is_password_flag(last))) {
+        let is_after_flag = before.last().is_some_and(|last| is_password_flag(last));
+        // So is the value of another option, if it is too short for a password.
+        let is_value =
+            place == ContextKind::InvalidValue && !is_after_flag && word.len() < *PASSWORD_LENGTHS.start();
+        let shown = shown(tool, if is_value { &[] } else { &before }, &word);
+        if shown != word && (!is_typo || is_after_flag) {
             error.insert(place, ContextValue::String(shown));
             error.remove(ContextKind::Suggested);
         }
@@ -43,7 +48,8 @@ pub(super) fn before(words: &[OsString], text: &str) -> Vec<String> {
 /// Returns an invalid argument as an error may quote it. It may be a password, or a whole command with one.
 pub(super) fn shown(tool: Tool, before: &[String], word: &str) -> String {
     let is_name = |word: &str| word.chars().all(|it| it.is_ascii_alphabetic() || it == '-');
-    let is_in_command = before.iter().any(|word| is_name(word) && tool.lacks_password(word));
+    let is_option = word.starts_with("--") && is_name(word) && word == word.to_lowercase();
+    let is_in_command = !is_option && before.iter().any(|word| is_name(word) && tool.lacks_password(word));
     // A new password is given twice.
     let is_due = |last: &String| is_password_flag(last) || Tool::may_precede_password(last) || last == word;
     let last = before.iter().rfind(|word| !["-c", "--command"].contains(&word.as_str()));

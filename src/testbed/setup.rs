@@ -10,6 +10,7 @@ use super::{Directive, Testbed, TestbedError, directive};
 use crate::console;
 use crate::outcome::{Account, Effect};
 use crate::shell::{Tool, masked};
+use files::ReadError;
 use hsm::{FIRST_PASSWORD, Hsm};
 use protocol::Secret;
 use protocol::user::UserType;
@@ -30,7 +31,9 @@ impl Setup {
     ///
     /// If it cannot be read, or is not text.
     pub fn read(path: &Path) -> Result<Self, TestbedError> {
-        let text = console::read_script(path)?;
+        // `#! setup` takes a command, too, so one may stand here by mistake.
+        let text = console::read_script(path)
+            .map_err(|error| ReadError { path: masked(&path.to_string_lossy()).into(), ..error })?;
         console::warn_of_spaces(path, (1..).zip(text.lines()));
         Ok(Self { name: path.display().to_string(), text: text.into() })
     }

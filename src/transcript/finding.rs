@@ -221,7 +221,8 @@ const SKIP: &str = "or move it to a block of its own below <!-- #! skip -->";
 const MARK_SHELL: &str = "<!-- #! shell WORD --> marks a shell command";
 
 /// Stands for a line of a page's script that had no effect. The line itself may be a password.
-pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, below <!-- #! output -->; <!-- #! shell WORD --> marks a shell command";
+pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, \
+    below <!-- #! output -->; <!-- #! shell WORD --> marks a shell command, and `hsmd exec -- bash` tests a loop";
 
 /// The message for a password prompt that nothing answers.
 pub(super) const NO_PASSWORD: &str = "nothing answers the password prompt; write a placeholder after `Enter password:`, \

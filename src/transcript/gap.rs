@@ -39,7 +39,7 @@ impl Gap {
     };
     /// `#! shell` does not mark a line that concerns the tools.
     pub(super) const TOOL_LINE: Self = Self {
-        remedy: "move it to a block of its own, below <!-- #! run --> or <!-- #! skip -->",
+        remedy: "move it to a block of its own below <!-- #! skip -->, or a command or a login below <!-- #! run -->",
         ..Self::LINE
     };
 }

@@ -54,7 +54,8 @@ pub(super) fn pin_use(tool: Tool, steps: &[Step]) -> PinUse {
         step.command().is_some_and(|(_, typed)| typed.split_whitespace().next() == Some(name))
     };
     let is_typed_below = |at: usize| {
-        let next = steps.iter().skip(at + 1).find(|step| step.kind != LineKind::Continuation);
+        let mut below = steps.iter().skip(at + 1);
+        let next = below.find(|step| step.kind != LineKind::Continuation && !step.kind.is_remark());
         next.is_some_and(|next| next.kind == LineKind::Input || next.answer().is_some())
     };
     let mut logins = steps.iter().enumerate().filter(|(_, step)| is_named(step, "login")).peekable();

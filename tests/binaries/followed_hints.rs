@@ -65,7 +65,7 @@ fn a_mistyped_password_is_not_said_to_differ() {
 #[test]
 fn a_password_change_in_doubt_names_a_command_that_shows_it_to_this_user() {
     let in_doubt = |login: &str, user: &str| {
-        format!("loginHSM {login}\n#! server 1 dies after 1\nchangePswd {user} crypto456\n")
+        format!("loginHSM {login}\n#! server 1 loses an answer after 1\nchangePswd {user} crypto456\n")
     };
     let officer = play(&in_doubt("CO admin password1", "CU alice"));
     assert_eq!(between(&officer.stdout, "\nUse ", " to see"), "compareHSM");

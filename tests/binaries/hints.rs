@@ -68,8 +68,7 @@ fn a_password_after_a_misspelled_line_is_hidden_but_a_command_runs() {
         let output = run(&mut kmu(&[utf8(&config)]), lines).with_code(1);
         assert_eq!(output.stdout.matches("Number Of Users found").count(), users, "{}", output.stdout);
         assert!(!output.stderr.contains("canary77"), "{}", output.stderr);
-        let is_alone = lines.starts_with("canary77");
-        assert_eq!(output.stdout.contains("canary77"), is_alone, "{}", output.stdout);
+        assert!(!output.stdout.contains("canary77"), "{}", output.stdout);
     }
 }
 

@@ -46,6 +46,10 @@ const ADAPTATIONS: &[(&str, &str)] = &[
     ("above it\nshare.md:28: getKeyInfo", "above it\n…\nshare.md:28: getKeyInfo"),
     ("to this operation\ndiffers: share.md", "to this operation\n…\ndiffers: share.md"),
     ("a block without a prompt\ndiffers: share.md", "a block without a prompt\n…\ndiffers: share.md"),
+    (
+        "the lines below it are not compared\n",
+        "the lines below it are not compared; write # before it and them\n",
+    ),
     // Newer releases of libp11 need this with any token.
     ("nginx -e /tmp/web/", "OPENSSL_CONF=$CHECKOUT/examples/libp11.cnf nginx -e /tmp/web/"),
 ];
@@ -143,6 +147,10 @@ fn play_all(root: &Path, pages: &[Page], test: usize, rounds: usize) {
     let work = |number| {
         while let Some(page) = next() {
             let sandbox = Sandbox::new(number);
+            let is_localized =
+                page.path == "README.md" && root.join("config/cloudhsm_mgmt_config.cfg").exists();
+            let copy = is_localized.then(|| sandbox.checkout(root));
+            let root = copy.as_ref().map_or(root, TempDir::path);
             for round in 1..=rounds {
                 if let Err(difference) = sandbox.play(page, root, runs) {
                     panic!("{}, round {round}:\n{difference}\n{IF_INTENDED}", page.path);

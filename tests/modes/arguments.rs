@@ -20,6 +20,7 @@ const CONSOLE: &[&str] = &[
     "CONFIG|-f|loginHSM CO admin {}",
     "loginHSM CO admin {}",
     "--dev|1|loginHSM CO admin {}",
+    "--dev|1|--setup|loginHSM CO admin {}",
 ];
 
 const KEYS: &[&str] = &[
@@ -69,6 +70,9 @@ fn an_error_still_quotes_what_is_no_password() {
     for (mut program, quoted) in [
         (cli(&["user", "create", "--usernme", "bob"]), "'--usernme'"),
         (cli(&["user", "create", "--role", "crypto_user"]), "'crypto_user'"),
+        (cli(&["user", "create", "--role", "CU"]), "'CU'"),
+        (cli(&["user", "create", "--name", "bob"]), "'--name'"),
+        (console(&["-c", "loginHSM CO admin -hpswd", "missing.cfg"]), "missing.cfg"),
         (cli(&["user", "list", "everybody"]), "'everybody'"),
         (kmu(&[utf8(&config.config()), "singlecmd", "findKey", "-l", "my key"]), "\"my key\""),
         (console(&[utf8(&config.config()), "login2.cfg"]), "login2.cfg"),
@@ -76,6 +80,13 @@ fn an_error_still_quotes_what_is_no_password() {
         let stderr = run(&mut program, "").with_code(2).stderr;
         assert!(stderr.contains(quoted), "{stderr}");
     }
+}
+
+#[test]
+fn the_flag_that_prompts_is_not_sent_as_a_password() {
+    let script = "loginHSM -u CU -s alice -p -hpswd\n";
+    let ended = run(&mut kmu(&["--dev", "1"]), script).with_code(1);
+    assert!(ended.stdout.contains("omit -p") && !ended.stdout.contains("Cfm3LoginHSM"), "{}", ended.stdout);
 }
 
 /// Runs the console with these arguments, and returns the words that follow this text in its error.

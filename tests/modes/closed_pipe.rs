@@ -43,7 +43,8 @@ fn grep_passes_under_pipefail_but_a_full_disk_fails() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
     let mut tool = console(&[utf8(&cluster.config()), "-c", "listUsers"]);
-    let script = r#"set -eo pipefail; for _ in {1..20}; do "$@" | grep -q admin; done"#;
+    let script =
+        r#"set -eo pipefail; for _ in {1..20}; do "$@" | grep -q admin; "$@" -c quit | grep -q admin; done"#;
     let mut shell = Command::new("bash");
     shell.args(["-c", script, "bash"]).arg(tool.get_program()).args(tool.get_args());
     assert!(shell.status().unwrap().success());

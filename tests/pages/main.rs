@@ -141,7 +141,7 @@ fn page_trial(number: usize, page: Page) -> Trial {
         }
         let sandbox = play::Sandbox::new(number);
         // The README starts a cluster in the checkout, where its reader may have one already.
-        let copy = (page.path == "README.md").then(|| sandbox.checkout());
+        let copy = (page.path == "README.md").then(|| sandbox.checkout(Path::new(".")));
         let printed = sandbox.play(&page, copy.as_ref().map_or(Path::new("."), TempDir::path), runs)?;
         for (_, check) in OUTPUT_CHECKS.iter().filter(|(path, _)| *path == page.path) {
             check(&printed.concat());

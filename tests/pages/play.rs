@@ -97,10 +97,14 @@ impl Sandbox {
         Self { home: directory.path().display().to_string(), directory, number: sandbox_number(page) }
     }
 
-    /// Returns a copy of the checkout's examples and console configuration, which names this sandbox's addresses.
-    pub(crate) fn checkout(&self) -> TempDir {
+    /// Returns a copy of a checkout's examples and console configuration, which names this sandbox's addresses.
+    pub(crate) fn checkout(&self, original: &Path) -> TempDir {
         let root = tempfile::tempdir().unwrap();
-        let copied = Command::new("cp").args(["-r", "config", "examples"]).arg(root.path()).status();
+        let copied = Command::new("cp")
+            .args(["-r", "config", "examples"])
+            .arg(root.path())
+            .current_dir(original)
+            .status();
         assert!(copied.unwrap().success());
         let config = root.path().join("config/cloudhsm_mgmt_config.cfg");
         fs::write(&config, self.localized(&fs::read_to_string(&config).unwrap())).unwrap();

@@ -41,6 +41,8 @@ pub struct Script<R, W> {
     closed_at: Option<usize>,
     /// Set while the output is a command's.
     is_in_command: bool,
+    /// Set if the last line ends the session, and so has no result that could be lost.
+    is_quitting: bool,
     origin: Option<Origin>,
     /// The number of lines read so far.
     line_number: usize,
@@ -89,6 +91,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             lost: false,
             closed_at: None,
             is_in_command: false,
+            is_quitting: false,
             origin: None,
             line_number: 0,
             command_line_number: 0,
@@ -113,6 +116,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             lost: self.lost,
             closed_at: self.closed_at,
             is_in_command: self.is_in_command,
+            is_quitting: self.is_quitting,
             origin: self.origin,
             line_number: self.line_number,
             command_line_number: self.command_line_number,
@@ -237,6 +241,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         }
         let input = self.read_command(prompt);
         self.command_line_number = self.line_number;
+        self.is_quitting = matches!(&input, Input::Given(line) if self.is_quit(line));
         if let Input::Given(line) = &input
             && let Some(space) = UnusualSpace::find(line)
         {
@@ -358,7 +363,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn commence(&mut self) {
         self.signals.set_running(true);
-        self.is_in_command = true;
+        self.is_in_command = !self.is_quitting;
     }
 
     fn conclude(&mut self) {

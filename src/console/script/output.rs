@@ -37,8 +37,12 @@ impl<R, W> Script<R, W> {
     /// Returns whether a closed pipe keeps this line from running. A blank line and `quit` have no result to lose.
     pub(super) fn is_cut_off(&self, line: &str) -> bool {
         let Some(closed_at) = self.closed_at else { return false };
-        let is_quit = self.passwords.rules.as_ref().is_some_and(|rules| rules.is_quit(line));
-        !(is_quit || line.trim().is_empty()) || self.line_number.saturating_sub(closed_at) > MAX_SKIPPED
+        !(self.is_quit(line) || line.trim().is_empty())
+            || self.line_number.saturating_sub(closed_at) > MAX_SKIPPED
+    }
+
+    pub(super) fn is_quit(&self, line: &str) -> bool {
+        self.passwords.rules.as_ref().is_some_and(|rules| rules.is_quit(line))
     }
 }
 

@@ -71,15 +71,15 @@ impl<R: Read, W: Write> Script<R, W> {
         self.run_directives();
         if let (RawLine::Line(line), false) = (&read, self.is_halted) {
             self.passwords.is_pending = expects_password_line(line, self.redact);
-            self.note_command(begun, line);
+            self.note_command(begun.as_deref().map(String::as_str), line);
         }
         self.echo_line(read, if self.passwords.is_masked { stars } else { self.redact })
     }
 
-    fn note_command(&mut self, begun: Option<Zeroizing<String>>, line: &str) {
+    fn note_command(&mut self, begun: Option<&str>, line: &str) {
         let passwords = &mut self.passwords;
         let Some(rules) = &passwords.rules else { return };
-        let whole = Zeroizing::new([begun.as_deref().map_or("", String::as_str), line].concat());
+        let whole = Zeroizing::new([begun.unwrap_or_default(), line].concat());
         if whole.trim().is_empty() {
             return;
         }

@@ -51,7 +51,12 @@ impl LoginHsm {
             UserType::Unknown => return Err(UsageError::Wrong("Invalid user type specified.")),
             user_type => user_type,
         };
-        let password = args.optional_value(&PASSWORD, ParsedArgs::text)?.map(Secret::new);
+        let password = args.optional_value(&PASSWORD, ParsedArgs::text)?;
+        // That is too short for a password, and would only cost a try.
+        if password.as_deref() == PROMPT.flag && password.is_some() {
+            return Err(UsageError::Wrong("The password is missing after -p. To be asked for it, omit -p."));
+        }
+        let password = password.map(Secret::new);
         if password.is_some() && args.has(&PROMPT) {
             return Err(UsageError::Wrong("The password is given twice, by -p and -hpswd."));
         }

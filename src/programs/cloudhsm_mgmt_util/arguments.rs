@@ -198,7 +198,7 @@ fn misplaced(config: &[PathBuf], words: &[OsString]) -> Option<String> {
         };
         return Some(format!("{error}\n{hint}"));
     }
-    if let Some(name) = missing.first()
+    if let Some(name) = missing.iter().find(|name| Path::new(name).extension().is_none_or(|it| it != "cfg"))
         && let shown = usage::shown(Tool::Console, &usage::before(words, name), name)
         && shown != *name
     {

@@ -119,7 +119,7 @@ pub(super) fn run(command: Command) -> Result<(), String> {
             options.cluster_type = kind.chosen().map_err(text)?;
             options.host = host;
             if let Some(file) = from_backup {
-                let mut backup = read_backup(&file, key_file)?;
+                let mut backup = read_backup(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir, &new, &mut backup, first_node, &options).map_err(text)?;
                 next::warn_of_shared_addresses(&dir, &backup.settings.members);
                 return next::print_start_steps("Created", &dir, Users::OfBackup);

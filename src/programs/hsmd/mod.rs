@@ -201,7 +201,7 @@ fn dispatch(command: Command) -> Result<(), String> {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
         Command::Backup { dir, out, key_file } => write_backup(&dir, &out, key_file),
-        Command::CheckBackup { file, key_file } => check_backup(&file, key_file),
+        Command::CheckBackup { file, key_file } => check_backup(&file, key_file.as_deref()),
         Command::Run { dir, listen, metrics, faults, no_replication } => {
             run(&dir, Options { listen, metrics, faults, no_replication })
         }
@@ -273,7 +273,7 @@ fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(),
     print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))
 }
 
-fn check_backup(file: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
+fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), String> {
     let backup = read_backup(file, key_file)?;
     let (users, keys) = backup.hsm.counts();
     let hsm = &backup.hsm.identity().hsm_id;
@@ -285,9 +285,9 @@ fn check_backup(file: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
     ))
 }
 
-fn read_backup(file: &Path, key_file: Option<PathBuf>) -> Result<Backup, String> {
+fn read_backup(file: &Path, key_file: Option<&Path>) -> Result<Backup, String> {
     let default = backup::key_file(file);
-    Backup::read(file, key_file.as_ref().unwrap_or(&default)).map_err(|error| match error {
+    Backup::read(file, key_file.unwrap_or(&default)).map_err(|error| match error {
         backup::BackupError::Unreadable(key) if key.path == default && key.is_missing() && file.exists() => {
             format!("{key}\nIf the backup's key is elsewhere, name it with --key-file")
         }

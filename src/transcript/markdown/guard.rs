@@ -4,8 +4,9 @@ use super::Page;
 use super::element::CodeBlock;
 use super::lost_step::{Joined, joined_lines};
 use super::reader::Reader;
-use super::shell_line::{CONFIG_VARIABLE, Invocation, is_for_shell, sets_variable};
+use super::shell_line::{CONFIG_VARIABLE, Invocation, is_for_shell, sets_variable, tool_of_program};
 use super::shell_words::concerns_tools;
+use crate::console::LineRules;
 use crate::shell::Tool;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, shell_command};
@@ -21,6 +22,8 @@ impl Reader {
         let mut gaps = Vec::new();
         // Only a prompt shows that the lines below a shell command are its output, and not further commands.
         let mut is_below_prompt = false;
+        // Below a tool's start, though, a reader types its commands.
+        let mut started: Option<Tool> = None;
         for Joined { indices, text } in joined_lines(block) {
             let lines = self.layout.lines.get(indices.clone()).unwrap_or_default();
             let prompted = shell_command(text.trim_start());
@@ -31,7 +34,11 @@ impl Reader {
             }
             if prompted.is_some() {
                 is_below_prompt = true;
-            } else if is_below_prompt && !is_for_shell(line) {
+                started = line.split_whitespace().find_map(tool_of_program);
+            } else if is_below_prompt
+                && !is_for_shell(line)
+                && !started.is_some_and(|it| it.names_command(line))
+            {
                 continue;
             }
             let number = indices.start + 1;

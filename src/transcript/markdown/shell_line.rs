@@ -43,7 +43,9 @@ impl<'a> Invocation<'a> {
         let mut previous = "";
         for word in self.assignments.iter().chain(&words(self.arguments)).flat_map(|word| word.split('=')) {
             if ["--config", "--cluster-id", CONFIG_VARIABLE].contains(&previous)
-                || (word.contains(['.', '/', '<', '$']) && self.tool != Tool::Cli)
+                || (word.contains(['.', '/', '<', '$'])
+                    && word.parse::<f64>().is_err()
+                    && self.tool != Tool::Cli)
             {
                 let path = word.trim_matches(['"', '\'']).trim_start_matches("./");
                 named.push(
@@ -52,7 +54,7 @@ impl<'a> Invocation<'a> {
             }
             previous = word;
         }
-        (!named.is_empty()).then(|| named.join(" "))
+        (!named.is_empty()).then(|| named.join(" ").replace(['{', '}', '"', '\''], ""))
     }
 
     /// Returns the options of a line that only starts its tool, or `None` if the line does more.

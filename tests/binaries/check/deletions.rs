@@ -115,6 +115,7 @@ fn nothing_is_deleted_below_a_turn_to_another_cluster() {
         ("cloudhsm_mgmt_util <east>", "cloudhsm_mgmt_util <west>", true),
         ("cloudhsm_mgmt_util", "cloudhsm_mgmt_util west.cfg", true),
         ("cloudhsm_mgmt_util east.cfg", "./cloudhsm_mgmt_util './east.cfg' # Again.", false),
+        ("cloudhsm_mgmt_util $EAST", "cloudhsm_mgmt_util \"${EAST}\"", false),
         ("cloudhsm_mgmt_util east.cfg", "key_mgmt_util\ncloudhsm-cli interactive", false),
         ("cloudhsm_mgmt_util", "cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg", false),
         ("", "# export CLOUDHSM_CONFIG_FILENAME=west.cfg\nexport OLD=$CLOUDHSM_CONFIG_FILENAME", false),
@@ -134,6 +135,7 @@ fn nothing_is_deleted_below_a_turn_to_another_cluster() {
         ("cloudhsm-cli interactive --config=west/cloudhsm-cli.cfg", true),
         ("CLOUDHSM_CONFIG_FILENAME=west.cfg cloudhsm-cli interactive", true),
         ("key_mgmt_util west.cfg", true),
+        ("cloudhsm_mgmt_util east/cloudhsm_mgmt_util.cfg --timeout 2.5", false),
     ] {
         let page = fenced(&format!("$ cloudhsm_mgmt_util east/cloudhsm_mgmt_util.cfg\n$ {second}"));
         assert_eq!(cluster.deletes(&[&page], &deletion(), &[]).0, !differs, "{second}");

@@ -97,7 +97,7 @@ fn a_diff_and_a_report_show_no_password() {
 
 #[test]
 fn known_words_names_and_help_stay_readable() {
-    let echo = run(&mut console(&["--dev", "1"]), "loginHSM CO secret123\ndeleteUsr CU alice\n").stdout;
+    let echo = run(&mut console(&["--dev", "1"]), "deleteUsr CU alice\nloginHSM CO secret123\n").stdout;
     assert!(echo.contains(">loginHSM CO *********\n") && echo.contains(">deleteUsr CU alice\n"), "{echo}");
     let named = report("aws-cloudhsm>createUser CU app_user\naws-cloudhsm>deleteUser CU app_user\n");
     assert!(named.contains(">deleteUser CU app_user\n"), "{named}");

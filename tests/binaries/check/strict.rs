@@ -119,7 +119,7 @@ fn a_lasting_cluster_runs_nothing_below_a_warning() {
 }
 
 /// Lines of code, and whether the author has accounted for all of them below `#! shell cd read export ssh`.
-const LINES: [(&str, bool); 16] = [
+const LINES: [(&str, bool); 18] = [
     ("cd /backup", true),
     ("$ sudo -u ops cd \\\n  /backup", true),
     ("[ops@host ~]$ read -s PIN\nIts output", true),
@@ -133,6 +133,8 @@ const LINES: [(&str, bool); 16] = [
     ("cdx /backup", false),
     ("cd /backup\n./export.sh 6", false),
     ("exSymKey -k 6", false),
+    ("$ key_mgmt_util\nexSymKey -k HANDLE", false),
+    ("$ ssh host cloudhsm-cli interactive\nkey wrap aes-gcm ...", false),
     ("$ ssh host \\\n  key_mgmt_util < export.txt", false),
     ("$ key_mgmt_util --file=export.txt", false),
     ("$ unset PIN\n$ export CLOUDHSM_PIN=$PIN", false),

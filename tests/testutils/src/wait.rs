@@ -35,7 +35,8 @@ pub(crate) fn wait_for<T>(awaited: &str, mut check: impl FnMut() -> Option<T>) -
     if found.is_some() || limit <= NOTICE_AFTER {
         return found;
     }
-    let (caller, seconds) = (Location::caller(), limit.as_secs());
+    let caller = Location::caller();
+    let seconds = limit.as_secs();
     let notice = format!(
         "{caller}: still waiting for {awaited}, for up to {seconds} s ({LIMIT_VARIABLE} sets that)\n"
     );
