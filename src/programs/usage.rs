@@ -48,12 +48,15 @@ pub(super) fn before(words: &[OsString], text: &str) -> Vec<String> {
 /// Returns an invalid argument as an error may quote it. It may be a password, or a whole command with one.
 pub(super) fn shown(tool: Tool, before: &[String], word: &str) -> String {
     let is_name = |word: &str| word.chars().all(|it| it.is_ascii_alphabetic() || it == '-');
-    let is_option = word.starts_with("--") && is_name(word) && word == word.to_lowercase();
-    let is_in_command = !is_option && before.iter().any(|word| is_name(word) && tool.lacks_password(word));
+    let is_in_command = before.iter().any(|word| is_name(word) && tool.lacks_password(word));
     // A new password is given twice.
     let is_due = |last: &String| is_password_flag(last) || Tool::may_precede_password(last) || last == word;
     let last = before.iter().rfind(|word| !["-c", "--command"].contains(&word.as_str()));
-    if !word.is_empty() && !is_password_flag(word) && (is_in_command || last.is_some_and(is_due)) {
+    let is_option = word.starts_with("--") && is_name(word) && word == word.to_lowercase();
+    let is_quoted = word.is_empty()
+        || is_password_flag(word)
+        || (is_option && !last.is_some_and(|last| is_password_flag(last) || last.contains(' ')));
+    if !is_quoted && (is_in_command || last.is_some_and(is_due)) {
         return "********".to_owned();
     }
     masked(&Tool::intended(word).map_or_else(|| word.to_owned(), |tool| entered(tool.redact(), word)))

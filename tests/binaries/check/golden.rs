@@ -179,8 +179,7 @@ fn every_tool_logs_in_to_a_configured_cluster_without_a_password_in_the_file() {
 
 #[test]
 fn a_comment_above_a_typed_password_does_not_let_the_variable_answer() {
-    let script =
-        format!("{USERS}login --username admin --role admin\n# Its password\n{CO_PASSWORD}\nlogout\n");
+    let script = format!("{USERS}login --username admin --role admin\n# Its password\npassword1\nlogout\n");
     let mut command = console(&["record", "--dev", "1", "-"]);
     let recorded = run(command.env("CLOUDHSM_PIN", "admin:another123"), &script).with_code(0).stdout;
     assert!(!recorded.contains("\"error_code\": 1"), "{recorded}");
