@@ -31,7 +31,7 @@ fn the_first_workflow_checks_runbooks_with_their_own_values_or_a_secret() {
     job.step("Check the runbooks", &[("secrets.FIRST_PASSWORD", "")]).with_code(0);
 
     job.workflow = job.workflow.replace("# env:", "env:").replace("#   CLOUDHSM_VAR_", "  CLOUDHSM_VAR_");
-    fs::write(job.path("work/runbooks/joiner.md"), PAGE.replace("var first password", "var unused")).unwrap();
+    fs::write(job.path("work/runbooks/joiner.md"), PAGE.replace("#! var first password", "Was")).unwrap();
     job.step("Check the runbooks", &[("secrets.FIRST_PASSWORD", SECRET)]).with_code(0);
     let report = fs::read_to_string(job.path("work/runbooks.xml")).unwrap();
     assert!(report.contains("runbook.transcript") && report.contains("joiner.md"), "{report}");
