@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-/// The size of the largest table, and the time to fill it. No verdict depends on them, only the diff.
+/// The size of the largest table, and the time to fill it. No verdict depends on them, but the diff and what an update
+/// writes do. So the time must suffice for a long listing, also in a debug build on a loaded machine.
 const MAX_CELLS: usize = 4_000_000;
-const TIMEOUT: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A shown line without a partner costs more than a printed one, so that a tie keeps what the author has chosen to show.
 const UNPAIRED_SHOWN: u64 = 3 << 20;
