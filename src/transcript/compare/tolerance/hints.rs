@@ -17,8 +17,25 @@ const ANY_WORD: &str = "[..]";
 /// Stands for the step that changes the console's mode, which a hint has only where it is needed.
 const ANY_MODE: &str = "[mode]";
 
-static RETIRED_WORDINGS: LazyLock<Vec<String>> =
-    LazyLock::new(|| RETIRED.lines().filter(|line| !line.starts_with('#')).flat_map(in_each_mode).collect());
+static RETIRED_SENTENCES: LazyLock<Vec<Sentence>> =
+    LazyLock::new(|| RETIRED.lines().filter(|line| !line.starts_with('#')).map(Sentence::retired).collect());
+
+/// A line of a hint.
+struct Sentence {
+    /// A word that each copy of it has. Most output lacks that word, and needs no further search.
+    keyword: String,
+    wordings: Vec<String>,
+}
+
+impl Sentence {
+    fn given(line: &str) -> Self {
+        Self { keyword: longest_plain_word(line), wordings: vec![wording(line)] }
+    }
+
+    fn retired(line: &str) -> Self {
+        Self { keyword: longest_plain_word(line), wordings: in_each_mode(line) }
+    }
+}
 
 /// Returns the expected text with blank lines in place of the hints that this run has given, and of the retired ones,
 /// each at most once. A hint may be wrapped at any word, and have its commands on lines of their own. `hsms` may have
@@ -29,11 +46,16 @@ pub(crate) fn blanked<'e>(
     hints: &[String],
     hsms: &[String],
 ) -> Cow<'e, str> {
+    let given: Vec<Sentence> = hints.iter().flat_map(|hint| hint.lines()).map(Sentence::given).collect();
+    let candidates: Vec<&Sentence> =
+        given.iter().chain(&*RETIRED_SENTENCES).filter(|it| expected.contains(&it.keyword)).collect();
+    if candidates.is_empty() {
+        return expected.into();
+    }
     let printed: Vec<String> = with_earlier_wording(expected, printed).lines().map(wording).collect();
     let mut lines: Vec<&str> = expected.lines().collect();
     let mut texts: Vec<String> = lines.iter().map(|line| wording(line)).collect();
-    let given: Vec<String> = hints.iter().flat_map(|hint| hint.lines()).map(wording).collect();
-    for sentence in given.iter().chain(&*RETIRED_WORDINGS) {
+    for sentence in candidates.iter().flat_map(|sentence| &sentence.wordings) {
         let Some((start, length)) = find(&texts, sentence, hsms) else { continue };
         // A line that was printed, too, is compared as output.
         if find(&printed, sentence, &[]).is_some() {
@@ -48,6 +70,13 @@ pub(crate) fn blanked<'e>(
         return expected.into();
     }
     lines.iter().flat_map(|line| [*line, "\n"]).collect::<String>().into()
+}
+
+/// Returns the longest word that is neither a wildcard nor part of an HSM's name, which stands in parentheses.
+fn longest_plain_word(line: &str) -> String {
+    let text = wording(line.split('(').next().unwrap_or_default());
+    let plain = text.split(' ').filter(|word| !word.contains(|it: char| it == '[' || it.is_ascii_digit()));
+    plain.max_by_key(|word| word.len()).unwrap_or_default().to_owned()
 }
 
 /// Returns the wordings of a retired sentence, the longest first.
@@ -115,11 +144,11 @@ pub(crate) fn restored(changes: Vec<Change>, expected: &str, blanked: &str) -> V
 
 #[cfg(test)]
 mod tests {
-    use super::{ANY_WORD, RETIRED_WORDINGS, blanked};
+    use super::{ANY_WORD, RETIRED_SENTENCES, blanked};
 
     #[test]
     fn a_retired_sentence_is_blanked_but_no_line_of_a_failure_beside_it() {
-        for sentence in RETIRED_WORDINGS.iter().filter(|sentence| !sentence.is_empty()) {
+        for sentence in RETIRED_SENTENCES.iter().flat_map(|sentence| &sentence.wordings) {
             let sentence = sentence.replace(ANY_WORD, "1");
             for failure in ["failed on server 1", "listUsers failed on server 1(hsm)", "listUsers failed"] {
                 let rest = blanked(&format!("{failure}\n{sentence}\n{failure}\n"), "", &[], &[]).into_owned();
