@@ -170,6 +170,10 @@ pub(crate) enum FindingKind {
     NeedsUser,
     #[error("hint: the output goes on below the last line that is shown; end the excerpt with a line `...`")]
     EndsEarly,
+    #[error(
+        "hint: this output is too long to align, so the diff may include correct lines; replace some with a line `...`"
+    )]
+    TooLongToAlign,
     #[error("hint: this line is taken for {0}; {MARK_SHELL}")]
     MayBeShell(&'static str),
     #[error("hint: this command asks for no confirmation; remove this line")]

@@ -90,6 +90,7 @@ impl FindingKind {
             | Self::OtherHandle
             | Self::NeedsUser
             | Self::EndsEarly
+            | Self::TooLongToAlign
             | Self::MayBeShell(_)
             | Self::NeverAsked => Severity::Explanation,
             Self::TextDiffers

@@ -1,11 +1,10 @@
 //! Pairs the lines that a page shows with those that were printed, so that as few as possible differ.
 
-use std::time::{Duration, Instant};
+use std::rc::Rc;
 
-/// The size of the largest table, and the time to fill it. No verdict depends on them, but the diff and what an update
-/// writes do. So the time must suffice for a long listing, also in a debug build on a loaded machine.
+/// The size of the largest table, which takes seconds to fill. No verdict depends on it, but the diff and what an update
+/// writes do. So the limit is a count, and not a time.
 const MAX_CELLS: usize = 4_000_000;
-const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A shown line without a partner costs more than a printed one, so that a tie keeps what the author has chosen to show.
 const UNPAIRED_SHOWN: u64 = 3 << 20;
@@ -30,6 +29,9 @@ pub(super) enum Fit {
     Loose,
 }
 
+/// How well one shown line fits each printed one.
+pub(super) type Fits = Rc<[Option<Fit>]>;
+
 #[derive(Clone, Copy)]
 enum Move {
     Pair,
@@ -41,39 +43,17 @@ enum Move {
 pub(super) fn align(
     weights: &[Weight],
     printed: usize,
-    mut fit: impl FnMut(usize, usize) -> Option<Fit>,
+    mut fits_of: impl FnMut(usize) -> Fits,
 ) -> Option<Vec<(usize, usize)>> {
     if weights.len().saturating_mul(printed + 1) > MAX_CELLS {
         return None;
     }
-    let start = Instant::now();
-    // Each row has, for each printed line, the lowest cost of aligning all lines from there on.
-    let mut below: Vec<u64> = (0..=printed).rev().map(|rest| rest as u64 * UNPAIRED_PRINTED).collect();
+    // For each printed line, the lowest cost of aligning all lines from there on with the shown lines below.
+    let mut costs: Vec<u64> = (0..=printed).rev().map(|rest| rest as u64 * UNPAIRED_PRINTED).collect();
     let mut moves = Vec::new();
     for (shown, weight) in weights.iter().enumerate().rev() {
-        if start.elapsed() > TIMEOUT {
-            return None;
-        }
-        let (unpaired_shown, unpaired_printed) = match weight {
-            Weight::Ellipsis => (0, 0),
-            Weight::Ordinary => (UNPAIRED_SHOWN, UNPAIRED_PRINTED),
-            Weight::Heading => (UNPAIRED_HEADING, UNPAIRED_PRINTED),
-        };
-        let mut row: Vec<(u64, Move)> = Vec::with_capacity(below.len());
-        for (at, cost) in below.iter().enumerate().rev() {
-            let fit = if *weight == Weight::Ellipsis || at == printed { None } else { fit(shown, at) };
-            // The first of equal choices wins, which pairs each line as early as possible.
-            let choices = [
-                fit.zip(below.get(at + 1))
-                    .map(|(fit, rest)| (rest + u64::from(fit == Fit::Loose), Move::Pair)),
-                Some((cost + unpaired_shown, Move::SkipShown)),
-                row.last().map(|(rest, _)| (rest + unpaired_printed, Move::SkipPrinted)),
-            ];
-            row.push(choices.into_iter().flatten().min_by_key(|(cost, _)| *cost)?);
-        }
-        let (costs, steps): (Vec<u64>, Vec<Move>) = row.into_iter().rev().unzip();
-        below = costs;
-        moves.push(steps);
+        let fits = if *weight == Weight::Ellipsis { vec![None; printed].into() } else { fits_of(shown) };
+        moves.push(add_row(&mut costs, *weight, &fits));
     }
     let mut pairs = Vec::new();
     let mut at = 0;
@@ -87,4 +67,38 @@ pub(super) fn align(
         }
     }
     Some(pairs)
+}
+
+/// Updates the costs for one more shown line, above the others. Returns the best move at each printed line, and at the end.
+fn add_row(costs: &mut [u64], weight: Weight, fits: &[Option<Fit>]) -> Vec<Move> {
+    let (unpaired_shown, unpaired_printed) = match weight {
+        Weight::Ellipsis => (0, 0),
+        Weight::Ordinary => (UNPAIRED_SHOWN, UNPAIRED_PRINTED),
+        Weight::Heading => (UNPAIRED_HEADING, UNPAIRED_PRINTED),
+    };
+    let mut moves = vec![Move::SkipShown; costs.len()];
+    let Some((at_end, costs)) = costs.split_last_mut() else { return moves };
+    let mut diagonal = *at_end;
+    *at_end += unpaired_shown;
+    let mut right = *at_end;
+    for ((cost, fit), step) in costs.iter_mut().zip(fits).zip(&mut moves).rev() {
+        let pair = match fit {
+            Some(Fit::Exact) => diagonal,
+            Some(Fit::Loose) => diagonal + 1,
+            None => u64::MAX,
+        };
+        let skip_shown = *cost + unpaired_shown;
+        let skip_printed = right + unpaired_printed;
+        diagonal = *cost;
+        // The first of equal choices wins, which pairs each line as early as possible.
+        (*cost, *step) = if pair <= skip_shown && pair <= skip_printed {
+            (pair, Move::Pair)
+        } else if skip_shown <= skip_printed {
+            (skip_shown, Move::SkipShown)
+        } else {
+            (skip_printed, Move::SkipPrinted)
+        };
+        right = *cost;
+    }
+    moves
 }

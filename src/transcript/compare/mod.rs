@@ -15,3 +15,4 @@ pub(super) mod reason;
 pub(super) mod stop;
 pub(super) mod tolerance;
 pub(super) mod whole;
+mod word_set;

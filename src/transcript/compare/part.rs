@@ -1,9 +1,11 @@
 //! The units in which output is compared: a line, or the whole banner before a change.
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 
 use super::pattern::Bindings;
 use super::tolerance::release::without_release;
+use super::word_set::WordSet;
 
 /// The line that stands for [`CAUTION`].
 pub(crate) const SHORTHAND: &str = "[caution]\n";
@@ -41,10 +43,13 @@ pub enum Strictness {
 }
 
 /// A line, or the banner.
+#[derive(Default)]
 pub(crate) struct Part<'t> {
     pub(crate) text: &'t str,
     /// A normalized form, which is equal for parts that match without a wildcard.
     pub(crate) key: Cow<'t, str>,
+    /// The words that a shown line requires, or that a printed one can supply. Only a page's comparison needs them.
+    pub(super) word_set: OnceCell<WordSet>,
 }
 
 /// Returns the words of a line, with one blank between them.
@@ -71,7 +76,7 @@ pub(super) fn printed_parts(text: &str, strictness: Strictness) -> Vec<Part<'_>>
             }
         };
         let Some((text, after)) = rest.split_at_checked(length) else { break };
-        parts.push(Part { text, key });
+        parts.push(Part { text, key, word_set: OnceCell::new() });
         rest = after;
     }
     parts

@@ -7,6 +7,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
 
 use super::numbered::{self, Numbered};
+use super::word_set::WordSet;
 
 /// Matches no text. It keeps output that looks like a comment, a prompt or a wildcard from being read as one.
 pub(crate) const ESCAPE: &str = "[\\]";
@@ -184,6 +185,14 @@ pub(crate) fn names(pattern: &str) -> impl Iterator<Item = &str> {
     tokens(pattern)
         .into_iter()
         .filter_map(|token| if let Token::Named(name) = token { Some(name) } else { None })
+}
+
+/// Returns the words that every match of a pattern has: those that touch no wildcard.
+pub(super) fn required_words(pattern: &str) -> WordSet {
+    let texts =
+        tokens(pattern).into_iter().map(|token| if let Token::Text(text) = token { text } else { "" });
+    let marked = texts.collect::<Vec<_>>().join("[");
+    WordSet::of(marked.split_whitespace().filter(|word| !word.contains('[')))
 }
 
 /// Returns the pattern that matches exactly this text.

@@ -99,6 +99,8 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
     let has_warned = has(&|kind| *kind == FindingKind::WarnedAtRun);
     findings.retain(|finding| match finding.kind.severity() {
         Severity::Caveat if has_warned => true,
+        // An update may have rewritten correct lines.
+        Severity::Explanation if finding.kind == FindingKind::TooLongToAlign => true,
         Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning => true,
         Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::Kept | Verdict::Updated),
         Severity::Explanation => verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failure),

@@ -60,7 +60,6 @@ impl Unrepeatable {
         if self.generated.is_empty() && !self.ignores_hsm_ids {
             return None;
         }
-        let is_separator = |it: char| !is_encoded(it) && it != '-';
         let mut texts = shown.split(is_separator);
         let mut line = String::with_capacity(printed.len());
         for piece in printed.split_inclusive(is_separator) {
@@ -69,6 +68,17 @@ impl Unrepeatable {
             line.extend([text.unwrap_or(value), separator]);
         }
         (line != printed).then_some(line)
+    }
+
+    /// Returns `false` if [`as_shown`](Self::as_shown) changes nothing in this line, whatever is shown.
+    pub(super) fn may_be_in(&self, printed: &str) -> bool {
+        let is_generated = |value: &str| {
+            self.generated.contains_key(value)
+                || value.strip_prefix("0x").is_some_and(|digits| self.generated.contains_key(digits))
+        };
+        self.ignores_hsm_ids
+            || self.labels.iter().any(|label| printed.contains(label))
+            || (!self.generated.is_empty() && printed.split(is_separator).chain([printed]).any(is_generated))
     }
 
     /// Returns whether a page spells out a value of several lines, with another text.
@@ -97,6 +107,10 @@ impl Unrepeatable {
             && self.origins.is_generated(text) != Some(false)
             && (value.len() < SHORTEST_DISTINCT || bindings.pair(text, value))
     }
+}
+
+fn is_separator(character: char) -> bool {
+    !is_encoded(character) && character != '-'
 }
 
 fn is_hsm_id(word: &str) -> bool {

@@ -4,7 +4,8 @@ use super::addresses::readdressed;
 use super::random::Unrepeatable;
 use crate::transcript::compare::align::Fit;
 use crate::transcript::compare::part::{Part, words};
-use crate::transcript::compare::pattern::Bindings;
+use crate::transcript::compare::pattern::{Bindings, required_words};
+use crate::transcript::compare::word_set::WordSet;
 
 const NODE: &str = "Node id ";
 
@@ -38,6 +39,13 @@ impl<'a> Variations<'a> {
 
     /// Returns whether a printed line is the shown one, and binds the shown one's new names if so.
     pub(crate) fn fit(&self, shown: &Part<'_>, printed: &Part<'_>, bindings: &mut Bindings) -> Option<Fit> {
+        if shown.key != printed.key && self.count_missing_words(shown, printed) > 0 {
+            return None;
+        }
+        self.fit_text(shown, printed, bindings)
+    }
+
+    fn fit_text(&self, shown: &Part<'_>, printed: &Part<'_>, bindings: &mut Bindings) -> Option<Fit> {
         if shown.matches(printed, bindings) {
             return Some(Fit::Exact);
         }
@@ -52,6 +60,9 @@ impl<'a> Variations<'a> {
 
     /// Returns whether two lines differ in exactly one word.
     pub(crate) fn is_near(&self, shown: &Part<'_>, printed: &Part<'_>) -> bool {
+        if self.count_missing_words(shown, printed) > 1 {
+            return false;
+        }
         let varied = self.varied(&printed.key, &shown.key);
         let shown: Vec<&str> = shown.key.split(' ').collect();
         let printed: Vec<&str> = varied.as_deref().unwrap_or(&printed.key).split(' ').collect();
@@ -60,6 +71,26 @@ impl<'a> Variations<'a> {
         };
         // With no other word, the lines differ in the value of a name.
         shown.len() == printed.len() && shown.iter().zip(&printed).filter(differs).count() <= 1
+    }
+
+    /// Returns a lower bound for the number of shown words that no variation of the printed line has. It is cheap, because
+    /// an alignment tries each shown line with each printed one.
+    fn count_missing_words(&self, shown: &Part<'_>, printed: &Part<'_>) -> u32 {
+        let available = printed.word_set.get_or_init(|| {
+            if self.may_vary(&printed.key) {
+                return WordSet::ALL;
+            }
+            WordSet::of(printed.key.split_whitespace().chain(printed.text.split_whitespace()))
+        });
+        shown.word_set.get_or_init(|| required_words(&shown.key)).count_missing_in(*available)
+    }
+
+    /// Returns whether any variation could apply to a printed line. A new variation needs its condition here, too.
+    fn may_vary(&self, printed: &str) -> bool {
+        FIRST_OFFICER.iter().any(|(current, _)| format!(" {printed}").contains(current))
+            || printed.starts_with(NODE)
+            || self.hsms.iter().any(|hsm| printed.contains(hsm.as_str()))
+            || self.unrepeatable.may_be_in(printed)
     }
 
     /// Returns the words of a printed line with the details of the shown one, or `None` if it has no such details.
@@ -81,5 +112,46 @@ impl<'a> Variations<'a> {
             line = readdressed(&line, shown, self.hsms).unwrap_or(line);
         }
         (line.trim_start() != printed).then(|| words(&line))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::sample::select;
+
+    use super::{Bindings, Unrepeatable, Variations};
+    use crate::transcript::compare::part::{Strictness, printed_parts};
+
+    /// Pieces of a shown line, each with a printed one that it may stand for.
+    const PIECES: [(&str, &str); 13] = [
+        ("key", "key"),
+        (" ", "\t"),
+        (" user ", "  user "),
+        ("[..]", "any text"),
+        ("[=a b c]", "7"),
+        ("[\\]", ""),
+        ("[\\]", "[\\]"),
+        ("[ x ]", "[ x ]"),
+        (" 1 PCO ", " 1 CO "),
+        ("Node id 3 SUCCESS", "Node id 0 SUCCESS"),
+        (" 0(my own hsm)", " 0(127.0.1.1)"),
+        ("Firmware Major : 2", "Firmware Major : 1"),
+        ("[..] Major : 1", "Firmware Major : 1"),
+    ];
+
+    proptest::proptest! {
+        #[test]
+        fn the_word_sets_rule_out_no_line_that_fits(pieces in vec(select(&PIECES), 1..5)) {
+            let (shown, printed): (String, String) = pieces.into_iter().unzip();
+            let hsms = ["127.0.1.1".to_owned()];
+            let unrepeatable = Unrepeatable::default();
+            let variations = Variations::new(&hsms, &unrepeatable, &shown, &printed);
+            let [shown, printed] = [&shown, &printed].map(|line| printed_parts(line, Strictness::AsSaved));
+            for (shown, printed) in shown.iter().zip(&printed) {
+                let by_text = variations.fit_text(shown, printed, &mut Bindings::default());
+                assert!(variations.fit(shown, printed, &mut Bindings::default()) == by_text);
+            }
+        }
     }
 }
