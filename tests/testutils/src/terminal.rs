@@ -10,6 +10,7 @@ use std::thread;
 use std::time::Duration;
 
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtyPair, PtySize, native_pty_system};
+use rustix::process::{Pid, Signal, kill_process_group};
 use tempfile::TempDir;
 
 use crate::process::{PROMPT, poll_for, program_path, utf8};
@@ -236,6 +237,10 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
+        // A shell's job has a process group of its own, and would outlive the shell.
+        if let Some(group) = self.pty.master.process_group_leader().and_then(Pid::from_raw) {
+            let _ = kill_process_group(group, Signal::KILL);
+        }
         // In most tests the program has exited already.
         let _ = self.child.kill();
     }
