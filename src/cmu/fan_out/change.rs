@@ -28,9 +28,7 @@ impl Change {
         let request = PreparedRequest::new(operation)?;
         let scope = run.start();
         let prepared = run.dry_run(&scope, &request);
-        let changed =
-            run.supervised(async |cluster, supervisor| cluster.commit(prepared, &request, supervisor).await);
-        run.finish::<O>(&changed)
+        run.commit(prepared, &request)
     }
 
     /// Like [`run`](Self::run), for a change that needs a signature for each server. `complete` obtains the signatures
@@ -65,9 +63,7 @@ impl Change {
         let request = prepare(run.session, probed.servers()).map_err(|stop| run.note_interrupt(stop))?;
         // Repeat the dry run, because signing can take minutes and the signatures themselves may be rejected.
         let agreement = run.dry_run(probed.servers(), &request).after(probed);
-        let changed =
-            run.supervised(async |cluster, supervisor| cluster.commit(agreement, &request, supervisor).await);
-        run.finish::<O>(&changed)
+        run.commit(agreement, &request)
     }
 }
 
@@ -120,6 +116,25 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             self.prompt_state.has_failed = false;
             self.session.reconnect(scope);
         }
+    }
+
+    /// Commits on the servers that have passed the dry run, and reports the outcome.
+    fn commit<O: Operation>(
+        &mut self,
+        mut prepared: PreparedChange,
+        request: &PreparedRequest<O>,
+    ) -> Result<(), Stop> {
+        for number in prepared.servers().to_vec() {
+            if let Some(share) = &mut self.change.share
+                && share.is_unchecked_on(number)
+            {
+                share.check_on(self.session, number).map_err(|stop| stop.with_hint(NOTHING_CHANGED))?;
+                prepared.forget_reservation();
+            }
+        }
+        let changed =
+            self.supervised(async |cluster, supervisor| cluster.commit(prepared, request, supervisor).await);
+        self.finish::<O>(&changed)
     }
 
     fn advise_and_prompt(&mut self) -> Choice {
@@ -222,7 +237,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             text.extend(verification.as_deref());
         }
         for number in missing.iter().chain(unknown) {
-            text.push_str(&repair(session, *number, *number, repeat_line));
+            text.push_str(&repair(session, *number, *number, &self.change.repair_line(*number)));
         }
         if let Some(service) = O::SERVICE {
             text.push_str(&approvals(service, name, repeat_line));

@@ -1,5 +1,6 @@
 //! The messages and the prompt that belong to a change.
 
+use super::share::CheckedShare;
 use crate::cmu::failure::{FailureContext, default_context};
 use crate::cmu::prompt::{self, RETRY_IGNORE_ABORT};
 use client::cluster::Choice;
@@ -24,6 +25,8 @@ pub(in crate::cmu) struct Change {
     pub(in crate::cmu) already_done: Option<AlreadyDone>,
     /// Whether the HSMs pass the change on to members that the console does not reach, as they do for keys.
     pub(in crate::cmu) is_replicated: bool,
+    /// The users of `shareKey`, whose IDs must be checked on each server before it commits.
+    pub(in crate::cmu) share: Option<CheckedShare>,
 }
 
 /// The errors that mean a server already has the change.
@@ -56,6 +59,7 @@ impl Change {
             is_own_password: false,
             already_done: None,
             is_replicated: false,
+            share: None,
         }
     }
 
@@ -66,5 +70,13 @@ impl Change {
         verify_command: &'static str,
     ) -> Self {
         Self { is_replicated: true, ..Self::new(name, repeat_line, verify_command) }
+    }
+
+    /// Returns the command line that repairs this server.
+    pub(super) fn repair_line(&self, number: usize) -> String {
+        match &self.share {
+            Some(share) if share.is_unchecked_on(number) => share.line_with_names(),
+            Some(_) | None => self.repeat_line.clone(),
+        }
     }
 }

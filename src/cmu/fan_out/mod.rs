@@ -10,4 +10,5 @@ mod clusters;
 pub(super) mod members;
 pub(super) mod read;
 pub(super) mod report;
+pub(super) mod share;
 mod supervision;

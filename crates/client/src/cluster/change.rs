@@ -84,6 +84,11 @@ impl PreparedChange {
         &self.servers
     }
 
+    /// Makes the commit reserve the change again. Any other request to a server since the dry run has ended its reservation.
+    pub fn forget_reservation(&mut self) {
+        self.reserved = None;
+    }
+
     /// Adds the servers that an earlier dry run of the same change left out.
     #[must_use]
     pub fn after(mut self, earlier: Self) -> Self {

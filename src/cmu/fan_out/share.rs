@@ -1,0 +1,103 @@
+//! Keeps `shareKey` from reaching another user than was meant.
+//!
+//! Each HSM assigns its own IDs, so a user copied by `syncUser` may have a different one, and an ID may be somebody else's.
+
+use crate::cmu::arguments::user_ref::{UserLists, UserRef};
+use crate::cmu::{Session, Stop};
+use crate::sanitize::shown;
+use protocol::key::{KeyHandle, ShareKey, Sharing};
+use protocol::user::{ListUsers, UserId, UserRow, UserType};
+
+/// The arguments of `shareKey`, as typed.
+#[derive(Clone)]
+pub(in crate::cmu) struct Share {
+    pub(in crate::cmu) handle: KeyHandle,
+    pub(in crate::cmu) users: Vec<UserRef>,
+    pub(in crate::cmu) sharing: Sharing,
+}
+
+/// A share whose IDs mean the same users in all lists that have been read.
+pub(in crate::cmu) struct CheckedShare {
+    share: Share,
+    lists: UserLists,
+}
+
+impl Share {
+    /// Checks the users on the servers in scope that respond.
+    pub(in crate::cmu) fn check(&self, session: &mut Session<'_>) -> Result<CheckedShare, Stop> {
+        let lists = UserLists::read(session, &session.scope());
+        for user in self.crypto_users() {
+            match user {
+                UserRef::Id(id) => check_same_user(session, &lists, id)?,
+                UserRef::Name(..) => lists.check(session, &user)?,
+            }
+        }
+        Ok(CheckedShare { share: self.clone(), lists })
+    }
+
+    /// Returns the operation for a server with these users.
+    pub(in crate::cmu) fn operation(&self, users: &[UserRow]) -> ShareKey {
+        let users = self.crypto_users().map(|user| user.id_in(users)).collect();
+        ShareKey { handle: self.handle, users, sharing: self.sharing }
+    }
+
+    pub(in crate::cmu) fn command_line(&self) -> String {
+        let users: Vec<_> = self.users.iter().map(ToString::to_string).collect();
+        format!("shareKey {} {} {}", self.handle, users.join(","), u8::from(self.sharing == Sharing::Share))
+    }
+
+    /// Keys are shared only with CUs, so a CO with the same name causes no ambiguity.
+    fn crypto_users(&self) -> impl Iterator<Item = UserRef> {
+        self.users.iter().map(|user| user.clone().or_of_type(UserType::Cu))
+    }
+
+    fn ids(&self) -> impl Iterator<Item = UserId> {
+        self.users.iter().filter_map(|user| if let UserRef::Id(id) = user { Some(*id) } else { None })
+    }
+}
+
+impl CheckedShare {
+    /// Returns whether it is unknown whom the IDs mean on a server.
+    pub(super) fn is_unchecked_on(&self, number: usize) -> bool {
+        self.share.ids().next().is_some() && self.lists.0.iter().all(|(read, _)| *read != number)
+    }
+
+    /// Extends the check to a server that has come back. Recordings of outages number their requests without this one.
+    pub(super) fn check_on(&mut self, session: &mut Session<'_>, number: usize) -> Result<(), Stop> {
+        let Some(users) = session.uncounted_reply(number, ListUsers) else {
+            return Err(Stop::failed(format!(
+                "server {number} has not listed its users; repeat the command"
+            )));
+        };
+        self.lists.0.push((number, users));
+        self.share.ids().try_for_each(|id| check_same_user(session, &self.lists, id))
+    }
+
+    /// Returns the command line with a name for each ID, which means the same on every server.
+    pub(super) fn line_with_names(&self) -> String {
+        let named = |user: &UserRef| {
+            let mut lists = self.lists.0.iter();
+            let name = lists.find_map(|(_, users)| Some(UserRef::naming(user.find(users)?, users)));
+            match (user, name) {
+                (UserRef::Id(_), Some(name)) => name,
+                (UserRef::Id(_) | UserRef::Name(..), _) => user.clone(),
+            }
+        };
+        Share { users: self.share.users.iter().map(named).collect(), ..self.share }.command_line()
+    }
+}
+
+/// Checks that an ID refers to the same user in all lists.
+fn check_same_user(session: &mut Session<'_>, lists: &UserLists, id: UserId) -> Result<(), Stop> {
+    let found = lists.0.iter().filter_map(|(_, users)| UserRef::Id(id).find(users));
+    let mut found: Vec<_> = found.map(|user| (user.user_type, user.name.to_ascii_lowercase())).collect();
+    found.dedup();
+    let [(_, one), (_, other), ..] = found.as_slice() else { return Ok(()) };
+    session.remark = Some("A name in place of the ID is resolved on each server".to_owned());
+    Err(Stop::failed(format!(
+        "user {id} is {} on one server and {} on another; share the key in server mode, or share it on one server \
+         and copy it with syncKey",
+        shown(one),
+        shown(other)
+    )))
+}
