@@ -1,9 +1,11 @@
 //! Turns off the echo of a terminal on standard input, for sessions whose output is redirected.
 
-use std::io;
 use std::sync::Mutex;
+use std::time::Duration;
+use std::{io, thread};
 
-use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
+use rustix::process::getpgrp;
+use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr};
 
 /// A guard that keeps echo off until it is dropped or [`restore`] is called.
 pub(super) struct NoEcho;
@@ -11,16 +13,15 @@ pub(super) struct NoEcho;
 /// The terminal modes to restore. They are static because the signal thread restores them before it ends the program.
 static SAVED: Mutex<Option<Termios>> = Mutex::new(None);
 
+/// How often a job in the background looks whether it has the terminal again.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
 impl NoEcho {
     pub(super) fn on_stdin() -> Self {
         if let Ok(modes) = tcgetattr(io::stdin())
             && let Ok(mut saved) = SAVED.lock()
         {
-            let mut hidden = modes.clone();
-            hidden.local_modes -= LocalModes::ECHO;
-            *saved = Some(modes);
-            // `Now` rather than `Flush`, which would drop an answer that was typed ahead.
-            let _ = tcsetattr(io::stdin(), OptionalActions::Now, &hidden);
+            hide(saved.insert(modes));
         }
         Self
     }
@@ -32,10 +33,40 @@ impl Drop for NoEcho {
     }
 }
 
+/// Turns echo off again if a prompt is open. A shell turns it on when Ctrl-Z stops the program.
+pub(super) fn hide_after_continuing() {
+    // After `bg`, no signal announces a later `fg`.
+    let _ = thread::Builder::new().spawn(|| {
+        while let Ok(saved) = SAVED.lock()
+            && let Some(modes) = &*saved
+        {
+            if !is_in_background() {
+                return hide(modes);
+            }
+            drop(saved);
+            thread::sleep(POLL_INTERVAL);
+        }
+    });
+}
+
 /// Turns echo back on if [`NoEcho`] has turned it off.
 pub(super) fn restore() {
-    if let Some(modes) = SAVED.lock().ok().and_then(|mut saved| saved.take()) {
+    // In the background, the modes are the shell's, and setting them would stop a job that `kill` is ending.
+    if let Some(modes) = SAVED.lock().ok().and_then(|mut saved| saved.take())
+        && !is_in_background()
+    {
         // This fails only if the terminal is gone, and then there is nothing to restore.
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, &modes);
     }
+}
+
+fn hide(modes: &Termios) {
+    let mut hidden = modes.clone();
+    hidden.local_modes -= LocalModes::ECHO;
+    // `Now` rather than `Flush`, which would drop an answer that was typed ahead.
+    let _ = tcsetattr(io::stdin(), OptionalActions::Now, &hidden);
+}
+
+fn is_in_background() -> bool {
+    tcgetpgrp(io::stdin()).is_ok_and(|foreground| foreground != getpgrp())
 }

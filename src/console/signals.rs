@@ -5,13 +5,13 @@ use std::io::PipeReader;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::{Duration, Instant};
-use std::{io, thread};
+use std::{io, process, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
-use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+use signal_hook::consts::{SIGCONT, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use signal_hook::iterator::Signals;
-use signal_hook::low_level::emulate_default_handler;
+use signal_hook::low_level::{self, emulate_default_handler};
 
 use super::no_echo;
 use client::interrupt::Interrupt;
@@ -41,7 +41,7 @@ impl SignalWatch {
     /// Starts the signal thread. Ignored signals stay ignored: a shell starts background jobs with SIGINT ignored, so
     /// that Ctrl-C affects only the foreground job.
     pub(super) fn start(interrupt: Interrupt) -> io::Result<Self> {
-        let mut signals = Signals::new(not_ignored(&[SIGHUP, SIGINT, SIGQUIT, SIGTERM]))?;
+        let mut signals = Signals::new(not_ignored(&[SIGCONT, SIGHUP, SIGINT, SIGQUIT, SIGTERM]))?;
         let (stopped, stop) = io::pipe()?;
         let watch = Self(Arc::new(SignalState { stopped: Some(stopped), ..SignalState::default() }));
         let this = watch.clone();
@@ -49,6 +49,10 @@ impl SignalWatch {
             let mut stop = Some(stop);
             let mut first = None;
             for signal in signals.forever() {
+                if signal == SIGCONT {
+                    no_echo::hide_after_continuing();
+                    continue;
+                }
                 let since = first.get_or_insert_with(Instant::now).elapsed();
                 if this.defer(signal) {
                     interrupt.raise();
@@ -100,9 +104,13 @@ pub(super) fn has_input() -> bool {
     poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&now)).is_ok_and(|ready| ready > 0)
 }
 
-/// Terminates the program with the signal's default action.
+/// Terminates the program with the signal's default action. A container's first process, which the kernel exempts
+/// from that action, exits with 128 plus the signal.
 pub fn exit_by_signal(signal: i32) {
     no_echo::restore();
+    if process::id() == 1 {
+        low_level::exit(signal.saturating_add(128));
+    }
     // This fails only for an invalid signal number.
     let _ = emulate_default_handler(signal);
 }

@@ -8,7 +8,6 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use signal_hook::flag;
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
-use signal_hook::low_level::emulate_default_handler;
 
 use crate::console::tty::Tty;
 use crate::console::tty_modes::TtyPhase;
@@ -37,8 +36,7 @@ pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
 /// Restores the terminal's modes, and terminates the program with the signal's default action.
 pub(super) fn exit_by_signal(signal: i32, tty: &Tty) {
     tty.close();
-    // This fails only for an invalid signal number.
-    let _ = emulate_default_handler(signal);
+    crate::console::signals::exit_by_signal(signal);
 }
 
 /// The sender of a signal: the kernel, for Ctrl-C at the keyboard, or another process.
