@@ -69,7 +69,8 @@ pub(crate) enum FindingKind {
     WarnedAtReading,
     #[error(
         "this line needs a shell, and `check` runs none; write the plain command, or skip the block; {MARK_SHELL} that \
-         runs no tool's command, and `hsmd exec -- bash` tests a script with loops and pipes"
+         runs no tool's command, and `hsmd exec -- bash` tests a script with loops and pipes; \
+         <!-- #! var $NAME=VALUE --> declares a variable"
     )]
     NeedsShell,
     #[error("a login by a single command would not last; remove `cloudhsm-cli` before `login`")]

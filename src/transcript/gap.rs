@@ -25,7 +25,8 @@ impl Gap {
     };
     pub(super) const OTHER_CLUSTER: Self = Self {
         what: "this line may turn to another cluster, which `check` does not follow",
-        remedy: "write one page for each cluster",
+        remedy: "write one page for each cluster; if it is the same cluster, put this line in a block of its own below \
+            <!-- #! skip -->",
     };
     pub(super) const BLOCK: Self = Self {
         what: "this block is left out",

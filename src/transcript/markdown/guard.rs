@@ -43,7 +43,7 @@ impl Reader {
             }
             let number = indices.start + 1;
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
-                self.page.first_lost.get_or_insert((number, Gap::OTHER_CLUSTER));
+                self.page.note_lost(number, Gap::OTHER_CLUSTER);
             }
             let is_login = lines.iter().any(|line| line.step.source == Source::Script);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
@@ -58,16 +58,33 @@ impl Reader {
 }
 
 impl Page {
+    /// Notes a line below which a lasting cluster refuses a deletion. A block's lines are not found in their order.
+    pub(super) fn note_lost(&mut self, number: usize, gap: Gap) {
+        if self.first_lost.is_none_or(|(first, _)| number < first) {
+            self.first_lost = Some((number, gap));
+        }
+    }
+
     /// A line that names no configuration says nothing about that of another tool.
     fn note_start(&mut self, number: usize, tool: Tool, named: Option<String>) {
         let differs = |(other, earlier): &(Tool, Option<String>)| {
             let [one, two] = [earlier, &named].map(|it| it.as_deref().unwrap_or(DEFAULT_CONFIGURATION));
-            one != two && (*other == tool || (earlier.is_some() && named.is_some()))
+            if *other == tool {
+                return one != two;
+            }
+            earlier.is_some() && named.is_some() && !directories(one).eq(directories(two))
         };
         if self.starts.iter().any(differs) {
-            self.first_lost.get_or_insert((number, Gap::OTHER_CLUSTER));
+            self.note_lost(number, Gap::OTHER_CLUSTER);
         } else if !self.starts.contains(&(tool, named.clone())) {
             self.starts.push((tool, named));
         }
     }
+}
+
+/// Returns the words of a configuration without the further files that a cluster's directory has for other tools.
+fn directories(configuration: &str) -> impl Iterator<Item = &str> {
+    configuration
+        .split(' ')
+        .map(|path| path.trim_end_matches("cloudhsm-pkcs11.cfg").trim_end_matches("cloudhsm_client.cfg"))
 }

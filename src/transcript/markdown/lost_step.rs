@@ -41,7 +41,7 @@ impl Reader {
             .get(index)
             .is_some_and(|line| is_command_in_any_form(&line.saved.replace('`', ""), Place::Prose))
         {
-            self.page.first_lost.get_or_insert((index + 1, Gap::IN_PROSE));
+            self.page.note_lost(index + 1, Gap::IN_PROSE);
         }
     }
 
@@ -52,7 +52,7 @@ impl Reader {
             self.page.left_out.push((index + 1, LeftOut::Step));
         }
         self.page.warnings.push(FindingKind::LostStep(gap).at(index + 1));
-        self.page.first_lost.get_or_insert((index + 1, gap));
+        self.page.note_lost(index + 1, gap);
         self.last_lost = Some(index);
     }
 }

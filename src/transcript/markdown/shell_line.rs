@@ -149,6 +149,31 @@ pub(super) fn before_operator(line: &str) -> &str {
     before.strip_suffix(" 2").unwrap_or(before)
 }
 
+/// Returns whether a tool reads from a pipe. Accepts `cat script | key_mgmt_util | tee log`; rejects
+/// `ps ax | grep -E 'hsmd|key_mgmt_util'`.
+pub(super) fn pipes_into_tool(line: &str) -> bool {
+    let line = words(line).join(" ");
+    let pipes: Vec<usize> = bare_characters(&line).filter(|(_, it)| *it == '|').map(|(at, _)| at).collect();
+    let ends = pipes.iter().copied().skip(1).chain([line.len()]);
+    let mut parts = pipes.iter().zip(ends).filter_map(|(pipe, end)| line.get(pipe + 1..end));
+    parts.any(|part| {
+        Invocation::parse(before_operator(part.trim_start_matches(['&', '(', '{', ' ']))).is_some()
+    })
+}
+
+/// Returns whether a line is one assignment, and nothing else. Accepts `PW=$(cat pw.txt)`; rejects `PW=x ./export.sh`.
+pub(super) fn is_one_assignment(line: &str) -> bool {
+    let mut parser = tree_sitter::Parser::new();
+    // Without a language, there is no tree.
+    let _ = parser.set_language(&tree_sitter_bash::LANGUAGE.into());
+    let Some(tree) = parser.parse(with_sample_values(line), None) else { return false };
+    let root = tree.root_node();
+    let mut cursor = root.walk();
+    let statements =
+        root.named_children(&mut cursor).map(|node| node.kind()).filter(|kind| *kind != "comment");
+    !root.has_error() && statements.eq(["variable_assignment"])
+}
+
 /// Returns the characters that are not quoted, escaped or in a placeholder, with their offsets.
 fn bare_characters(line: &str) -> impl Iterator<Item = (usize, char)> {
     let mut placeholders = placeholders(line).peekable();

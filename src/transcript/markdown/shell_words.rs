@@ -3,7 +3,10 @@
 use super::Page;
 use super::lost_step::is_command_in_any_form;
 use super::placeholders::with_sample_values;
-use super::shell_line::{before_operator, first_word, sets_variable, tool_of_program, without_sudo};
+use super::shell_line::{
+    before_operator, first_word, is_one_assignment, pipes_into_tool, sets_variable, tool_of_program,
+    without_sudo,
+};
 use super::stray::Place;
 use crate::cli;
 use crate::shell::Tool;
@@ -34,13 +37,18 @@ impl Page {
     /// Returns whether a directive above the line with this number marks it. The text includes its continued lines.
     pub(super) fn marks(&self, number: usize, text: &str) -> bool {
         let line = shell_command(text.trim_start()).unwrap_or(text);
+        let is_declared = |word: &str| self.shell_words.get(word).is_some_and(|at| *at < number);
         let begins = |line: &str| {
             let (word, _) = first_word(line);
-            let mut declared =
-                [word, before_operator(word)].into_iter().filter_map(|it| self.shell_words.get(it));
-            declared.any(|at| *at < number)
+            [word, before_operator(word)].into_iter().any(|word| is_declared(word) && !word.ends_with('='))
         };
-        (begins(line) || begins(without_sudo(line))) && !concerns_tools(line)
+        // A word such as `PW=` marks the assignments to that variable.
+        let target = line.trim_start().split_inclusive('=').next().unwrap_or_default();
+        let is_assignment = is_declared(target)
+            && !target.contains("CLOUDHSM_")
+            && !names_tool(line)
+            && is_one_assignment(line);
+        (begins(line) || begins(without_sudo(line)) || is_assignment) && !concerns_tools(line)
     }
 }
 
@@ -50,12 +58,18 @@ pub(super) fn concerns_tools(line: &str) -> bool {
     let gives_commands = |word: &str| {
         cli::is_command(word)
             || word.starts_with('<')
-            || ["singlecmd", "-c", "-f", "--command", "--file"].contains(&word)
+            || ["singlecmd", "scriptfile", "-c", "-f", "--command", "--file"].contains(&word)
     };
     let sample = with_sample_values(line);
     let words = sample.split(|it: char| it.is_whitespace() || "\"'`(;&|=".contains(it));
     let words = words.take_while(|word| *word != "#");
     words.skip_while(|word| tool_of_program(word).is_none()).any(gives_commands)
+        || pipes_into_tool(line)
         || is_command_in_any_form(line, Place::Code)
         || sets_variable(line, &["export", "unset"], "CLOUDHSM_")
+}
+
+fn names_tool(line: &str) -> bool {
+    line.split(|it: char| !it.is_alphanumeric() && !"-_.".contains(it))
+        .any(|word| tool_of_program(word).is_some())
 }

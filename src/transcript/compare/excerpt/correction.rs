@@ -42,6 +42,13 @@ impl Alignment<'_> {
         true
     }
 
+    /// Returns whether [`correct`](Self::correct) would remove no shown line.
+    pub(super) fn needs_only_additions(&self, bindings: &mut Bindings) -> bool {
+        let mut trial = self.clone();
+        let is_aligned = bindings.probe(|bindings| trial.correct(bindings).then_some(())).is_some();
+        is_aligned && !trial.shown.iter().any(|line| line.is_removed)
+    }
+
     /// Corrects the lines between two pairs.
     fn correct_gap(&mut self, shown: Range<usize>, mut printed: Range<usize>) {
         let is_ellipsis = |at: &usize| self.shown.get(*at).is_some_and(|line| line.is_ellipsis);

@@ -43,6 +43,7 @@ pub(crate) enum Omissions {
 }
 
 /// A line of an excerpt that is compared.
+#[derive(Clone)]
 struct Shown<'a> {
     part: &'a Part<'a>,
     is_ellipsis: bool,
@@ -56,6 +57,7 @@ struct Shown<'a> {
 }
 
 /// The lines of an excerpt, and the printed ones.
+#[derive(Clone)]
 struct Alignment<'a> {
     /// The first line is no line of the page. It stands for the beginning of the output.
     shown: Vec<Shown<'a>>,
@@ -123,8 +125,10 @@ impl Excerpt<'_> {
             let (shown, blank) = lines.split_at(self.expected.trim_end().lines().count());
             let last = shown.len().saturating_sub(1);
             findings.push((last, FindingKind::EndsEarly));
-            // Without any `...`, the missing lines have their place, and the diff shows them.
-            if self.expected.lines().any(is_ellipsis) {
+            // The missing lines have their place if there is no `...`, or if all shown lines can stay.
+            if self.expected.lines().any(is_ellipsis)
+                && !alignment.needs_only_additions(&mut comparison.bindings)
+            {
                 findings.push((last, FindingKind::Incomplete));
                 let ellipsis = vec![Change::Moved("...\n".to_owned())];
                 return (
