@@ -17,6 +17,9 @@ use protocol::session::Login;
 impl Session<'_> {
     /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
     pub fn run(&mut self, command: &Command, arguments: &str) -> Outcome {
+        // The arguments may have a password.
+        let _span = tracing::debug_span!("command", name = %command.name).entered();
+        tracing::debug!("started");
         // Any other command may change users, or show that somebody else has.
         if command.name != sync_key::COMMAND.name {
             self.recent_users.forget();

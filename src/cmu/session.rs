@@ -15,7 +15,7 @@ use super::compare::RecentUsers;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
 use crate::common::IssuedToken;
-use crate::console::{Console, Input};
+use crate::console::{Console, Input, without_log};
 use crate::session::SessionCore;
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
@@ -219,7 +219,7 @@ impl<'a> Session<'a> {
     pub fn complete_for(&mut self, known: CompletionData) {
         known.servers(self.cluster.servers().len());
         let source = self.key_source.clone();
-        known.list_keys_with(move || source.labels());
+        known.list_keys_with(move || without_log(|| source.labels()));
         self.known = known;
     }
 

@@ -59,6 +59,11 @@ pub fn log_filter(default: LevelFilter) -> Targets {
     targets.with_default(global_level.unwrap_or(default))
 }
 
+/// Runs `work` without a log on this thread. The requests for Tab would log into the line that is being typed.
+pub(crate) fn without_log<T>(work: impl FnOnce() -> T) -> T {
+    tracing::subscriber::with_default(tracing::subscriber::NoSubscriber::new(), work)
+}
+
 /// Prints a line to standard error.
 pub fn report(line: &str) {
     let capture = |captured: &mut Option<String>| captured.as_mut().map(|text| text.extend([line, "\n"]));

@@ -29,7 +29,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 pub use complete::{Candidate, Complete, Completion};
-pub(crate) use diagnostics::capture_reports;
+pub(crate) use diagnostics::{capture_reports, without_log};
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;

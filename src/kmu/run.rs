@@ -35,6 +35,8 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
             return Outcome::Failed;
         }
     };
+    let _span = tracing::debug_span!("command", name = %command.name).entered();
+    tracing::debug!("started");
     session.refused = None;
     let usage = match COMMANDS.read(command, arguments) {
         Ok(action) => {

@@ -166,6 +166,7 @@ fn testbed(arguments: &Arguments) -> Result<Testbed, ExitError> {
     let config = Pkcs11Config::load(&path)
         .map_err(|error| usage_error(crate::configure::describe_config_error(&error)))?;
     console::start_log_as(&config.logging);
+    tracing::debug!(?path, "configuration");
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {
         Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(usage_error)?))

@@ -325,6 +325,7 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, ExitErro
         ))
     };
     let config = KeyConfig::load(path).map_err(no_config)?;
+    tracing::debug!(?path, "configuration");
     console::warn(PROGRAM, config.warnings());
     let dials: Vec<Dial> = match &config {
         KeyConfig::Client(client) => {

@@ -91,7 +91,9 @@ fn prepare(
             completion.fetch_users_with(move || {
                 let runtime = Builder::new_current_thread().enable_all().build();
                 runtime
-                    .map(|it| it.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
+                    .map(|it| {
+                        console::without_log(|| it.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
+                    })
                     .unwrap_or_default()
             });
             session.complete_for(completion.clone());

@@ -2,17 +2,19 @@
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
+use std::time::Instant;
 use std::{io, thread};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use rustls::pki_types::{IpAddr, Ipv4Addr, ServerName};
-use rustls::{AlertDescription, ClientConfig};
+use rustls::{AlertDescription, ClientConfig, ClientConnection};
 use serde::de::DeserializeOwned;
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+use tracing::debug;
 
 use super::certificate::TrustError;
 use super::frame::{self, Frames, MAX_HELLO, MAX_RESPONSE, MessageError, frames};
@@ -99,12 +101,20 @@ impl Link {
     ///
     /// Returns the phase that failed, and the cause.
     pub async fn open(address: &Address, tls: Arc<ClientConfig>, limits: &Limits) -> Result<Self, OpenError> {
-        match Self::open_as(VERSION, address, Arc::clone(&tls), limits).await {
+        let started = Instant::now();
+        let opened = match Self::open_as(VERSION, address, Arc::clone(&tls), limits).await {
             Err(OpenError::Version(older @ FIRST..VERSION)) => {
                 Self::open_older(older, address, tls, limits).await
             }
             opened => opened,
-        }
+        };
+        debug!(
+            address = address.host_and_port(),
+            outcome = %opened.as_ref().map_or_else(OpenError::kind, |_| "ok".to_owned()),
+            elapsed = ?started.elapsed(),
+            "connection"
+        );
+        opened
     }
 
     /// Connects to an HSM of an earlier release.
@@ -148,6 +158,12 @@ impl Link {
         let handshake = TlsConnector::from(tls).connect(name, NoSigpipeStream(tcp));
         let tls =
             within("TLS handshake", limits.handshake, handshake).await?.map_err(|error| tls_error(&error))?;
+        let (_, session) = tls.get_ref();
+        debug!(
+            version = session.protocol_version().and_then(|version| version.as_str()),
+            subject = certificate_subject(session),
+            "TLS handshake"
+        );
         let mut frames = Box::new(frames(tls, MAX_HELLO));
         let (hsm_id, cluster_type, cluster_id) =
             within("hello", limits.hello, exchange_hello(&mut frames, version)).await??;
@@ -233,6 +249,37 @@ impl Link {
         let shutdown = self.frames.close();
         let _ = within("close", limits.hello, shutdown).await;
     }
+}
+
+impl Address {
+    fn host_and_port(&self) -> String {
+        match self {
+            Self::Named(host, port) => format!("{host}:{port}"),
+            Self::Socket(socket) => socket.to_string(),
+        }
+    }
+}
+
+impl OpenError {
+    /// Returns one word for the log.
+    fn kind(&self) -> String {
+        let word = match self {
+            Self::Connect(error) => return format!("{:?}", error.kind()),
+            Self::TimedOut(_) => "TimedOut",
+            Self::Tls(_) => "Tls",
+            Self::Distrust(_) => "ServerCertificate",
+            Self::ClientCertificate(_) | Self::OwnCertificate(_) => "ClientCertificate",
+            Self::Closed => "Closed",
+            Self::NotAnHsm(_) => "NotAnHsm",
+            Self::Version(_) => "Version",
+        };
+        word.to_owned()
+    }
+}
+
+/// The server chooses this text. Log it as a string, whose line breaks the log escapes, and not with `%`.
+fn certificate_subject(session: &ClientConnection) -> Option<String> {
+    Some(super::x509::parse(session.peer_certificates()?.first()?).ok()?.subject().to_string())
 }
 
 async fn connect(address: &Address) -> io::Result<TcpStream> {

@@ -143,6 +143,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             self.session.console.hint(&format!("To enter a command, first answer {letter}."));
         }
         let choice = self.supervised(async |_, supervisor| supervisor.prompt_operator());
+        tracing::debug!(?choice, "after a failure on all servers");
         if let Some(running) = &mut self.session.running {
             running.is_advised = choice != Choice::Retry;
         }

@@ -28,6 +28,7 @@ impl ConfigFiles {
         let mut files = Vec::new();
         for path in paths {
             let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
+            tracing::debug!(?path, servers = config.servers().count(), "configuration");
             console::warn(PROGRAM, config.warnings());
             files.push((path.clone(), config));
         }

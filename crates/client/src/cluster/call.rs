@@ -10,6 +10,7 @@ use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::login::LoginEffect;
+use super::request_log::RequestLog;
 use super::round::{Execute, RoundKind};
 use super::{Cluster, Dial, PreparedRequest, ServerError, ServerResult};
 use protocol::message::{Reservation, Response, Terms};
@@ -45,6 +46,7 @@ struct Outgoing {
     /// Whether the server makes a lasting change.
     is_commit: bool,
     no_response: fn(&dyn Display) -> ServerError,
+    log: Option<RequestLog>,
 }
 
 impl Cluster {
@@ -85,14 +87,29 @@ impl Cluster {
         let login = request.login.clone();
         let since = request.since;
         let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;
+        let round = match (K::IS_COMMIT, reservation) {
+            (false, Some(Reservation::Release)) => Some("release"),
+            (false, _) => Some("dry run"),
+            (true, _) => is_commit.then_some("commit"),
+        };
+        let log = RequestLog::start(request.name, round);
         self.send(
             number,
-            Outgoing { call, terms, access: O::ACCESS, login, since, is_commit, no_response: K::no_response },
+            Outgoing {
+                call,
+                terms,
+                access: O::ACCESS,
+                login,
+                since,
+                is_commit,
+                no_response: K::no_response,
+                log,
+            },
         )
     }
 
     fn send(&mut self, number: usize, outgoing: Outgoing) -> CallFuture {
-        let Outgoing { call, terms, access, login, since, is_commit, no_response } = outgoing;
+        let Outgoing { call, terms, access, login, since, is_commit, no_response, log } = outgoing;
         let grace = self.grace;
         let taken = self.take_link(number, access);
         let limits = self.limits;
@@ -130,6 +147,9 @@ impl Cluster {
         };
         Box::pin(async move {
             let (link, result) = exchange.await;
+            if let Some(log) = log {
+                log.finish(&number, &result);
+            }
             CompletedCall { number, link, login, result }
         })
     }

@@ -222,6 +222,7 @@ impl Cluster {
                 Some(server) => supervisor.failed(server, &error),
                 None => Choice::Stop,
             };
+            tracing::debug!(server = number, ?choice, "after a failure");
             if matches!(error, ServerError::NoAnswer(_)) {
                 // Only a success ends the doubt. The lost call may still be under way and succeed after the server has
                 // refused a later one.

@@ -49,6 +49,7 @@ mod login;
 mod members;
 mod pending;
 mod request;
+mod request_log;
 mod reservation;
 mod result;
 mod resume;
@@ -68,6 +69,7 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::task::yield_now;
 use tokio::time::{Instant, Sleep};
+use tracing::{Instrument, debug, debug_span};
 
 use crate::interrupt::Interrupt;
 use protocol::Operation;
@@ -215,7 +217,7 @@ impl Cluster {
                     pending.track(number, Arc::clone(&dial), async { dial.open(&limits).await }).await
                 };
                 // Tasks, so that all connect while the loop below waits for the first.
-                (number, tokio::spawn(opening))
+                (number, tokio::spawn(opening.instrument(debug_span!("connect", server = number))))
             })
             .collect();
         for (number, mut opening) in opening {
@@ -255,7 +257,7 @@ impl Cluster {
         let mut results = Vec::new();
         self.open(
             &lost,
-            |_| (),
+            |server| debug!(server = server.number(), "reconnecting"),
             |server, opened| {
                 let outcome = match opened {
                     OpenOutcome::Trusted(_) => ReconnectOutcome::Trusted { was: server.login().cloned() },

@@ -22,6 +22,8 @@ const _: () = assert!(MAX_BATCH_BYTES + 8192 <= MAX_BATCH_CALL);
 /// change once.
 pub struct PreparedRequest<O> {
     pub(crate) id: OperationId,
+    /// The operation's name, for the log.
+    pub(super) name: &'static str,
     pub(super) dry_run: Bytes,
     pub(super) commit: Bytes,
     pub(super) login: LoginEffect,
@@ -114,6 +116,7 @@ impl<O: Operation> PreparedRequest<O> {
         let is_ordered = Resource::of(request).is_some();
         Ok(Self {
             id,
+            name: request.name(),
             dry_run,
             commit,
             login,

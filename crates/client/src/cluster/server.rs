@@ -145,7 +145,16 @@ impl Dial {
     /// If it cannot be read.
     pub fn anchor(&self) -> Result<Anchor, AnchorError> {
         match &self.owner {
-            Owner::File(path) => Anchor::load(path),
+            Owner::File(path) => {
+                let anchor = Anchor::load(path);
+                let outcome = match &anchor {
+                    Ok(_) => "ok",
+                    Err(AnchorError::Missing(_)) => "Missing",
+                    Err(_) => "Unusable",
+                };
+                tracing::debug!(?path, %outcome, "CA certificate");
+                anchor
+            }
             Owner::Known(anchor) => Ok(anchor.clone()),
         }
     }

@@ -6,8 +6,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
+use super::request_log::RequestLog;
 use super::round::{Execute, RoundKind};
-use super::{Dial, OpenOutcome, PreparedRequest};
+use super::{Dial, OpenOutcome, PreparedRequest, ServerError};
 use protocol::user::{ListUsers, UserRow};
 use wire::Limits;
 
@@ -27,7 +28,14 @@ async fn list_users(
     let limits = Limits { connect: limit, handshake: limit, hello: limit, call: limit };
     // The list of an unauthenticated server could be an impostor's, and what Tab completes ends up in commands.
     let OpenOutcome::Trusted(link) = dial.open(&limits).await else { return None };
-    let (link, result) = link.call(request.commit.clone(), &limits).await.ok()?;
-    link.close(&limits).await;
-    <Execute as RoundKind<ListUsers>>::decode(result)?.ok()
+    let log = RequestLog::start(request.name, None);
+    let (link, result) = match link.call(request.commit.clone(), &limits).await {
+        Ok((link, response)) => (Some(link), Ok(response)),
+        Err(error) => (None, Err(ServerError::NotReached(error.to_string()))),
+    };
+    if let Some(log) = log {
+        log.finish(&dial.name, &result);
+    }
+    link?.close(&limits).await;
+    <Execute as RoundKind<ListUsers>>::decode(result.ok()?)?.ok()
 }
