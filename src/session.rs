@@ -9,7 +9,7 @@ use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
 use crate::command_log::CommandLog;
-use crate::console::Console;
+use crate::console::{Console, Verbosity};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::waiting::watched;
 use client::cluster::{Cluster, Dial, Owner, authenticated_users};
@@ -31,6 +31,7 @@ pub struct SessionCore<'a> {
     pub log: CommandLog,
     /// The result of the current command so far.
     pub(crate) result: CommandResult,
+    pub(crate) verbosity: Verbosity,
     runtime: Rc<Runtime>,
     name: fn(usize, &Dial) -> String,
 }
@@ -50,9 +51,15 @@ impl<'a> SessionCore<'a> {
             interrupt,
             log: CommandLog::default(),
             result: CommandResult::default(),
+            verbosity: Verbosity::Normal,
             runtime,
             name,
         }
+    }
+
+    /// Prints text that is neither a result nor a failure.
+    pub(crate) fn print_unless_quiet(&mut self, text: &str) {
+        self.verbosity.print_unless_quiet(self.console, text);
     }
 
     /// Records why the current command failed, and reports that on standard error.

@@ -20,17 +20,18 @@ pub(super) fn confirm(session: &mut Session<'_>) -> Result<(), Stop> {
     if session.interrupt.is_raised() {
         return Err(Stop::not_confirmed("interrupted"));
     }
-    session.console.print(CAUTION);
+    session.print_unless_quiet(CAUTION);
     confirmed(session)
 }
 
 /// Prompts for confirmation without the banner. The end of input counts as no.
 pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
+    let verbosity = session.verbosity;
     let console = &mut *session.core.console;
     let tally = &mut session.tally;
     let confirmed = match session.caution {
-        Caution::Taken => Ok(CONTINUE.answer_with(Confirmed::Yes, console, tally)),
-        Caution::Asked => CONTINUE.ask(console, tally),
+        Caution::Taken => Ok(CONTINUE.answer_with(Confirmed::Yes, console, verbosity, tally)),
+        Caution::Asked => CONTINUE.ask(console, verbosity, tally),
     };
     match confirmed {
         Ok(Confirmed::Yes) => {

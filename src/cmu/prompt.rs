@@ -1,7 +1,7 @@
 //! Multiple-choice prompts. The answer comes from a command-line option, a person, or the next line of a script.
 
 use super::{COMMANDS, Tally};
-use crate::console::{Console, Input};
+use crate::console::{Console, Input, Verbosity};
 use client::cluster::Choice;
 
 /// A prompt with a fixed set of answers, each of which maps to a `T`.
@@ -82,12 +82,17 @@ const ROLL_BACK: PromptAnswer<Choice> = PromptAnswer { letter: "B", word: "rollb
 
 impl<T: Copy + PartialEq> Prompt<T> {
     /// Repeats the prompt until it gets a valid answer.
-    pub(super) fn ask(&self, console: &mut dyn Console, tally: &mut Tally) -> Result<T, PromptError> {
+    pub(super) fn ask(
+        &self,
+        console: &mut dyn Console,
+        verbosity: Verbosity,
+        tally: &mut Tally,
+    ) -> Result<T, PromptError> {
         loop {
             match console.choose(self.text, &|line| self.parse(line).is_some()) {
                 None => {
                     // Print the safe answer as if the script had given it, so that the output can be replayed.
-                    console.print(&format!("{}\n", self.safe.letter));
+                    verbosity.print_unless_quiet(console, &format!("{}\n", self.safe.letter));
                     tally.record_prompt(self.text, self.safe.letter, AnswerSource::Nobody);
                     return Err(PromptError::NotExpected);
                 }
@@ -112,9 +117,15 @@ impl<T: Copy + PartialEq> Prompt<T> {
     }
 
     /// Prints the prompt with an answer that an option has given, as if the operator had typed it.
-    pub(super) fn answer_with(&self, value: T, console: &mut dyn Console, tally: &mut Tally) -> T {
+    pub(super) fn answer_with(
+        &self,
+        value: T,
+        console: &mut dyn Console,
+        verbosity: Verbosity,
+        tally: &mut Tally,
+    ) -> T {
         let answer = self.answers.iter().find(|answer| answer.value == value).unwrap_or(&self.safe);
-        console.print(&format!("{}{}\n", self.text, answer.letter));
+        verbosity.print_unless_quiet(console, &format!("{}{}\n", self.text, answer.letter));
         tally.record_prompt(self.text, answer.letter, AnswerSource::Option);
         answer.value
     }

@@ -90,7 +90,7 @@ impl AuthFile {
             Some(Input::Given(answer)) => answer,
             Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed("nothing was signed")),
             None => {
-                session.console.print("\n");
+                session.print_unless_quiet("\n");
                 return Err(Stop::failed("nothing was signed, the next line is a command"));
             }
         };

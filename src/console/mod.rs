@@ -11,6 +11,7 @@ mod json;
 mod line;
 mod line_rules;
 mod no_echo;
+mod opening;
 mod pager;
 mod pump;
 mod redaction;
@@ -21,31 +22,29 @@ mod terminal;
 mod tty;
 mod tty_modes;
 mod utf8;
+mod verbosity;
 
-use std::io::{self, IsTerminal, Read, Write};
-use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
-use clap::ValueEnum;
 pub use complete::{Candidate, Complete, Completion};
 pub(crate) use diagnostics::{capture_reports, without_log};
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub(crate) use line_rules::{LineRules, expects_password_line, is_like_prompted, is_remark};
+pub use opening::{Lines, Output, is_at_terminal, open, open_for, open_split};
+pub(crate) use opening::{open_for_command, open_quiet};
 pub(crate) use redaction::{DASHES, PASSWORD_WORDS, entered, is_password_flag, known_words, stars};
-use script::Format;
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 pub(crate) use script::{MissingPassword, NOT_A_PASSWORD};
-use signals::SignalWatch;
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
-pub(crate) use stream::{Stream, exit_with_usage, standard_output};
+pub(crate) use stream::{Stream, exit_with_usage};
 pub(crate) use terminal::is_job_of_a_shell;
 pub use terminal::{DirectiveSupport, Terminal, TerminalMode, history_file};
+pub(crate) use verbosity::Verbosity;
 
-use client::interrupt::Interrupt;
 use protocol::Secret;
 
 pub use crate::deprecated::console::*;
@@ -224,127 +223,6 @@ pub fn ask_password(console: &mut dyn Console, prompt: &str) -> Input<Secret> {
 pub struct Screen {
     pub rows: usize,
     pub columns: usize,
-}
-
-/// The source of command lines.
-pub enum Lines {
-    /// Standard input, which may be a terminal or a script.
-    Stdin,
-    /// A named source, such as a file. The name appears in reports of failed lines.
-    #[expect(missing_docs, reason = "the names say it")]
-    Named { name: String, lines: Box<dyn Read> },
-}
-
-impl Lines {
-    /// Opens a script file.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the file cannot be opened, or is too large.
-    pub fn of_file(path: &Path) -> io::Result<Self> {
-        let file = files::open_within(path, files::limit::SCRIPT).map_err(io::Error::other)?;
-        files::reserve_for_script(path);
-        Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
-    }
-}
-
-/// The format of standard output: the session's text, or one JSON line for each command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[expect(missing_docs, reason = "clap would show it in --help")]
-pub enum Output {
-    Text,
-    Json,
-}
-
-/// Returns whether both standard input and standard output are terminals.
-#[must_use]
-pub fn is_at_terminal() -> bool {
-    io::stdin().is_terminal() && io::stdout().is_terminal()
-}
-
-/// Opens the console for this source and output format. Text sessions on standard input use [`open`]; all others are
-/// scripts.
-///
-/// # Errors
-///
-/// Fails if the terminal's modes cannot be set, or signal handlers cannot be installed.
-pub fn open_for(
-    lines: Lines,
-    output: Output,
-    language: Language,
-    interrupt: &Interrupt,
-    history: Option<&Path>,
-) -> io::Result<Box<dyn Console>> {
-    let (input, origin): (Box<dyn Read>, Origin) = match (lines, output) {
-        (Lines::Stdin, Output::Text) => return open(language, interrupt, history),
-        (Lines::Stdin, Output::Json) => (Box::new(io::stdin()), Origin::StandardInput),
-        (Lines::Named { name, lines }, _) => (lines, Origin::Named(name)),
-    };
-    let format = match output {
-        Output::Text => Format::Text,
-        Output::Json => Format::Json(String::new()),
-    };
-    let script = Script::new(input, io::sink(), language.redact, EchoedBy::Console).named(origin);
-    on_standard_output(script.skipping(language.is_answer), format, interrupt)
-}
-
-/// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if
-/// a person may answer, and a sink if the answers are piped in.
-///
-/// # Errors
-///
-/// Fails if signal handlers cannot be installed.
-pub fn open_split(
-    redact: Redact,
-    interrupt: &Interrupt,
-    prompts: impl Write + 'static,
-) -> io::Result<Box<dyn Console>> {
-    let echo = if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console };
-    let script = Script::new(io::stdin(), io::sink(), redact, echo).named(Origin::StandardInput);
-    on_standard_output(script, Format::Separate(Box::new(prompts)), interrupt)
-}
-
-/// Opens the console on standard input and output. If both are terminals, it is a [`Terminal`] that saves a person's
-/// lines in `history`; otherwise it is a [`Script`].
-///
-/// # Errors
-///
-/// Fails if the terminal's modes cannot be set, or signal handlers cannot be installed.
-pub fn open(
-    language: Language,
-    interrupt: &Interrupt,
-    history: Option<&Path>,
-) -> io::Result<Box<dyn Console>> {
-    let echo = match (io::stdin().is_terminal(), io::stdout().is_terminal()) {
-        (true, true) => return Ok(Box::new(Terminal::open(language, interrupt.clone(), history)?)),
-        (true, false) => EchoedBy::Terminal,
-        (false, _) => EchoedBy::Console,
-    };
-    let script = Script::new(io::stdin().lock(), io::sink(), language.redact, echo);
-    on_standard_output(
-        script.named(Origin::StandardInput).skipping(language.is_answer),
-        Format::Text,
-        interrupt,
-    )
-}
-
-/// Works like [`open`], for one command from the program's arguments. A terminal is left alone unless that command
-/// prompts, so the program can run in the background, or beside others.
-pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
-    if is_at_terminal() {
-        return Ok(Box::new(Terminal::open_lazily(language, interrupt.clone(), None)?));
-    }
-    open(language, interrupt, None)
-}
-
-fn on_standard_output(
-    script: Script<impl Read + 'static, io::Sink>,
-    format: Format,
-    interrupt: &Interrupt,
-) -> io::Result<Box<dyn Console>> {
-    Ok(Box::new(
-        script.writing(standard_output(), format).with_signals(SignalWatch::start(interrupt.clone())?),
-    ))
 }
 
 /// The result of reading input. In every case, the cursor is at the start of a line afterwards.

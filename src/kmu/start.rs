@@ -62,7 +62,7 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
     }
     let connected = session.cluster.servers().iter().find(|server| server.is_trusted());
     let mode = connected.map(Server::cluster_type).unwrap_or_default().fips_mode();
-    session.print(&format!("{INITIALIZED}{mode:08}\n"));
+    session.print_unless_quiet(&format!("{INITIALIZED}{mode:08}\n"));
     true
 }
 

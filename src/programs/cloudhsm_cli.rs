@@ -16,7 +16,7 @@ use super::sessions::Program;
 use crate::arguments::arguments;
 use crate::cli::{Command, Session, language};
 use crate::command::CompletionData;
-use crate::console::{self, Console};
+use crate::console::{self, Console, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::outcome::Outcome;
 use crate::shell::Tool;
@@ -131,6 +131,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
         console,
         interrupt,
         driver: if console::is_at_terminal() { Driver::Person } else { Driver::Script },
+        verbosity: Verbosity::Normal,
         arguments: with_env(PROGRAM, arguments.session),
         config: None,
         script: None,

@@ -21,7 +21,7 @@ use super::usage;
 use crate::arguments::arguments;
 use crate::command::CompletionData;
 use crate::configure::advice;
-use crate::console::{self, Language, Lines, Output};
+use crate::console::{self, Language, Lines, Output, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
 use crate::outcome::Outcome;
@@ -204,6 +204,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
         console,
         interrupt,
         driver: if is_typed { Driver::Person } else { Driver::Script },
+        verbosity: Verbosity::Normal,
         arguments: session,
         config,
         script: if let Source::File(path) = &source { Some(path) } else { None },

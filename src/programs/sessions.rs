@@ -10,7 +10,7 @@ use tokio::runtime::Builder;
 use super::cloudhsm_mgmt_util::startup_failure;
 use crate::command::CompletionData;
 use crate::command_log::CommandLog;
-use crate::console::{self, Console};
+use crate::console::{self, Console, Verbosity};
 use crate::shell::{Tool, code};
 use crate::testbed::{Driver, Ending, PinUse, Piped, SessionArguments, SessionOptions, Testbed, ToolSession};
 
@@ -21,6 +21,7 @@ pub(super) struct Program<'a> {
     /// The flag that the console raises.
     pub(super) interrupt: Interrupt,
     pub(super) driver: Driver,
+    pub(super) verbosity: Verbosity,
     pub(super) arguments: SessionArguments,
     /// The configuration file of the two older tools, for the command log and for advice.
     pub(super) config: Option<&'a Path>,
@@ -46,7 +47,17 @@ impl Program<'_> {
         mut testbed: Testbed,
         mut begin: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
     ) -> Result<u8, String> {
-        let Self { tool: own, mut console, interrupt, driver, arguments, config, script, completion } = self;
+        let Self {
+            tool: own,
+            mut console,
+            interrupt,
+            driver,
+            verbosity,
+            arguments,
+            config,
+            script,
+            completion,
+        } = self;
         testbed.environment.arguments = arguments;
         testbed.environment.interrupt = interrupt.clone();
         testbed.environment.directory = script.and_then(Path::parent).map(Path::to_owned).unwrap_or_default();
@@ -57,7 +68,7 @@ impl Program<'_> {
             |console, testbed, target, options| {
                 let mut session =
                     testbed.open(target, console, options).map_err(|error| error.to_string())?;
-                prepare(&mut session, driver, config, &completion)?;
+                prepare(&mut session, driver, verbosity, config, &completion)?;
                 if !testbed.start_up(&mut session, options, PinUse::Ignored) {
                     return Ok(Ending::Last(not_started(&session, own, config)));
                 }
@@ -75,10 +86,11 @@ impl Program<'_> {
     }
 }
 
-/// Gives a session what only a program has: the command log, completion, and JSON output.
+/// Gives a session what only a program has: the command log, completion, and quiet or JSON output.
 fn prepare(
     session: &mut ToolSession<'_>,
     driver: Driver,
+    verbosity: Verbosity,
     config: Option<&Path>,
     completion: &CompletionData,
 ) -> Result<(), String> {
@@ -86,6 +98,7 @@ fn prepare(
     match session {
         ToolSession::Console(session) => {
             session.log = log(Tool::Console)?;
+            session.verbosity = verbosity;
             let dials: Vec<_> =
                 session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
             completion.fetch_users_with(move || {
@@ -101,7 +114,10 @@ fn prepare(
                 session.tally.keep_replies();
             }
         }
-        ToolSession::Keys(session) => session.log = log(Tool::Keys)?,
+        ToolSession::Keys(session) => {
+            session.log = log(Tool::Keys)?;
+            session.verbosity = verbosity;
+        }
         ToolSession::Cli(_) => {}
     }
     Ok(())

@@ -75,7 +75,7 @@ impl Shell for Session<'_> {
     }
 
     fn say_goodbye(&mut self) {
-        self.console.print("disconnecting from servers, please wait...\n");
+        self.print_unless_quiet("disconnecting from servers, please wait...\n");
         self.wait(async |cluster, _| cluster.close().await);
     }
 }

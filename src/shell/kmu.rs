@@ -3,13 +3,14 @@
 use super::misplaced::{self, Prompt};
 use super::{Shell, state};
 use crate::command::split;
-use crate::console::Console;
+use crate::console::{Console, Verbosity};
 use crate::kmu::{COMMANDS, Session, run_line};
 use crate::outcome::{CommandResult, Outcome};
 
 impl Shell for Session<'_> {
     fn prompt(&self) -> String {
-        "\nCommand:  ".to_owned()
+        let blank_line = if self.verbosity == Verbosity::Quiet { "" } else { "\n" };
+        format!("{blank_line}Command:  ")
     }
 
     fn state(&mut self) -> String {

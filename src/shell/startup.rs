@@ -1,9 +1,8 @@
 //! The console's startup: connections and banner.
 
-use std::fmt::Write;
-
 use crate::cmu::{Session, Unreachable, limited_lines, trusted_lines};
-use client::cluster::{OpenOutcome, Server};
+use crate::console::{Console, Verbosity};
+use client::cluster::{Dial, OpenOutcome, Server};
 
 const CONNECTING: &str = "\
 Connecting to the server(s), it may take time
@@ -14,20 +13,22 @@ depending on the server(s) load, please wait...
 /// Connects to all servers and prints the results. Returns `false` if the session must not begin.
 pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreachable) -> bool {
     if sets_e2e {
-        session.console.print("Ignoring E2E enable flag in the configuration file\n\n");
+        session.print_unless_quiet("Ignoring E2E enable flag in the configuration file\n\n");
     }
     if unreachable == Unreachable::GoOn {
         session.tally.go_without_unreachable();
     }
-    session.console.print(CONNECTING);
+    session.print_unless_quiet(CONNECTING);
+    let verbosity = session.verbosity;
     let scope = session.cluster.server_numbers();
     let missing = session.wait(async |cluster, console| {
         let mut missing = 0_usize;
         // Both closures print, and `open` holds both at once.
         let console = std::cell::RefCell::new(console);
-        let before = |server: &Server| console.borrow_mut().print(&connecting(server));
+        let before =
+            |server: &Server| verbosity.print_unless_quiet(*console.borrow_mut(), &connecting(server));
         let after = |server: &Server, opened: &OpenOutcome| {
-            console.borrow_mut().print(&connected(server, opened));
+            print_connection(*console.borrow_mut(), verbosity, server, opened);
             missing = missing.saturating_add(usize::from(matches!(opened, OpenOutcome::Failed(_))));
         };
         cluster.open(&scope, before, after).await;
@@ -55,22 +56,20 @@ fn connecting(server: &Server) -> String {
     format!("Connecting to server '{}': hostname '{}', port {}...\n", dial.name, dial.hostname, dial.port)
 }
 
-fn connected(server: &Server, opened: &OpenOutcome) -> String {
-    let dial = server.dial();
-    let mut text =
-        format!("Connected to server '{}': hostname '{}', port {}.\n", dial.name, dial.hostname, dial.port);
+fn print_connection(console: &mut dyn Console, verbosity: Verbosity, server: &Server, opened: &OpenOutcome) {
+    let Dial { name, hostname, port, .. } = &*server.dial();
+    let connected = format!("Connected to server '{name}': hostname '{hostname}', port {port}.\n");
     match opened {
-        OpenOutcome::Trusted(_) => text.push_str(&trusted_lines(server)),
-        OpenOutcome::Limited(_, limitation) => text.push_str(&limited_lines(server, limitation)),
+        OpenOutcome::Trusted(_) => {
+            verbosity.print_unless_quiet(console, &(connected + &trusted_lines(server)));
+        }
+        OpenOutcome::Limited(_, limitation) => {
+            verbosity.print_unless_quiet(console, &connected);
+            console.print(&limited_lines(server, limitation));
+        }
         OpenOutcome::Failed(reason) => {
-            text.clear();
-            // Writing to a string does not fail.
-            let _ = writeln!(
-                text,
-                "Connection to server {}({}) on port {} failed:{reason}",
-                dial.name, dial.hostname, dial.port
-            );
+            console
+                .print(&format!("Connection to server {name}({hostname}) on port {port} failed:{reason}\n"));
         }
     }
-    text
 }

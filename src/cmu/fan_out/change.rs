@@ -80,6 +80,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let differs = user.as_ref().is_some_and(|user| difference(session, user, &session.scope()).is_some());
         let prompt_state = PromptState {
             on_refusal: session.on_refusal,
+            verbosity: session.verbosity,
             is_stopped: false,
             has_failed: false,
             retried: BTreeSet::new(),

@@ -9,7 +9,7 @@ use super::change_wording::Change;
 use crate::cmu::failure::failure_lines;
 use crate::cmu::session::{logged_in_again, reconnected_lines};
 use crate::cmu::{OnRefusal, Tally};
-use crate::console::Console;
+use crate::console::{Console, Verbosity};
 use client::cluster::{Choice, LoggedInUser, ReconnectOutcome, Server, ServerError, Supervisor};
 use client::interrupt::Interrupt;
 use protocol::{Operation, Refusal};
@@ -29,6 +29,7 @@ pub(in crate::cmu) struct ChangeSupervisor<'a, 'b> {
 /// The state of the failure prompt, which lasts for all rounds of one change.
 pub(in crate::cmu) struct PromptState {
     pub(in crate::cmu) on_refusal: OnRefusal,
+    pub(in crate::cmu) verbosity: Verbosity,
     /// Set once the operator has aborted or cannot answer. No more prompts are shown.
     pub(in crate::cmu) is_stopped: bool,
     pub(in crate::cmu) has_failed: bool,
@@ -178,13 +179,14 @@ impl ChangeSupervisor<'_, '_> {
         // An interrupt answers this prompt and all later ones. It does not skip the report, because servers that
         // received the commit may have made the change.
         if !self.prompt_state.is_stopped && !self.interrupt.is_raised() {
-            self.print("\n");
+            let verbosity = self.prompt_state.verbosity;
             let prompt = self.change.prompt;
             let console = &mut **self.console.borrow_mut();
+            verbosity.print_unless_quiet(console, "\n");
             let answer = match self.prompt_state.on_refusal {
-                OnRefusal::Ask => prompt.ask(console, self.tally).unwrap_or(Choice::Stop),
-                OnRefusal::Abort => prompt.answer_with(Choice::Stop, console, self.tally),
-                OnRefusal::Ignore => prompt.answer_with(Choice::LeaveOut, console, self.tally),
+                OnRefusal::Ask => prompt.ask(console, verbosity, self.tally).unwrap_or(Choice::Stop),
+                OnRefusal::Abort => prompt.answer_with(Choice::Stop, console, verbosity, self.tally),
+                OnRefusal::Ignore => prompt.answer_with(Choice::LeaveOut, console, verbosity, self.tally),
             };
             if answer != Choice::Stop {
                 return answer;

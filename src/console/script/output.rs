@@ -16,6 +16,8 @@ pub(super) struct Output<W> {
 pub(in crate::console) enum Format {
     /// The session, as a terminal would show it.
     Text,
+    /// Only the commands' text, without prompts and the lines that answer them.
+    Quiet,
     /// One line of JSON for each command, which is made from the text collected here.
     Json(String),
     /// Only the commands' text, which another program parses. Prompts go to this stream.
@@ -68,10 +70,10 @@ impl<W: Write> Output<W> {
 
     /// Writes the message about an ignored line, which in JSON is that line's result.
     pub(super) fn reject(&mut self, message: &str) -> io::Result<()> {
-        if let Format::Json(collected) = &mut self.format {
-            collected.push_str(message);
+        match self.format {
+            Format::Quiet | Format::Json(_) => self.print(message),
+            Format::Text | Format::Separate(_) => self.echo(&format!("\n{message}")),
         }
-        self.echo(&format!("\n{message}"))
     }
 
     pub(super) fn flush(&mut self) -> io::Result<()> {
@@ -81,7 +83,7 @@ impl<W: Write> Output<W> {
     /// Writes a command's text.
     pub(super) fn print(&mut self, text: &str) -> io::Result<()> {
         match &mut self.format {
-            Format::Text => self.write(&printed(text)),
+            Format::Text | Format::Quiet => self.write(&printed(text)),
             Format::Json(collected) => {
                 collected.push_str(text);
                 Ok(())
@@ -109,7 +111,7 @@ impl<W: Write> Output<W> {
     fn prompts(&mut self) -> Option<&mut dyn Write> {
         match &mut self.format {
             Format::Text => Some(&mut self.writer),
-            Format::Json(_) => None,
+            Format::Quiet | Format::Json(_) => None,
             Format::Separate(prompts) => Some(prompts),
         }
     }

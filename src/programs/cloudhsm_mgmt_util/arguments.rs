@@ -16,7 +16,7 @@ use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
 use crate::configure::exec_advice;
-use crate::console::{self, LineRules, Lines, Output, is_remark};
+use crate::console::{self, LineRules, Lines, Output, Verbosity, is_remark};
 use crate::generate::Artifact;
 use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use crate::programs::{help, usage, with_manual};
@@ -64,6 +64,11 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(super) output: Output,
 
+    /// With a pipe, -c or -f, print only results and failures; this answers no prompt
+    // No short form: `-qc` would escape the masking of passwords in the process list.
+    #[arg(long)]
+    quiet: bool,
+
     #[command(flatten)]
     pub(super) terminal: TerminalArguments,
 
@@ -108,8 +113,7 @@ impl Arguments {
     ///
     /// If the file cannot be read.
     pub(super) fn lines(&self) -> Result<Lines, String> {
-        let is_typed = !self.has_script() && io::stdin().is_terminal();
-        if is_typed && self.output == Output::Json {
+        if self.is_typed() && self.output == Output::Json {
             return Err("--output json reads commands from -c, -f or a pipe, not from a terminal".to_owned());
         }
         if !self.commands.is_empty() {
@@ -142,6 +146,19 @@ impl Arguments {
             Output::Text => Driver::Script,
             Output::Json => Driver::JsonScript,
         }
+    }
+
+    /// Returns the effect of `--quiet`. A person who types the commands needs the prompts, and JSON has its own form.
+    pub(super) fn verbosity(&self) -> Verbosity {
+        if self.quiet && self.output == Output::Text && !self.is_typed() {
+            Verbosity::Quiet
+        } else {
+            Verbosity::Normal
+        }
+    }
+
+    fn is_typed(&self) -> bool {
+        !self.has_script() && io::stdin().is_terminal()
     }
 
     fn has_script(&self) -> bool {

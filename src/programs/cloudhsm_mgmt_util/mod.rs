@@ -26,7 +26,7 @@ use config::ConfigFiles;
 use super::sessions::Program;
 use crate::cmu::{COMMANDS, is_answer};
 use crate::command::CompletionData;
-use crate::console::{self, Language};
+use crate::console::{self, Language, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::shell::{Tool, code};
 use crate::testbed::ToolSession;
@@ -57,9 +57,14 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
     let lines = arguments.lines()?;
     let completion = CompletionData::default();
     let history = arguments.terminal.history(PROGRAM);
+    let verbosity = arguments.verbosity();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let console =
-        console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref());
+    let console = match verbosity {
+        Verbosity::Normal => {
+            console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref())
+        }
+        Verbosity::Quiet => console::open_quiet(lines, &language(&completion), &interrupt),
+    };
     let mut console = console.map_err(text)?;
     if let Some(mode) = arguments.terminal.terminal {
         console.set_mode(mode);
@@ -76,6 +81,7 @@ fn run(arguments: &Arguments) -> Result<u8, String> {
         console,
         interrupt,
         driver: arguments.driver(),
+        verbosity,
         arguments: arguments.session_arguments(),
         config: files.as_ref().and_then(ConfigFiles::only_path),
         script: arguments.file.as_deref(),

@@ -1,0 +1,151 @@
+//! Chooses and opens the console for a program's input and output.
+
+use std::io::{self, IsTerminal, Read, Write};
+use std::path::Path;
+
+use clap::ValueEnum;
+use client::interrupt::Interrupt;
+
+use super::script::{EchoedBy, Format, Origin, Script};
+use super::signals::SignalWatch;
+use super::stream::standard_output;
+use super::terminal::Terminal;
+use super::{Console, Language, Redact};
+
+/// The source of command lines.
+pub enum Lines {
+    /// Standard input, which may be a terminal or a script.
+    Stdin,
+    /// A named source, such as a file. The name appears in reports of failed lines.
+    #[expect(missing_docs, reason = "the names say it")]
+    Named { name: String, lines: Box<dyn Read> },
+}
+
+impl Lines {
+    /// Opens a script file.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file cannot be opened, or is too large.
+    pub fn of_file(path: &Path) -> io::Result<Self> {
+        let file = files::open_within(path, files::limit::SCRIPT).map_err(io::Error::other)?;
+        files::reserve_for_script(path);
+        Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
+    }
+}
+
+/// The format of standard output: the session's text, or one JSON line for each command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[expect(missing_docs, reason = "clap would show it in --help")]
+pub enum Output {
+    Text,
+    Json,
+}
+
+/// Returns whether both standard input and standard output are terminals.
+#[must_use]
+pub fn is_at_terminal() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal()
+}
+
+/// Opens the console for this source and output format. Text sessions on standard input use [`open`]; all others are
+/// scripts.
+///
+/// # Errors
+///
+/// Fails if the terminal's modes cannot be set, or signal handlers cannot be installed.
+pub fn open_for(
+    lines: Lines,
+    output: Output,
+    language: Language,
+    interrupt: &Interrupt,
+    history: Option<&Path>,
+) -> io::Result<Box<dyn Console>> {
+    match (lines, output) {
+        (Lines::Stdin, Output::Text) => open(language, interrupt, history),
+        (lines, Output::Text) => open_script(lines, Format::Text, &language, interrupt),
+        (lines, Output::Json) => open_script(lines, Format::Json(String::new()), &language, interrupt),
+    }
+}
+
+/// Opens a script that prints neither its prompts nor the lines that answer them.
+pub(crate) fn open_quiet(
+    lines: Lines,
+    language: &Language,
+    interrupt: &Interrupt,
+) -> io::Result<Box<dyn Console>> {
+    open_script(lines, Format::Quiet, language, interrupt)
+}
+
+fn open_script(
+    lines: Lines,
+    format: Format,
+    language: &Language,
+    interrupt: &Interrupt,
+) -> io::Result<Box<dyn Console>> {
+    let (input, origin): (Box<dyn Read>, Origin) = match lines {
+        Lines::Stdin => (Box::new(io::stdin()), Origin::StandardInput),
+        Lines::Named { name, lines } => (lines, Origin::Named(name)),
+    };
+    let script = Script::new(input, io::sink(), language.redact, EchoedBy::Console).named(origin);
+    on_standard_output(script.skipping(language.is_answer), format, interrupt)
+}
+
+/// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if
+/// a person may answer, and a sink if the answers are piped in.
+///
+/// # Errors
+///
+/// Fails if signal handlers cannot be installed.
+pub fn open_split(
+    redact: Redact,
+    interrupt: &Interrupt,
+    prompts: impl Write + 'static,
+) -> io::Result<Box<dyn Console>> {
+    let echo = if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console };
+    let script = Script::new(io::stdin(), io::sink(), redact, echo).named(Origin::StandardInput);
+    on_standard_output(script, Format::Separate(Box::new(prompts)), interrupt)
+}
+
+/// Opens the console on standard input and output. If both are terminals, it is a [`Terminal`] that saves a person's
+/// lines in `history`; otherwise it is a [`Script`].
+///
+/// # Errors
+///
+/// Fails if the terminal's modes cannot be set, or signal handlers cannot be installed.
+pub fn open(
+    language: Language,
+    interrupt: &Interrupt,
+    history: Option<&Path>,
+) -> io::Result<Box<dyn Console>> {
+    let echo = match (io::stdin().is_terminal(), io::stdout().is_terminal()) {
+        (true, true) => return Ok(Box::new(Terminal::open(language, interrupt.clone(), history)?)),
+        (true, false) => EchoedBy::Terminal,
+        (false, _) => EchoedBy::Console,
+    };
+    let script = Script::new(io::stdin().lock(), io::sink(), language.redact, echo);
+    on_standard_output(
+        script.named(Origin::StandardInput).skipping(language.is_answer),
+        Format::Text,
+        interrupt,
+    )
+}
+
+/// Works like [`open`], for one command from the program's arguments. A terminal is left alone unless that command
+/// prompts, so the program can run in the background, or beside others.
+pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
+    if is_at_terminal() {
+        return Ok(Box::new(Terminal::open_lazily(language, interrupt.clone(), None)?));
+    }
+    open(language, interrupt, None)
+}
+
+fn on_standard_output(
+    script: Script<impl Read + 'static, io::Sink>,
+    format: Format,
+    interrupt: &Interrupt,
+) -> io::Result<Box<dyn Console>> {
+    Ok(Box::new(
+        script.writing(standard_output(), format).with_signals(SignalWatch::start(interrupt.clone())?),
+    ))
+}
