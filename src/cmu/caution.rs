@@ -1,5 +1,6 @@
 //! The banner and confirmation prompt that AWS's CMU shows before a change.
 
+use super::advice::hint_at_missing_login;
 use super::prompt::{CONTINUE, Confirmed, PromptError};
 use super::{Caution, Session, Stop};
 
@@ -26,6 +27,9 @@ pub(super) fn confirm(session: &mut Session<'_>) -> Result<(), Stop> {
 
 /// Prompts for confirmation without the banner. The end of input counts as no.
 pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
+    if session.caution == Caution::Asked {
+        hint_at_missing_login(session);
+    }
     let verbosity = session.verbosity;
     let console = &mut *session.core.console;
     let tally = &mut session.tally;

@@ -8,11 +8,16 @@ use crate::outcome::Outcome;
 pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, tally: &Tally) -> Vec<String> {
     match stop {
         Stop::Declined | Stop::Quit => Vec::new(),
-        Stop::Different => vec![format!("{command} found differences")],
+        Stop::Different => {
+            [vec![format!("{command} found differences")], on_servers(command, outcome, tally)].concat()
+        }
         Stop::Interrupted => vec![format!("{command} failed: interrupted")],
         Stop::NotExpected => vec![format!("{command} failed: {NOT_CONFIRMED}")],
         Stop::Failed(error) => vec![format!("{command} failed: {}", without_kind(&error.to_string()))],
-        Stop::Servers | Stop::Unchanged => on_servers(command, outcome, tally),
+        Stop::Servers | Stop::Unchanged => {
+            let lines = on_servers(command, outcome, tally);
+            if lines.is_empty() { vec![format!("{command} failed")] } else { lines }
+        }
     }
 }
 
@@ -24,6 +29,5 @@ fn on_servers(command: &str, outcome: Outcome, tally: &Tally) -> Vec<String> {
         let servers: Vec<String> = numbers.iter().map(|number| format!("server {number}")).collect();
         format!("{command} {verb} {}: {}", servers.join(", "), without_kind(&reason))
     };
-    let lines: Vec<String> = tally.failures().into_iter().map(line).collect();
-    if lines.is_empty() { vec![format!("{command} failed")] } else { lines }
+    tally.failures().into_iter().map(line).collect()
 }

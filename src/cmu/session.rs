@@ -58,6 +58,8 @@ pub(super) struct RunningCommand {
     pub(super) is_login: bool,
     /// Whether the advice for its failure has been shown already, before a prompt.
     pub(super) is_advised: bool,
+    /// Whether the command needs a login, and no prompt has looked for one yet.
+    pub(super) is_login_check_due: bool,
 }
 
 /// A console session.

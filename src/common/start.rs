@@ -7,8 +7,14 @@ use client::Error;
 use client::cluster::{Dial, Owner};
 use hsmd::storage::directory::hsm_directories;
 
-/// Returns the command that starts the HSMs, or `None` for a development cluster, which runs in the program itself.
-pub(crate) fn start_advice(dial: &Dial) -> Option<String> {
+/// Returns the command that starts the HSMs, given the reasons why they were not reached. Returns `None` if one of them is
+/// running, and for a development cluster, which runs in the program itself.
+pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'r str>) -> Option<String> {
+    // An HSM that refuses the client's certificate also counts as unreachable. The public errors say so only in their
+    // text, which is that of `OpenError`.
+    if reasons.into_iter().any(|reason| reason.to_lowercase().contains("certificate")) {
+        return None;
+    }
     let Owner::File(certificate) = &dial.owner else { return None };
     // The configurations of a cluster's directory use the CA certificate beside its HSMs.
     let directory = certificate.with_file_name("");
@@ -22,9 +28,8 @@ pub(crate) fn start_advice(dial: &Dial) -> Option<String> {
 
 /// Returns the [`start_advice`] if a client of these HSMs could not connect because none has responded.
 pub(crate) fn start_advice_after(error: &Error, seeds: &[Dial]) -> Option<String> {
-    // The client also counts an HSM as unreachable if it rejects its certificate, and only the text says so.
-    if !matches!(error, Error::Unreachable(_)) || error.to_string().to_lowercase().contains("certificate") {
+    if !matches!(error, Error::Unreachable(_)) {
         return None;
     }
-    start_advice(seeds.first()?)
+    start_advice(seeds.first()?, [error.to_string().as_str()])
 }

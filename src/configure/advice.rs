@@ -1,7 +1,7 @@
 //! Advice for a configuration that is missing or incomplete.
 
 use std::env;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::{CLIENT_FILE, CONSOLE_FILE};
 use crate::sanitize::shell_argument;
@@ -60,6 +60,12 @@ pub fn describe_config_error(error: &ConfigError) -> String {
     {
         return format!("{error}\n{advice}");
     }
+    if let Some(other) = under_other_name(path) {
+        return format!(
+            "{error}\nThe configuration in that directory has another name: {}",
+            shell_argument(other)
+        );
+    }
     // That command replaces the installed files, and writes no others.
     let is_installed = path.parent() == Path::new(CONSOLE_FILE).parent();
     let install = if is_installed { ", and `configure --cluster DIR` installs them" } else { "" };
@@ -67,6 +73,15 @@ pub fn describe_config_error(error: &ConfigError) -> String {
         "{error}\n`hsmd cluster init --dir DIR` creates a cluster with its configuration files{install}; to try the \
          program without one, pass --dev 3"
     )
+}
+
+/// Finds the console's configuration beside a missing one. AWS's pages call it by another name than `configure` writes.
+fn under_other_name(missing: &Path) -> Option<PathBuf> {
+    const NAMES: [&str; 2] = [CONFIG, "cloudhsm_mgmt_config.cfg"];
+    if !NAMES.contains(&missing.file_name()?.to_str()?) {
+        return None;
+    }
+    NAMES.into_iter().map(|name| missing.with_file_name(name)).find(|path| path.is_file())
 }
 
 /// Names the configuration file of `hsmd exec`, if this program runs under it.

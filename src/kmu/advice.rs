@@ -3,12 +3,17 @@
 use super::{COMMANDS, Command, Session};
 use crate::command::{Kind, ParsedArgs};
 use crate::common::{ApprovalStatus, after_login, did_you_mean};
+use client::cluster::Server;
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{ListTokens, Service};
 use protocol::user::{ListUsers, UserType};
 
 const CREATE_USER: &str = "A CO creates users in cloudhsm_mgmt_util: createUser";
+
+/// `createUser` could leave the user with two passwords. The console's server numbers need not be this tool's.
+const SYNC_USER: &str = "Another HSM has this user. A CO copies it from there, unless the user was being deleted, in the \
+    server mode of cloudhsm_mgmt_util: syncUser";
 
 /// The HSM does not say which cause applies, so the advice names both.
 const MARKED_KEY: &str = "\
@@ -30,6 +35,17 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let advice =
                 after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
             let advice = advice.or_else(|| {
+                let mut logins = session
+                    .cluster
+                    .servers()
+                    .iter()
+                    .filter(|node| !nodes.contains(&node.number()))
+                    .filter_map(Server::login);
+                if refusal == Refusal::NoSuchUser
+                    && logins.any(|user| user.user_type == user_type && user.name.eq_ignore_ascii_case(name))
+                {
+                    return Some(SYNC_USER.to_owned());
+                }
                 let admitted = users.iter().flatten().filter(|user| session.logins.include(user.user_type));
                 did_you_mean(admitted, name).map(|text| format!("{text} {CREATE_USER}"))
             });

@@ -54,7 +54,9 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         session.print("\nConnection to every server failed, exiting...\n");
         let servers = session.cluster.servers();
         if !servers.iter().any(Server::is_connected)
-            && let Some(advice) = servers.first().and_then(|server| start_advice(&server.dial()))
+            && let Some(advice) = servers
+                .first()
+                .and_then(|first| start_advice(&first.dial(), servers.iter().map(Server::down_reason)))
         {
             session.console.warn(&advice);
         }

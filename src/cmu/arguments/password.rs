@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::env;
 
+use crate::cmu::advice::hint_at_missing_login;
 use crate::cmu::{Session, Stop};
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
 use crate::console::{DASHES, Input, ask_password, is_like_prompted};
@@ -168,6 +169,7 @@ fn whitespace_note(session: &Session<'_>, secret: &Secret) -> Option<String> {
 }
 
 fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
+    hint_at_missing_login(session);
     match ask_password(session.console, prompt) {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted => Err(Stop::Interrupted),

@@ -54,9 +54,14 @@ impl Action for ListKeys {
             }
         }
         if !key_table.servers.is_empty() {
-            let rows = key_table.rows(&self.word.unwrap_or_default());
+            let rows = key_table.rows(self.word.as_deref().unwrap_or_default());
             session.tally.report("keys", || rows.iter().map(KeyRow::data).collect());
             session.console.list(&table(&key_table.servers, &rows));
+            if rows.is_empty() && self.word.is_some() && session.console.screen().is_some() {
+                session
+                    .console
+                    .hint("The word is sought in labels only. Omit it to see all keys with their owners.");
+            }
         }
         for (number, failure) in &failures {
             print_failure(session, COMMAND.name, *number, failure);

@@ -134,9 +134,12 @@ pub(in crate::cmu) fn warn_of_missing_user(
         };
         session.console.warn(&format!(
             "{name} {state} on {}, in the cluster of server {} but not in the configuration; start the console with \
-             --all-members, and run {copy} for it",
+             --all-members, and log in\n\
+             Its startup line that begins with E2E shows the number of that server. Copy in server mode: server {}, \
+             then {copy} <server-number>",
             address(&dial.hostname, dial.port),
-            route.destination
+            route.destination,
+            route.source
         ));
     }
 }

@@ -25,10 +25,12 @@ pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> 
 /// Describes why the HSM of the client's configuration has not listed its cluster.
 pub(in crate::programs) fn of_discovery(error: &DiscoveryError, config: &ClientConfig) -> String {
     let dial = config.servers().first().and_then(|server| Dial::new(server).ok());
-    match (error, dial.as_ref().and_then(start_advice)) {
-        (DiscoveryError::Silent { .. }, Some(advice)) => format!("{error}\n{advice}"),
-        _ => error.to_string(),
+    if let DiscoveryError::Silent { reason, .. } = error
+        && let Some(advice) = dial.and_then(|dial| start_advice(&dial, [reason.as_str()]))
+    {
+        return format!("{error}\n{advice}");
     }
+    error.to_string()
 }
 
 fn reasons(missing: &[&Server]) -> Vec<String> {
@@ -47,7 +49,7 @@ fn reasons(missing: &[&Server]) -> Vec<String> {
 fn advice(reached: Option<&Server>, missing: &[&Server], config: Option<&Path>) -> Option<String> {
     let Some(reached) = reached else {
         let dial = missing.first()?.dial();
-        let start = start_advice(&dial)?;
+        let start = start_advice(&dial, missing.iter().map(|server| server.down_reason()))?;
         let Some(path) = config else { return Some(start) };
         let command = update_command(path, "<address of an HSM>", Some(dial.port));
         return Some(format!("{start}; if {} is out of date, `{command}` rewrites it", path.display()));
