@@ -1,7 +1,6 @@
 //! The command line of Client SDK 5.
 
 use std::env;
-use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -11,6 +10,7 @@ use client::Settings;
 use client::interrupt::Interrupt;
 use files::config::Pkcs11Config;
 
+use super::error::{ProgramError, exit};
 use super::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use super::sessions::Program;
 use crate::arguments::arguments;
@@ -19,7 +19,7 @@ use crate::command::CompletionData;
 use crate::console::{self, Console, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::outcome::Outcome;
-use crate::shell::Tool;
+use crate::shell::{Tool, code};
 use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
 use crate::translate::proof::SCRATCH;
 
@@ -94,9 +94,6 @@ fn password(before: &[String], word: &str) -> Option<String> {
     }
 }
 
-/// An exit code and the error to report.
-type ExitError = (u8, String);
-
 /// A cluster's id and settings.
 type Cluster = (Option<String>, Settings);
 
@@ -104,24 +101,27 @@ type Cluster = (Option<String>, Settings);
 pub fn main() -> ExitCode {
     let arguments: Arguments = super::usage::parse(Tool::Cli, &with_bare_dev(arguments(password)))
         .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &crate::cli::with_successor(error)));
-    let ran = match (arguments.generate, arguments.mode.is_some()) {
-        (Some(artifact), _) => generate(Arguments::command(), artifact, ManualSection::Commands, &[])
-            .and_then(|made| console::write_stdout(&made))
-            .map_err(|error| (1, error.to_string()))
-            .map(|()| 0),
+    let error_code = if arguments.generate.is_some() { code::FAILED } else { code::WRONG };
+    let result = match (arguments.generate, arguments.mode.is_some()) {
+        (Some(artifact), _) => print_artifact(artifact).map(|()| 0),
         (None, true) => match env::var_os(SCRATCH) {
             Some(directory) => files::with_scratch(Path::new(&directory), || run(arguments)),
             None => run(arguments),
         },
-        (None, false) => Err(usage_error("a command is missing; --help lists them")),
+        (None, false) => Err(ProgramError::NoCommand),
     };
-    console::exit(PROGRAM, ran)
+    exit(PROGRAM, result, error_code)
 }
 
-fn run(arguments: Arguments) -> Result<u8, ExitError> {
+fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
+    let content = generate(Arguments::command(), artifact, ManualSection::Commands, &[])?;
+    Ok(console::write_stdout(&content)?)
+}
+
+fn run(arguments: Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let mut console = open(&arguments, &interrupt).map_err(usage_error)?;
+    let mut console = open(&arguments, &interrupt)?;
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
     console.expect_pastes(Tool::Cli.is_pasted_command());
     let mut testbed = testbed(&arguments)?;
@@ -142,7 +142,7 @@ fn run(arguments: Arguments) -> Result<u8, ExitError> {
         (ToolSession::Cli(session), Some(Mode::Single(command))) => Some(single(session, *command)),
         _ => None,
     };
-    program.run(testbed, begin).map_err(usage_error)
+    program.run(testbed, begin)
 }
 
 fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
@@ -155,24 +155,23 @@ fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Cons
 }
 
 /// Starts a development cluster, or reads the configuration.
-fn testbed(arguments: &Arguments) -> Result<Testbed, ExitError> {
+fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
     if arguments.dev.is_given() {
         console::start_log();
     }
-    if let Some(testbed) = arguments.dev.start().map_err(usage_error)? {
+    if let Some(testbed) = arguments.dev.start()? {
         return Ok(testbed);
     }
     let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = arguments.config.clone().or(named).unwrap_or_else(|| DEFAULT_CONFIG.into());
-    let config = Pkcs11Config::load(&path)
-        .map_err(|error| usage_error(crate::configure::describe_config_error(&error)))?;
+    let config = Pkcs11Config::load(&path)?;
     console::start_log_as(&config.logging);
     tracing::debug!(?path, "configuration");
     console::warn(PROGRAM, config.warnings());
     let member = |cluster: &files::config::Pkcs11Cluster| {
-        Ok((cluster.id().map(str::to_owned), Settings::of(cluster).map_err(usage_error)?))
+        Ok((cluster.id().map(str::to_owned), Settings::of(cluster)?))
     };
-    let clusters: Vec<Cluster> = config.clusters().map(member).collect::<Result<_, ExitError>>()?;
+    let clusters: Vec<Cluster> = config.clusters().map(member).collect::<Result<_, ProgramError>>()?;
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
     let mut testbed = Testbed::configured(&path, dials);
     testbed.environment.clusters = clusters;
@@ -187,8 +186,4 @@ fn single(session: &mut Session<'_>, command: Command) -> u8 {
         Err(failure) => session.fail(failure),
     };
     u8::from(outcome != Outcome::Done)
-}
-
-fn usage_error(error: impl Display) -> ExitError {
-    (2, error.to_string())
 }

@@ -6,25 +6,27 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::fmt::Display;
 use std::io::{self};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{CommandFactory, Parser};
-use client::cluster::{Cluster, Dial, DiscoveryError, Server, members};
+use client::cluster::{Cluster, Dial, DiscoveryError, PrepareError, Server, members};
 use client::interrupt::Interrupt;
-use files::config::KeyConfig;
+use files::config::{ConfigError, KeyConfig};
 use futures_util::future::try_join_all;
 use protocol::device::ListMembers;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 use wire::Limits;
+use wire::pem_file::PemError;
 
+use super::error::exit;
 use crate::console;
 use crate::generate::{Artifact, ManualSection, generate};
+use crate::shell::code;
 
 /// Stands in for the CloudHSM client daemon in startup scripts
 ///
@@ -61,31 +63,42 @@ const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The time after which a silent HSM counts as down. It can be short, because the request takes no work.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// An exit code and the error to report.
-type ExitError = (u8, String);
+/// An error that ends the program.
+#[derive(Debug, thiserror::Error)]
+enum ClientError {
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    ClientCertificate(#[from] PemError),
+    #[error(transparent)]
+    Request(#[from] PrepareError),
+    #[error(transparent)]
+    System(#[from] io::Error),
+}
 
 /// Runs the program.
 pub fn main() -> ExitCode {
     let arguments = Arguments::try_parse().unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
     console::start_log();
     let result = match arguments.generate {
-        Some(artifact) => print_artifact(artifact).map_err(runtime_error),
+        Some(artifact) => print_artifact(artifact).map_err(ClientError::System),
         None => run(&arguments),
     };
-    console::exit(PROGRAM, result.map(|()| 0))
+    let is_misconfigured = matches!(result, Err(ClientError::Config(_) | ClientError::ClientCertificate(_)));
+    exit(PROGRAM, result.map(|()| 0), if is_misconfigured { code::WRONG } else { code::FAILED })
 }
 
 fn print_artifact(artifact: Artifact) -> io::Result<()> {
     console::write_stdout(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
 }
 
-fn run(arguments: &Arguments) -> Result<(), ExitError> {
-    let config = KeyConfig::load(&arguments.config).map_err(config_error)?;
+fn run(arguments: &Arguments) -> Result<(), ClientError> {
+    let config = KeyConfig::load(&arguments.config)?;
     console::warn(PROGRAM, config.warnings());
-    let runtime = Builder::new_current_thread().enable_all().build().map_err(runtime_error)?;
+    let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let mut terminated = signal(SignalKind::terminate()).map_err(runtime_error)?;
-        let mut interrupted = signal(SignalKind::interrupt()).map_err(runtime_error)?;
+        let mut terminated = signal(SignalKind::terminate())?;
+        let mut interrupted = signal(SignalKind::interrupt())?;
         tokio::select! {
             Err(error) = watch_all(&config) => Err(error),
             _ = terminated.recv() => Ok(()),
@@ -95,7 +108,7 @@ fn run(arguments: &Arguments) -> Result<(), ExitError> {
 }
 
 /// Watches all HSMs concurrently, so that an unresponsive one does not delay reports about the others.
-async fn watch_all(config: &KeyConfig) -> Result<Vec<Infallible>, ExitError> {
+async fn watch_all(config: &KeyConfig) -> Result<Vec<Infallible>, ClientError> {
     let log = RefCell::default();
     let dials = discover(config, &log).await?;
     let watchers = dials.into_iter().enumerate().map(|(number, dial)| watch(number, dial, &log));
@@ -104,25 +117,25 @@ async fn watch_all(config: &KeyConfig) -> Result<Vec<Infallible>, ExitError> {
 
 /// Returns the connection details of all HSMs. cloudhsm_client.cfg names only one, which must respond before the others
 /// are known.
-async fn discover(config: &KeyConfig, log: &RefCell<StatusLog>) -> Result<Vec<Dial>, ExitError> {
+async fn discover(config: &KeyConfig, log: &RefCell<StatusLog>) -> Result<Vec<Dial>, ClientError> {
     let client = match config {
         KeyConfig::Client(client) => client,
         KeyConfig::Console(config) => {
-            return config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(config_error);
+            return Ok(config.servers().map(Dial::new).collect::<Result<_, _>>()?);
         }
     };
     loop {
         match members(client, limits()).await {
             Ok(dials) => return Ok(dials),
-            Err(DiscoveryError::Identity(error)) => return Err(config_error(error)),
-            Err(error) => log.borrow_mut().report(0, format!("{error}")).map_err(runtime_error)?,
+            Err(DiscoveryError::Identity(error)) => return Err(error.into()),
+            Err(error) => log.borrow_mut().report(0, format!("{error}"))?,
         }
         sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Polls an HSM forever, and reports changes in its state.
-async fn watch(number: usize, dial: Dial, log: &RefCell<StatusLog>) -> Result<Infallible, ExitError> {
+async fn watch(number: usize, dial: Dial, log: &RefCell<StatusLog>) -> Result<Infallible, ClientError> {
     let name = format!("server {number}({})", dial.name);
     let mut cluster = Cluster::new(vec![dial], limits(), Interrupt::default());
     loop {
@@ -133,13 +146,11 @@ async fn watch(number: usize, dial: Dial, log: &RefCell<StatusLog>) -> Result<In
             cluster.reconnect(&[0]).await;
         }
         // The connection to a hung HSM still looks open, so send a request.
-        cluster.read(&[0], ListMembers).await.map_err(runtime_error)?;
+        cluster.read(&[0], ListMembers).await?;
         let server = cluster.servers().first();
-        log.borrow_mut()
-            .report(number, format!("{name} {}", server.map_or_else(String::new, state)))
-            .map_err(runtime_error)?;
+        log.borrow_mut().report(number, format!("{name} {}", server.map_or_else(String::new, state)))?;
         if server.is_some_and(|server| server.is_connected() && server.is_trusted()) {
-            log.borrow_mut().announce_ready().map_err(runtime_error)?;
+            log.borrow_mut().announce_ready()?;
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -185,12 +196,4 @@ impl StatusLog {
 
 fn print(line: &str) -> io::Result<()> {
     console::write_stdout(format!("{line}\n").as_bytes())
-}
-
-fn config_error(error: impl Display) -> ExitError {
-    (2, error.to_string())
-}
-
-fn runtime_error(error: impl Display) -> ExitError {
-    (1, error.to_string())
 }

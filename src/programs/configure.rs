@@ -1,6 +1,5 @@
 //! The `configure` tool, which edits the configuration files of Client SDK 3.
 
-use std::fmt::Display;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -9,6 +8,7 @@ use protocol::message::PORT;
 use tokio::runtime::Builder;
 use wire::Limits;
 
+use super::error::{ProgramError, exit};
 use crate::configure::{ConfigTemplate, Files, HostPort, Plan, Update, hostname};
 use crate::console;
 use crate::dev::temporary_sockets;
@@ -109,13 +109,13 @@ pub fn main() -> ExitCode {
     let result = match (arguments.generate, arguments.template, arguments.update()) {
         (Some(artifact), _, _) => {
             let bytes = generate(Arguments::command(), artifact, ManualSection::Commands, &[]);
-            bytes.map_err(text).and_then(|bytes| print(&bytes))
+            bytes.map_err(ProgramError::System).and_then(|bytes| print(&bytes))
         }
         (None, Some(template), _) => print(template.text().as_bytes()),
         (None, None, Some(update)) => apply(&update, &arguments.files()),
-        (None, None, None) => Err("nothing to do".to_owned()),
+        (None, None, None) => Err(ProgramError::NothingToDo),
     };
-    console::exit(PROGRAM, result.map(|()| 0).map_err(|error| (1, error)))
+    exit(PROGRAM, result.map(|()| 0), 1)
 }
 
 impl Arguments {
@@ -141,23 +141,23 @@ impl Arguments {
     }
 }
 
-fn apply(update: &Update, files: &Files) -> Result<(), String> {
+fn apply(update: &Update, files: &Files) -> Result<(), ProgramError> {
     if let Update::Folder(cluster) = update
         && let Some(sockets) = temporary_sockets(cluster)
     {
-        commit(files.copy_cluster(cluster, &sockets).map_err(text)?)?;
+        commit(files.copy_cluster(cluster, &sockets)?)?;
         console::warn(PROGRAM, &[super::only_for_this_run(&sockets)]);
         return Ok(());
     }
-    let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
-    commit(runtime.block_on(files.prepare(update, Limits::default())).map_err(text)?)
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    commit(runtime.block_on(files.prepare(update, Limits::default()))?)
 }
 
-fn commit(plan: Plan) -> Result<(), String> {
+fn commit(plan: Plan) -> Result<(), ProgramError> {
     console::warn(PROGRAM, &plan.warnings);
     for replacement in plan.replacements {
         print(replacement.announcement().as_bytes())?;
-        if let Some(warning) = replacement.commit().map_err(text)? {
+        if let Some(warning) = replacement.commit()? {
             console::report(&format!("{PROGRAM}: {warning}"));
         }
     }
@@ -168,10 +168,6 @@ fn parse_template(word: &str) -> Result<ConfigTemplate, String> {
     ConfigTemplate::parse(word).ok_or_else(|| "expected cmu, client, pkcs11 or cli".to_owned())
 }
 
-fn print(bytes: &[u8]) -> Result<(), String> {
-    console::write_stdout(bytes).map_err(text)
-}
-
-fn text(error: impl Display) -> String {
-    error.to_string()
+fn print(bytes: &[u8]) -> Result<(), ProgramError> {
+    Ok(console::write_stdout(bytes)?)
 }

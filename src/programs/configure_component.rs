@@ -10,6 +10,7 @@ use serde_json::Value;
 use service::describe::ClusterLookup;
 use service::model::names::{ClusterId, Region};
 
+use super::error::{ProgramError, exit};
 use crate::configure::{ClusterSelector, Component, HostPort, Pkcs11Settings, hostname, remove_cluster};
 use crate::console;
 use crate::generate::{Artifact, ManualSection, generate};
@@ -265,16 +266,14 @@ pub fn main(component: Component) -> ExitCode {
     let result = match arguments.generate {
         Some(artifact) => {
             let bytes = generate(command(tool), artifact, ManualSection::Commands, &[]);
-            bytes
-                .map_err(|error| error.to_string())
-                .and_then(|bytes| console::write_stdout(&bytes).map_err(|error| error.to_string()))
+            bytes.and_then(|bytes| console::write_stdout(&bytes)).map_err(ProgramError::System)
         }
         None => apply(tool, arguments),
     };
-    console::exit(tool.name, result.map(|()| 0).map_err(|error| (1, error)))
+    exit(tool.name, result.map(|()| 0), 1)
 }
 
-fn apply(tool: &Tool, arguments: Arguments) -> Result<(), String> {
+fn apply(tool: &Tool, arguments: Arguments) -> Result<(), ProgramError> {
     let file = arguments.config.clone().unwrap_or_else(|| tool.component.config_path().into());
     let template = tool.component.template();
     let plan = match arguments.command {
@@ -284,22 +283,20 @@ fn apply(tool: &Tool, arguments: Arguments) -> Result<(), String> {
         }
         Some(Change::RemoveCluster { cluster_id }) => remove_cluster(file, template, &cluster_id),
         None => first_cluster(arguments)?.prepare(file, template, ClusterSelector::First),
-    };
-    let plan = plan.map_err(|error| error.to_string())?;
+    }?;
     console::warn(tool.name, &plan.warnings);
     for replacement in plan.replacements {
         // Scripts parse the standard output that configure-cli shares with cloudhsm-cli.
         if tool.component != Component::Cli {
-            console::write_stdout(replacement.announcement().as_bytes())
-                .map_err(|error| error.to_string())?;
+            console::write_stdout(replacement.announcement().as_bytes())?;
         }
-        console::warn(tool.name, replacement.commit().map_err(|error| error.to_string())?.as_slice());
+        console::warn(tool.name, replacement.commit()?.as_slice());
     }
     Ok(())
 }
 
 /// Collects the settings from a command line without a subcommand.
-fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, String> {
+fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, ProgramError> {
     let toggle = |on: bool, off: bool| (on || off).then_some(on);
     let weak = toggle(
         arguments.enable_ecdsa_with_weak_hash_function,
@@ -343,12 +340,10 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, String> {
 
 impl ClusterArguments {
     /// Collects the settings. The HSMs are looked up in the service if there is a cluster ID, and are `ip` otherwise.
-    fn settings(self, ip: Vec<String>) -> Result<Pkcs11Settings, String> {
+    fn settings(self, ip: Vec<String>) -> Result<Pkcs11Settings, ProgramError> {
         let Self { cluster_id, region, endpoint, port, hsm_ca_cert, .. } = self;
         let addresses = match &cluster_id {
-            Some(id) => {
-                ClusterLookup { endpoint, region }.addresses(id).map_err(|error| error.to_string())?
-            }
+            Some(id) => ClusterLookup { endpoint, region }.addresses(id)?,
             None => ip,
         };
         Ok(Pkcs11Settings {

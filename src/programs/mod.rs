@@ -8,6 +8,7 @@ pub mod cloudhsm_mgmt_util;
 pub mod configure;
 #[cfg(feature = "service")]
 pub mod configure_component;
+mod error;
 mod help;
 #[cfg(feature = "service")]
 mod hsmd;

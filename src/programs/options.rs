@@ -8,6 +8,7 @@ use std::str::FromStr;
 
 use clap::{Args, ValueHint};
 
+use super::error::ProgramError;
 use super::help;
 use crate::console::{self, TerminalMode};
 use crate::dev::TypeArguments;
@@ -98,10 +99,10 @@ pub(super) fn with_bare_dev(mut words: Vec<OsString>) -> Vec<OsString> {
 }
 
 /// Returns the build that the environment selects.
-pub(super) fn build_from_env() -> Result<Option<Build>, String> {
+pub(super) fn build_from_env() -> Result<Option<Build>, ProgramError> {
     let Some(name) = env::var_os(BUILD).filter(|name| !name.is_empty()) else { return Ok(None) };
     let build = name.to_str().and_then(Build::parse);
-    build.map(Some).ok_or_else(|| format!("{BUILD}: {} is not A or B", name.display()))
+    build.map(Some).ok_or(ProgramError::UnknownBuild { variable: BUILD, value: name })
 }
 
 /// Adds the build that the environment selects. An invalid one is only a warning, because the program may never start

@@ -8,6 +8,7 @@ use client::interrupt::Interrupt;
 use tokio::runtime::Builder;
 
 use super::cloudhsm_mgmt_util::startup_failure;
+use super::error::ProgramError;
 use crate::command::CompletionData;
 use crate::command_log::CommandLog;
 use crate::console::{self, Console, Verbosity};
@@ -46,7 +47,7 @@ impl Program<'_> {
         self,
         mut testbed: Testbed,
         mut begin: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
-    ) -> Result<u8, String> {
+    ) -> Result<u8, ProgramError> {
         let Self {
             tool: own,
             mut console,
@@ -66,8 +67,7 @@ impl Program<'_> {
             console.as_mut(),
             SessionOptions::default(),
             |console, testbed, target, options| {
-                let mut session =
-                    testbed.open(target, console, options).map_err(|error| error.to_string())?;
+                let mut session = testbed.open(target, console, options)?;
                 prepare(&mut session, driver, verbosity, config, &completion)?;
                 if !testbed.start_up(&mut session, options, PinUse::Ignored) {
                     return Ok(Ending::Last(not_started(&session, own, config)));
@@ -93,8 +93,8 @@ fn prepare(
     verbosity: Verbosity,
     config: Option<&Path>,
     completion: &CompletionData,
-) -> Result<(), String> {
-    let log = |tool: Tool| CommandLog::open(tool.name(), config).map_err(|error| error.to_string());
+) -> Result<(), ProgramError> {
+    let log = |tool: Tool| CommandLog::open(tool.name(), config);
     match session {
         ToolSession::Console(session) => {
             session.log = log(Tool::Console)?;

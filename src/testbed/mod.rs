@@ -44,6 +44,7 @@ pub(crate) use help::{page as directive_help, summary as directive_summary};
 pub(crate) use options::SessionArguments;
 pub use options::SessionOptions;
 pub(crate) use origins::{Origins, Printed};
+pub(crate) use piped::DirectiveError;
 pub(crate) use piped::Ending;
 pub use piped::{Driver, Piped};
 pub use session::Site;

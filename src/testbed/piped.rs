@@ -53,8 +53,23 @@ pub(crate) enum Ending {
 enum Stop {
     /// A directive has requested a new session.
     Next(Tool, Option<Site>),
-    /// A directive has failed, with this message.
-    Failed(String),
+    Failed(DirectiveError),
+}
+
+/// The failure of a directive that has ended a script.
+#[derive(Debug, thiserror::Error)]
+#[error("{line}: {cause}")]
+pub(crate) struct DirectiveError {
+    /// The directive, without its passwords.
+    line: String,
+    cause: Box<TestbedError>,
+}
+
+/// [`Piped::run`] is public, and reports text.
+impl From<DirectiveError> for String {
+    fn from(error: DirectiveError) -> Self {
+        error.to_string()
+    }
 }
 
 impl From<Operator> for Driver {
@@ -120,12 +135,12 @@ impl Piped {
 
     /// Calls `session` for the program's own tool, and then for each tool that a directive asks for. Returns the worst
     /// exit code.
-    pub(crate) fn run_sessions(
+    pub(crate) fn run_sessions<E: From<DirectiveError>>(
         &self,
         console: &mut dyn Console,
         defaults: SessionOptions,
-        mut session: impl FnMut(&mut dyn Console, &Testbed, Target, SessionOptions) -> Result<Ending, String>,
-    ) -> Result<u8, String> {
+        mut session: impl FnMut(&mut dyn Console, &Testbed, Target, SessionOptions) -> Result<Ending, E>,
+    ) -> Result<u8, E> {
         let Listener { testbed, own, site, stop, is_used, has_stopped, .. } = &*self.0;
         let mut tool = *own;
         let mut worst = 0;
@@ -145,7 +160,7 @@ impl Piped {
             }
             testbed.end_session();
             match next {
-                Some(Stop::Failed(reason)) => return Err(reason),
+                Some(Stop::Failed(error)) => return Err(error.into()),
                 Some(Stop::Next(next, at)) if may_continue => {
                     tool = next;
                     site.set(at);
@@ -208,7 +223,9 @@ impl Listener {
         let line = Directive::redacted(line);
         let stop = match self.run_directive(text) {
             Ok(next) => next,
-            Err(error) if self.ends_script(&error) => Some(Stop::Failed(format!("{line}: {error}"))),
+            Err(error) if self.ends_script(&error) => {
+                Some(Stop::Failed(DirectiveError { line, cause: Box::new(error) }))
+            }
             Err(error) => {
                 console::report(&format!("{}: warning: ignored {line}: {error}", self.own.name()));
                 self.has_failed.set(true);

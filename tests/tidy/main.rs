@@ -58,6 +58,44 @@ fn only_consoles_and_programs_write_to_standard_streams() {
     }
 }
 
+/// Clap's value parsers are the exception: clap only prints their errors.
+#[test]
+fn the_programs_have_no_strings_as_errors() {
+    for (path, text) in sources("src/programs") {
+        for (at, start) in text.match_indices("Result<") {
+            let function = text[..at].rsplit("fn ").next().unwrap().split('(').next().unwrap();
+            let is_parser =
+                [",", ")"].iter().any(|end| text.contains(&format!("value_parser = {function}{end}")));
+            let error = error_type(&text[at + start.len()..]);
+            let is_text =
+                error.split(|it: char| !it.is_alphanumeric()).any(|word| word == "String" || word == "str");
+            assert!(
+                is_parser || !is_text,
+                "{}: {function} needs a variant of the program's error",
+                path.display()
+            );
+        }
+        let is_alias = |line: &str| line.contains("type ") && line.contains("Err") && line.contains("String");
+        assert_eq!(text.lines().find(|line| is_alias(line)), None, "{}", path.display());
+    }
+}
+
+/// Returns the second of the type arguments with which a text begins.
+fn error_type(arguments: &str) -> &str {
+    let mut depth = 0;
+    let mut start = None;
+    for (at, character) in arguments.char_indices() {
+        match character {
+            '<' | '(' => depth += 1,
+            '>' if depth == 0 => return &arguments[start.unwrap_or(at)..at],
+            '>' | ')' => depth -= 1,
+            ',' if depth == 0 => start = start.or(Some(at)),
+            _ => {}
+        }
+    }
+    ""
+}
+
 /// cargo-mutants ignores a pattern that matches no file.
 #[test]
 fn the_files_to_mutate_exist() {

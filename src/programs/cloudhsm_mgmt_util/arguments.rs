@@ -18,6 +18,7 @@ use crate::arguments::arguments;
 use crate::configure::exec_advice;
 use crate::console::{self, LineRules, Lines, Output, Verbosity, is_remark};
 use crate::generate::Artifact;
+use crate::programs::error::ProgramError;
 use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use crate::programs::{help, usage, with_manual};
 use crate::sanitize::shell_argument;
@@ -112,9 +113,9 @@ impl Arguments {
     /// # Errors
     ///
     /// If the file cannot be read.
-    pub(super) fn lines(&self) -> Result<Lines, String> {
+    pub(super) fn lines(&self) -> Result<Lines, ProgramError> {
         if self.is_typed() && self.output == Output::Json {
-            return Err("--output json reads commands from -c, -f or a pipe, not from a terminal".to_owned());
+            return Err(ProgramError::JsonAtTerminal);
         }
         if !self.commands.is_empty() {
             let mut text = self.commands.join("\n");
@@ -129,7 +130,7 @@ impl Arguments {
         }
         let Some(path) = &self.file else { return Ok(Lines::Stdin) };
         let name = usage::shown(Tool::Console, &[], &path.to_string_lossy());
-        Lines::of_file(path).map_err(|error| format!("{name}: {error}"))
+        Lines::of_file(path).map_err(|cause| ProgramError::Script { name, cause })
     }
 
     /// Returns the options of the sessions, with this program's defaults.

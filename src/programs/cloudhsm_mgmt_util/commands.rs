@@ -2,9 +2,9 @@
 
 use clap::Args;
 
-use super::text;
 use crate::cmu::help;
 use crate::console;
+use crate::programs::error::ProgramError;
 
 /// List the console's commands, or describe one, without a connection
 #[derive(Args)]
@@ -16,8 +16,8 @@ pub(super) struct CommandsArguments {
 
 impl CommandsArguments {
     /// Prints the help.
-    pub(super) fn run(&self) -> Result<(), String> {
-        let help = help(self.command.as_deref()).map_err(text)?;
-        console::write_stdout(help.as_bytes()).map_err(text)
+    pub(super) fn run(&self) -> Result<(), ProgramError> {
+        let help = help(self.command.as_deref())?;
+        Ok(console::write_stdout(help.as_bytes())?)
     }
 }

@@ -7,10 +7,11 @@ use files::config::Config;
 use tokio::runtime::Builder;
 use wire::Limits;
 
-use super::{PROGRAM, text};
+use super::PROGRAM;
 use crate::cmu::Session;
-use crate::configure::{advice, describe_config_error};
+use crate::configure::advice;
 use crate::console;
+use crate::programs::error::ProgramError;
 use crate::testbed::Testbed;
 
 /// One or more configuration files, such as those of a cluster and its clone.
@@ -24,20 +25,20 @@ pub(super) struct ConfigFiles {
 impl ConfigFiles {
     /// Loads the files, or returns `None` if there are none. With the limits of `--all-members`, unlisted members are appended
     /// to their servers.
-    pub(super) fn load(paths: &[PathBuf], all_members: Option<Limits>) -> Result<Option<Self>, String> {
+    pub(super) fn load(paths: &[PathBuf], all_members: Option<Limits>) -> Result<Option<Self>, ProgramError> {
         let mut files = Vec::new();
         for path in paths {
-            let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
+            let config = Config::load(path)?;
             tracing::debug!(?path, servers = config.servers().count(), "configuration");
             console::warn(PROGRAM, config.warnings());
             files.push((path.clone(), config));
         }
         let mut merged = Config::of(files.iter().flat_map(|(_, config)| config.entries()).cloned());
         if let Some(limits) = all_members {
-            let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
+            let runtime = Builder::new_current_thread().enable_all().build()?;
             merged = runtime.block_on(with_all_members(&merged, limits));
         }
-        let dials = merged.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
+        let dials = merged.servers().map(Dial::new).collect::<Result<_, _>>()?;
         Ok((!files.is_empty()).then_some(Self { files, merged, dials }))
     }
 

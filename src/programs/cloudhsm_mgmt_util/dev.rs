@@ -3,10 +3,10 @@
 use std::io::{self, IsTerminal};
 
 use super::arguments::Arguments;
-use super::text;
 use crate::console::{self, TerminalMode};
 use crate::dev::DevCluster;
 use crate::plural::counted;
+use crate::programs::error::ProgramError;
 use crate::testbed::Testbed;
 
 const ACTIVATION: &str = "\
@@ -19,8 +19,8 @@ const PROMPTED_ACTIVATION: &str = "New HSMs must be activated: help loginHSM sho
 const PROMPTED_LOGIN: &str = "Log in with: loginHSM CO admin -hpswd  (see help loginHSM)\n";
 
 /// Starts or joins the cluster, prepares it, and prints the banner.
-pub(super) fn start(arguments: &Arguments) -> Result<Testbed, String> {
-    let testbed = arguments.dev.start().map_err(text)?.ok_or("the development cluster has stopped")?;
+pub(super) fn start(arguments: &Arguments) -> Result<Testbed, ProgramError> {
+    let testbed = arguments.dev.start()?.ok_or(ProgramError::DevClusterStopped)?;
     if let Some(dev) = testbed.dev() {
         console::report(&banner(dev, &testbed, arguments));
     }

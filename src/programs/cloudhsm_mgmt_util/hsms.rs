@@ -5,13 +5,14 @@ use std::path::PathBuf;
 use clap::Args;
 use files::{AccessLog, Protection};
 
+use super::PROGRAM;
 use super::batch::Worker;
 use super::config::ConfigFiles;
 use super::text_file::TextFile;
-use super::{PROGRAM, text};
 use crate::console;
 use crate::dev::{DEFAULT_NODES, TypeArguments};
 use crate::kmu::Build;
+use crate::programs::error::ProgramError;
 use crate::programs::options::{Size, with_env};
 use crate::shell::OnError;
 use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup, Testbed};
@@ -56,11 +57,11 @@ const MAX_PLAYS: usize = 4;
 
 impl HsmArguments {
     /// Reads the files that the arguments name.
-    pub(super) fn load(&self) -> Result<Hsms, String> {
+    pub(super) fn load(&self) -> Result<Hsms, ProgramError> {
         let source = match ConfigFiles::load(&self.config, None)? {
             Some(files) => Source::Configured(files),
             None => {
-                let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
+                let setup = self.setup.as_deref().map(Setup::read).transpose()?;
                 let nodes = self.dev.map(|Size(nodes)| nodes.unwrap_or(DEFAULT_NODES));
                 let plan = ClusterPlan::development(nodes, self.kind, None);
                 Source::Development(plan.as_stated_in(setup.as_ref().map_or("", Setup::text)), setup)

@@ -14,7 +14,6 @@ pub(super) mod startup_failure;
 mod text_file;
 mod translate;
 
-use std::fmt::Display;
 use std::process::ExitCode;
 use std::rc::Rc;
 
@@ -23,6 +22,7 @@ use clap::CommandFactory;
 use client::interrupt::Interrupt;
 use config::ConfigFiles;
 
+use super::error::{ProgramError, exit};
 use super::sessions::Program;
 use crate::cmu::{COMMANDS, is_answer};
 use crate::command::CompletionData;
@@ -38,34 +38,31 @@ const PROGRAM: &str = "cloudhsm_mgmt_util";
 pub fn main() -> ExitCode {
     let mut arguments = arguments::parse();
     console::start_log();
-    let ran = match (arguments.subcommand.take(), arguments.generate) {
-        (Some(Subcommands::Sign(sign)), _) => sign.run().map(|()| 0).map_err(|error| (code::FAILED, error)),
-        (Some(Subcommands::Check(check)), _) => check.run().map_err(|error| (code::WRONG, error)),
-        (Some(Subcommands::Record(record)), _) => record.run().map_err(|error| (code::WRONG, error)),
-        (Some(Subcommands::Commands(commands)), _) => {
-            commands.run().map(|()| 0).map_err(|error| (code::WRONG, error))
-        }
-        (Some(Subcommands::Translate(translate)), _) => translate.run().map_err(|error| (code::WRONG, error)),
-        (None, Some(artifact)) => print_artifact(artifact).map(|()| 0).map_err(|error| (code::FAILED, error)),
-        (None, None) => run(&arguments).map_err(|error| (code::WRONG, error)),
+    let (result, error_code) = match (arguments.subcommand.take(), arguments.generate) {
+        (Some(Subcommands::Sign(sign)), _) => (sign.run().map(|()| 0), code::FAILED),
+        (Some(Subcommands::Check(check)), _) => (check.run(), code::WRONG),
+        (Some(Subcommands::Record(record)), _) => (record.run(), code::WRONG),
+        (Some(Subcommands::Commands(commands)), _) => (commands.run().map(|()| 0), code::WRONG),
+        (Some(Subcommands::Translate(translate)), _) => (translate.run(), code::WRONG),
+        (None, Some(artifact)) => (print_artifact(artifact).map(|()| 0), code::FAILED),
+        (None, None) => (run(&arguments), code::WRONG),
     };
-    console::exit(PROGRAM, ran)
+    exit(PROGRAM, result, error_code)
 }
 
-fn run(arguments: &Arguments) -> Result<u8, String> {
+fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     let lines = arguments.lines()?;
     let completion = CompletionData::default();
     let history = arguments.terminal.history(PROGRAM);
     let verbosity = arguments.verbosity();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let console = match verbosity {
+    let mut console = match verbosity {
         Verbosity::Normal => {
             console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref())
         }
         Verbosity::Quiet => console::open_quiet(lines, &language(&completion), &interrupt),
-    };
-    let mut console = console.map_err(text)?;
+    }?;
     if let Some(mode) = arguments.terminal.terminal {
         console.set_mode(mode);
     }
@@ -115,18 +112,13 @@ pub fn command() -> clap::Command {
     Arguments::command()
 }
 
-fn print_artifact(artifact: Artifact) -> Result<(), String> {
-    let content =
-        generate(command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt()).map_err(text)?;
-    console::write_stdout(&content).map_err(text)
+fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
+    let content = generate(command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())?;
+    Ok(console::write_stdout(&content)?)
 }
 
 /// Prints a subcommand's output.
 fn print(text: &str) {
     // `console::exit` reports output that was lost.
     let _ = console::write_stdout(text.as_bytes());
-}
-
-fn text(error: impl Display) -> String {
-    error.to_string()
 }

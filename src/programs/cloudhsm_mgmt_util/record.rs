@@ -9,9 +9,9 @@ use hsmd::faults::FaultSpec;
 use super::batch::{self, Ended, Worker};
 use super::check::{case, verdict};
 use super::hsms::{HsmArguments, Hsms};
-use super::text;
 use super::text_file::TextFile;
 use crate::console;
+use crate::programs::error::ProgramError;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionOptions};
 use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText};
@@ -60,18 +60,18 @@ Exit codes:
 
 impl RecordArguments {
     /// Prints the transcript; returns the exit code.
-    pub(super) fn run(self) -> Result<u8, String> {
+    pub(super) fn run(self) -> Result<u8, ProgramError> {
         let is_piped = self.script == Path::new("-");
         let file = TextFile::read(if is_piped { Path::new("/dev/stdin") } else { &self.script })?;
+        let name = file.name.clone();
+        let invalid = |findings| ProgramError::Recording { name: name.clone(), findings };
         match file.saved.kind() {
             Kind::Script => {}
-            Kind::Transcript => return Err(Finding::from(FindingKind::Transcript).in_file(&file.name)),
-            Kind::Other => return Err(Finding::from(FindingKind::NoScript).in_file(&file.name)),
+            Kind::Transcript => return Err(invalid(vec![FindingKind::Transcript.into()])),
+            Kind::Other => return Err(invalid(vec![FindingKind::NoScript.into()])),
         }
-        reject_passwords(&self.hsms, &file)
-            .map_err(|errors| case::lines(&file.name, &errors).trim_end().to_owned())?;
+        reject_passwords(&self.hsms, &file).map_err(invalid)?;
         let hsms = self.hsms.load()?;
-        let name = file.name.clone();
         let mut recorded = None;
         let keep = |_, ended| {
             if let Ended::Done(done) = ended {
@@ -79,12 +79,11 @@ impl RecordArguments {
             }
         };
         let signal = batch::run(1, 1, move |_, worker| self.record(&hsms, &file, worker), keep);
-        if let Some(signal) = signal.map_err(text)? {
+        if let Some(signal) = signal? {
             console::exit_by_signal(signal);
         }
-        let played = recorded
-            .ok_or("interrupted; no transcript was written")?
-            .map_err(|error| error.in_file(&name))?;
+        let played =
+            recorded.ok_or(ProgramError::RecordingInterrupted)?.map_err(|finding| invalid(vec![finding]))?;
         super::print(&SavedText::read(&played.text).text);
         let failures =
             played.failures.iter().map(|it| FindingKind::RecordedFailure(it.reason.clone()).at(it.number));
@@ -139,9 +138,10 @@ impl Recording<'_> {
         }
         let mut played = hsms.run_to_save(self.script, worker, |testbed| {
             for directive in self.directives {
-                let failed =
-                    |error| FindingKind::Directive { directive: directive.clone(), reason: text(error) };
-                testbed.run_directive(directive).map_err(failed)?;
+                testbed.run_directive(directive).map_err(|error| FindingKind::Directive {
+                    directive: directive.clone(),
+                    reason: error.to_string(),
+                })?;
             }
             transcript::record_sessions(script, testbed, SessionOptions::default())
         })?;

@@ -5,11 +5,11 @@ use clap::error::ErrorKind;
 use client::interrupt::Interrupt;
 use protocol::Secret;
 
-use super::text;
 use crate::command::CompletionData;
 use crate::console::{self, Input};
+use crate::programs::error::ProgramError;
 use crate::sanitize::printed;
-use crate::signing::private_key::{PrivateKey, PrivateKeyError, PrivateKeyPem};
+use crate::signing::private_key::{PrivateKey, PrivateKeyPem};
 use crate::signing::request::SignOptions;
 
 /// Sign a registration token, a quorum token or authentication data of any of the tools, without a connection
@@ -45,33 +45,32 @@ Exit codes:
 
 impl SignArguments {
     /// Signs the file, and prints what was signed and where the signature is.
-    pub(super) fn run(self) -> Result<(), String> {
+    pub(super) fn run(self) -> Result<(), ProgramError> {
         let request = match self.options.read() {
             Err(error) if error.is_usage() => {
                 clap::Error::raw(ErrorKind::MissingRequiredArgument, format!("{error}\n")).exit()
             }
-            request => request.map_err(text)?,
+            request => request?,
         };
         // Show what will be signed before prompting, because entering the passphrase is the consent to sign it.
         super::print(&printed(&request.to_string()));
-        super::print(&request.sign(&open(&self.key)?).map_err(text)?);
+        super::print(&request.sign(&open(&self.key)?)?);
         Ok(())
     }
 }
 
-fn open(path: &str) -> Result<PrivateKey, String> {
-    let key_error = |error: PrivateKeyError| format!("{path}: {error}");
+fn open(path: &str) -> Result<PrivateKey, ProgramError> {
+    let key_error = |cause| ProgramError::PrivateKey { path: path.to_owned(), cause };
     let pem = PrivateKeyPem::load(path).map_err(key_error)?;
     let passphrase = if pem.is_encrypted() { Some(prompt_for_passphrase(path)?) } else { None };
     pem.open(passphrase.as_ref()).map_err(key_error)
 }
 
-fn prompt_for_passphrase(path: &str) -> Result<Secret, String> {
+fn prompt_for_passphrase(path: &str) -> Result<Secret, ProgramError> {
     let interrupt = Interrupt::default();
-    let mut console =
-        console::open(super::language(&CompletionData::default()), &interrupt, None).map_err(text)?;
+    let mut console = console::open(super::language(&CompletionData::default()), &interrupt, None)?;
     match console.secret(&format!("Enter pass phrase for {path}:")) {
         Input::Given(secret) => Ok(secret),
-        Input::Interrupted | Input::Ended => Err(format!("{path}: no pass phrase")),
+        Input::Interrupted | Input::Ended => Err(ProgramError::NoPassphrase { path: path.to_owned() }),
     }
 }

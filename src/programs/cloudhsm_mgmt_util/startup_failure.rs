@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use client::cluster::{Cluster, Dial, DiscoveryError, Server};
-use files::config::ClientConfig;
+use files::config::ServerConfig;
 
 use crate::common::start_advice;
 use crate::configure::update_command;
@@ -23,8 +23,8 @@ pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> 
 }
 
 /// Describes why the HSM of the client's configuration has not listed its cluster.
-pub(in crate::programs) fn of_discovery(error: &DiscoveryError, config: &ClientConfig) -> String {
-    let dial = config.servers().first().and_then(|server| Dial::new(server).ok());
+pub(in crate::programs) fn of_discovery(error: &DiscoveryError, seeds: &[ServerConfig]) -> String {
+    let dial = seeds.first().and_then(|server| Dial::new(server).ok());
     if let DiscoveryError::Silent { reason, .. } = error
         && let Some(advice) = dial.and_then(|dial| start_advice(&dial, [reason.as_str()]))
     {

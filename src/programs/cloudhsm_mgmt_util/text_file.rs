@@ -6,6 +6,7 @@ use files::{AccessError, Text, limit};
 
 use super::check::case::name_of;
 use crate::console;
+use crate::programs::error::ProgramError;
 use crate::transcript::markdown::Page;
 use crate::transcript::{Finding, FindingKind, Kind, Runbook, SavedText};
 
@@ -20,8 +21,8 @@ pub(super) struct TextFile {
 }
 
 impl TextFile {
-    pub(super) fn read(path: &Path) -> Result<Self, String> {
-        let original = console::read_script(path).map_err(|error| error.to_string())?;
+    pub(super) fn read(path: &Path) -> Result<Self, ProgramError> {
+        let original = console::read_script(path)?;
         Ok(Self::of(path, SavedText::read(&original), original, None))
     }
 

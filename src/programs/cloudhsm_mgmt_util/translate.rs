@@ -10,11 +10,10 @@ use protocol::user::{UserId, UserType};
 use tokio::runtime::Builder;
 use wire::Limits;
 
-use super::text;
 use super::text_file::TextFile;
-use crate::configure::describe_config_error;
 use crate::console;
 use crate::plural::counted;
+use crate::programs::error::ProgramError;
 use crate::shell::code;
 use crate::testbed::Setup;
 use crate::transcript::diff;
@@ -64,10 +63,10 @@ Exit codes:
 
 impl TranslateArguments {
     /// Translates all scripts, and returns the exit code.
-    pub(super) fn run(&self) -> Result<u8, String> {
+    pub(super) fn run(&self) -> Result<u8, ProgramError> {
         let scripts: Vec<TextFile> =
             self.scripts.iter().map(|path| TextFile::read(path)).collect::<Result<_, _>>()?;
-        let setup = self.setup.as_deref().map(Setup::read).transpose().map_err(text)?;
+        let setup = self.setup.as_deref().map(Setup::read).transpose()?;
         let options = Options {
             users: self.config.as_deref().map(users).transpose()?.unwrap_or_default(),
             setup: setup.map(|setup| setup.text().to_owned()),
@@ -75,16 +74,16 @@ impl TranslateArguments {
             nodes: self.dev,
         };
         let texts: Vec<&str> = scripts.iter().map(|script| script.saved.text.as_str()).collect();
-        let translation = Translation::new(&texts, &options).map_err(text)?;
+        let translation = Translation::new(&texts, &options)?;
         let unresolved = translation.unresolved();
         unresolved
             .iter()
             .for_each(|(script, number, reason)| report_line(&scripts, *script, *number, reason));
         let code = if unresolved.is_empty() { 0 } else { code::PARTIAL };
         if self.check {
-            return Ok(conclude(&check(&translation, &options).map_err(text)?, &scripts, code));
+            return Ok(conclude(&check(&translation, &options)?, &scripts, code));
         }
-        console::write_stdout(translation.shell_script().as_bytes()).map_err(text)?;
+        console::write_stdout(translation.shell_script().as_bytes())?;
         Ok(code)
     }
 }
@@ -96,17 +95,17 @@ fn report_line(scripts: &[TextFile], script: usize, number: usize, reason: &str)
 }
 
 /// Returns the users by ID, except the IDs on which the responding HSMs disagree.
-fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, String> {
-    let config = Config::load(path).map_err(|error| describe_config_error(&error))?;
-    let dials: Vec<Dial> = config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(text)?;
-    let runtime = Builder::new_current_thread().enable_all().build().map_err(text)?;
+fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, ProgramError> {
+    let config = Config::load(path)?;
+    let dials: Vec<Dial> = config.servers().map(Dial::new).collect::<Result<_, _>>()?;
+    let runtime = Builder::new_current_thread().enable_all().build()?;
     let lists: Vec<_> = runtime
         .block_on(authenticated_users(&dials, Limits::default().connect))
         .into_iter()
         .flatten()
         .collect();
     if lists.is_empty() {
-        return Err(format!("{}: no HSM of this configuration is reachable and trusted", path.display()));
+        return Err(ProgramError::NoTrustedHsm(path.to_owned()));
     }
     let all = || lists.iter().flatten().map(|user| (user.id, (user.user_type, user.name.to_lowercase())));
     let mut users: BTreeMap<_, _> = all().collect();

@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use hsm::audit::AuditHead;
 use hsmd::auditing::line;
-use hsmd::auditing::log::{self, Log, LogError};
+use hsmd::auditing::log::{self, Log};
 use hsmd::auditing::segment::Segment;
 
-use super::{ignore_signals, print, text};
+use super::error::HsmdError;
+use super::{ignore_signals, print};
 
 #[derive(Subcommand)]
 pub(super) enum Command {
@@ -34,52 +35,39 @@ pub(super) enum Command {
     },
 }
 
-pub(super) fn print_log(dir: &Path, json: bool) -> Result<(), String> {
+pub(super) fn print_log(dir: &Path, json: bool) -> Result<(), HsmdError> {
     let write = if json { line::write } else { ToString::to_string };
-    let log = Log::open(dir).map_err(text)?;
-    log.read(|record| print(&format!("{}\n", write(record))).map_err(PrintError::Output)).map_err(text)?;
+    let log = Log::open(dir)?;
+    log.read(|record| print(&format!("{}\n", write(record))))?;
     Ok(())
 }
 
-/// An error from printing the audit log.
-#[derive(Debug, thiserror::Error)]
-enum PrintError {
-    #[error(transparent)]
-    Log(#[from] LogError),
-    #[error("{0}")]
-    Output(String),
-}
-
-pub(super) fn run(command: Command) -> Result<(), String> {
+pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     match command {
         Command::Export { dir, file } => {
             ignore_signals()?;
-            let segment = Segment::export(&dir, &file).map_err(text)?;
+            let segment = Segment::export(&dir, &file)?;
             print(&format!("Created {}: {}\n", file.display(), describe_range(&segment)))
         }
         Command::Prune { dir, file } => {
             ignore_signals()?;
-            let segment = Segment::read(&file, |_| ()).map_err(text)?;
-            log::prune(&dir, &segment.from, &segment.to).map_err(text)?;
+            let segment = Segment::read(&file, |_| ())?;
+            log::prune(&dir, &segment.from, &segment.to)?;
             print(&format!("Pruned {}: they are in {}\n", describe_range(&segment), file.display()))
         }
         Command::Verify { paths } => verify(&paths),
     }
 }
 
-fn verify(paths: &[PathBuf]) -> Result<(), String> {
+fn verify(paths: &[PathBuf]) -> Result<(), HsmdError> {
     let mut end: Option<AuditHead> = None;
     for path in paths {
         // A record's hash covers all earlier records, so segments that share a head agree on their overlap.
         let mut is_contiguous = end.is_none();
         let on_head = |head: &AuditHead| is_contiguous |= end.as_ref() == Some(head);
-        let segment = if path.is_dir() { Segment::of(path, on_head) } else { Segment::read(path, on_head) };
-        let segment = segment.map_err(text)?;
+        let segment = if path.is_dir() { Segment::of(path, on_head) } else { Segment::read(path, on_head) }?;
         if !is_contiguous {
-            let path = path.display();
-            return Err(format!(
-                "{path}: does not start where the previous file ends; name all files, oldest first"
-            ));
+            return Err(HsmdError::AuditGap(path.clone()));
         }
         print(&format!("{}: {}\n", path.display(), describe_range(&segment)))?;
         end = Some(segment.to);

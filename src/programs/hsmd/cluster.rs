@@ -12,10 +12,11 @@ use hsmd::provisioning::pki::CaChoice;
 use hsmd::provisioning::roster::{self, NewMember};
 use hsmd::storage::settings::HashCost;
 
+use super::error::HsmdError;
 use crate::console::report;
 
 use super::next::{self, Users};
-use super::{ignore_signals, print, read_backup, text};
+use super::{ignore_signals, print, read_backup};
 use crate::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
 
@@ -108,7 +109,7 @@ pub(super) enum Command {
     },
 }
 
-pub(super) fn run(command: Command) -> Result<(), String> {
+pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     ignore_signals()?;
     match command {
         Command::Init { dir, nodes, net, host, kind, port, csr, from_backup, key_file, first_node } => {
@@ -116,15 +117,15 @@ pub(super) fn run(command: Command) -> Result<(), String> {
             let password_hash = HashCost::default();
             let new = NewCluster { nodes, net, port, names: Names::Random, password_hash, vouching };
             let mut options = init::Options::default();
-            options.cluster_type = kind.chosen().map_err(text)?;
+            options.cluster_type = kind.chosen()?;
             options.host = host;
             if let Some(file) = from_backup {
                 let mut backup = read_backup(&file, key_file.as_deref())?;
-                clone_cluster_with(&dir, &new, &mut backup, first_node, &options).map_err(text)?;
+                clone_cluster_with(&dir, &new, &mut backup, first_node, &options)?;
                 next::warn_of_shared_addresses(&dir, &backup.settings.members);
                 return next::print_start_steps("Created", &dir, Users::OfBackup);
             }
-            match init::cluster_with(&dir, &new, &options).map_err(text)? {
+            match init::cluster_with(&dir, &new, &options)? {
                 Some(csr) => next::print_csr_steps(&dir, &csr),
                 None => next::print_start_steps("Created", &dir, Users::New),
             }
@@ -142,7 +143,7 @@ pub(super) fn run(command: Command) -> Result<(), String> {
                 },
                 (_, _, member) => SignedCertificates::by_member(&member.unwrap_or_default()),
             };
-            initialize(&dir, &signed).map_err(text)?;
+            initialize(&dir, &signed)?;
             next::print_start_steps("Initialized", &dir, Users::of(&dir))
         }
         Command::AddMember { dir, host, port, node_id, member } => {
@@ -151,25 +152,23 @@ pub(super) fn run(command: Command) -> Result<(), String> {
             new.port = port;
             new.node_id = node_id;
             new.donor = member;
-            next::print_member_steps(&roster::add(&dir, &new).map_err(text)?)
+            next::print_member_steps(&roster::add(&dir, &new)?)
         }
-        Command::RemoveMember { dir, name } => {
-            next::print_removal_steps(&roster::remove(&dir, &name).map_err(text)?)
-        }
+        Command::RemoveMember { dir, name } => next::print_removal_steps(&roster::remove(&dir, &name)?),
     }
 }
 
-fn bundle(dir: &Path, out: &Path, other: OtherBundle) -> Result<(), String> {
+fn bundle(dir: &Path, out: &Path, other: OtherBundle) -> Result<(), HsmdError> {
     let sockets = temporary_sockets(dir);
     let write = |other| write_bundle_with_sockets(dir, out, other, sockets.as_deref().unwrap_or_default());
     match write(other) {
         Err(other @ BundleError::OtherCluster(_)) => {
-            write(OtherBundle::Replace).map_err(text)?;
+            write(OtherBundle::Replace)?;
             report(&format!(
                 "hsmd: warning: {other}; it was replaced, so its clients no longer reach that cluster"
             ));
         }
-        written => written.map_err(text)?,
+        written => written?,
     }
     if let Some(sockets) = &sockets {
         report(&format!("hsmd: {}", only_for_this_run(sockets)));

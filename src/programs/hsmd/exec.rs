@@ -8,13 +8,13 @@ use std::process::{self, Command};
 use std::sync::Arc;
 use std::{env, fs, io};
 
+use super::error::HsmdError;
 use crate::console::report;
 use crate::dev::TypeArguments;
 use crate::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
 
 use super::child::Supervisor;
 use super::rejections::{ClientReport, Scope};
-use super::text;
 
 /// The setup script that is used without `--setup`.
 const DEFAULT_SETUP: &str = "createUser CU app password1";
@@ -60,35 +60,32 @@ pub(super) struct Exec {
 /// Runs a program, and exits with its exit code.
 pub(super) fn exec(
     Exec { nodes, net, kind, report: scope, preparation, command }: Exec,
-) -> Result<(), String> {
-    let (program, arguments) = command.split_first().ok_or("a program is missing")?;
-    let setup = preparation.read_setup().map_err(text)?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
-    let mut supervisor = Supervisor::start().map_err(text)?;
+) -> Result<(), HsmdError> {
+    let (program, arguments) = command.split_first().ok_or(HsmdError::NoProgram)?;
+    let setup = preparation.read_setup()?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
+    let mut supervisor = Supervisor::start()?;
     let violations = Arc::default();
     let plan =
         ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
-    let testbed = Testbed::start_at(net, plan, Some(&setup), &preparation).map_err(text)?;
+    let testbed = Testbed::start_at(net, plan, Some(&setup), &preparation)?;
     warn_if_exposed(&testbed);
 
     let mut child = Command::new(program);
-    let environment @ [.., (_, directory)] = &testbed.environment().map_err(text)?;
-    let client_report = ClientReport::create(directory).map_err(text)?;
+    let environment @ [.., (_, directory)] = &testbed.environment()?;
+    let client_report = ClientReport::create(directory)?;
     child.args(arguments).envs(environment.clone()).env("CLOUDHSM_ROLE", "crypto-user");
     match testbed.pin() {
         Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
         None => child.env_remove("CLOUDHSM_PIN"),
     };
-    match library() {
-        Ok(library) => drop(child.env("PKCS11_MODULE_PATH", library)),
-        Err(warning) => report(&warning),
-    }
+    child.envs(find_library_or_warn().map(|library| ("PKCS11_MODULE_PATH", library)));
     child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
-    match openssl_directory(directory).map_err(text)? {
+    match openssl_directory(directory)? {
         Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
         None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
     };
     let exit_code =
-        supervisor.run(&mut child).map_err(|error| format!("{program}: {}", files::os_error_text(&error)));
+        supervisor.run(&mut child).map_err(|cause| HsmdError::Spawn { program: program.clone(), cause });
     for choice in testbed.untaken() {
         report(&format!("hsmd: warning: never taken: {choice}"));
     }
@@ -136,17 +133,19 @@ fn candidates<const N: usize>(name: &str, directories: [&str; N]) -> [PathBuf; N
     directories.map(|directory| program.with_file_name(directory).join(name))
 }
 
-/// Returns the path of the PKCS #11 library, or a warning.
-fn library() -> Result<PathBuf, String> {
+/// Returns the path of the PKCS #11 library.
+fn find_library_or_warn() -> Option<PathBuf> {
     let name = format!("libcloudhsm_pkcs11{DLL_SUFFIX}");
     let places = candidates(&name, LIBRARY_DIRECTORIES);
-    places.iter().find(|path| path.exists()).cloned().ok_or_else(|| {
+    let library = places.iter().find(|path| path.exists()).cloned();
+    if library.is_none() {
         let [beside, installed, _] = places.each_ref().map(|path| path.display());
         let effect = env::var("PKCS11_MODULE_PATH")
             .map_or_else(|_| "is not set".to_owned(), |other| format!("still names {other}"));
-        format!(
+        report(&format!(
             "hsmd: warning: no PKCS #11 library at {beside} or {installed}, so PKCS11_MODULE_PATH {effect}\n\
              `cargo install` omits it: run `cargo build --release`, and copy target/release/{name} there"
-        )
-    })
+        ));
+    }
+    library
 }

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 
 use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec, Injector};
 
-use super::text;
 pub(super) use crate::testbed::FAULTS;
+
+use super::error::HsmdError;
 
 #[derive(clap::Args)]
 pub(super) struct FaultArguments {
@@ -22,21 +23,21 @@ pub(super) struct FaultArguments {
 }
 
 /// Injects a fault, and returns once it is in effect; or checks that it has fired.
-pub(super) fn run(FaultArguments { dir, fired, words }: FaultArguments) -> Result<(), String> {
+pub(super) fn run(FaultArguments { dir, fired, words }: FaultArguments) -> Result<(), HsmdError> {
     let words = words.join(" ");
-    let fault: FaultSpec = words.parse().map_err(|_| format!("{words}: not a fault\n{FAULTS}"))?;
+    let fault: FaultSpec = words.parse().map_err(|_| HsmdError::UnknownFault { words })?;
     let dir = dir.or_else(|| env::var_os(CLUSTER_VARIABLE).map(PathBuf::from));
-    let dir = dir.ok_or("no cluster: pass --dir, or run this under `hsmd exec`")?;
-    let servers = Injector::all_in(&dir).map_err(text)?;
+    let dir = dir.ok_or(HsmdError::NoCluster)?;
+    let servers = Injector::all_in(&dir)?;
     if !fired {
-        return faults::inject(&servers, &fault, None).map(drop).map_err(text);
+        return Ok(faults::inject(&servers, &fault, None).map(drop)?);
     }
     if !fault.what.counts_requests() {
-        return Err(format!("{fault}: takes effect at once; --fired is for faults with a COUNT"));
+        return Err(HsmdError::FaultWithoutCount(fault));
     }
     match faults::has_fired(&servers, &fault) {
         Ok(true) => Ok(()),
-        Ok(false) => Err(format!("never fired: {fault}")),
-        Err(error) => Err(format!("{fault}: {error}")),
+        Ok(false) => Err(HsmdError::NeverFired(fault)),
+        Err(error) => Err(HsmdError::FaultQuery(fault, Box::new(error))),
     }
 }

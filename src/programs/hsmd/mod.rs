@@ -4,13 +4,13 @@ mod audit;
 mod child;
 mod cluster;
 mod daemon;
+mod error;
 mod exec;
 mod fault;
 mod next;
 mod rejections;
 mod service;
 
-use std::fmt::Display;
 use std::io::{Write, stdin};
 use std::net::SocketAddr;
 use std::panic;
@@ -38,6 +38,7 @@ use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
+use self::error::HsmdError;
 use crate::console::{self, Stream};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::plural::counted;
@@ -196,7 +197,7 @@ pub(super) fn main(explanation: Option<&str>) -> ExitCode {
     }
 }
 
-fn dispatch(command: Command) -> Result<(), String> {
+fn dispatch(command: Command) -> Result<(), HsmdError> {
     match command {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
@@ -205,7 +206,7 @@ fn dispatch(command: Command) -> Result<(), String> {
         Command::Run { dir, listen, metrics, faults, no_replication } => {
             run(&dir, Options { listen, metrics, faults, no_replication })
         }
-        Command::Wait { dir, timeout } => ready::wait(&dir, Duration::from_secs(timeout)).map_err(text),
+        Command::Wait { dir, timeout } => Ok(ready::wait(&dir, Duration::from_secs(timeout))?),
         Command::Service(service) => service::run(service),
         Command::Exec(exec) => exec::exec(exec),
         Command::Fault(fault) => fault::run(fault),
@@ -221,11 +222,9 @@ fn exit_with_usage(usage: &clap::Error, explanation: Option<&str>) -> ! {
     console::exit_with_usage("hsmd", usage)
 }
 
-fn print_generated(artifact: Artifact) -> Result<(), String> {
-    console::write_stdout(
-        &generate(Arguments::command(), artifact, ManualSection::Daemons, &[]).map_err(text)?,
-    )
-    .map_err(text)
+fn print_generated(artifact: Artifact) -> Result<(), HsmdError> {
+    let content = generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?;
+    Ok(console::write_stdout(&content)?)
 }
 
 /// Starts the log. If standard error is closed, the HSMs keep running without a log.
@@ -245,7 +244,7 @@ fn start_log(format: LogFormat, level: LevelFilter) {
 }
 
 /// Reports why the program failed. If standard error is closed, the message is lost.
-fn report(error: &str, format: LogFormat) {
+fn report(error: &HsmdError, format: LogFormat) {
     match format {
         LogFormat::Text => drop(writeln!(Stream::Error, "hsmd: {error}")),
         LogFormat::Json => tracing::error!(target: LOG_TARGET, "{error}"),
@@ -254,26 +253,26 @@ fn report(error: &str, format: LogFormat) {
 
 /// Ignores Ctrl-C and SIGTERM from here on. An interrupted command would leave a temporary directory with
 /// keys behind.
-fn ignore_signals() -> Result<(), String> {
+fn ignore_signals() -> Result<(), HsmdError> {
     for number in [SIGINT, SIGTERM] {
-        signal_hook::flag::register(number, Arc::default()).map_err(text)?;
+        signal_hook::flag::register(number, Arc::default())?;
     }
     Ok(())
 }
 
-fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), String> {
+fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), HsmdError> {
     ignore_signals()?;
-    init::hsm(dir, listen, node_id, HashCost::default()).map_err(text)?;
+    init::hsm(dir, listen, node_id, HashCost::default())?;
     next::print_start_steps("Created", dir, Users::New)
 }
 
-fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(), String> {
+fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(), HsmdError> {
     let key_file = key_file.unwrap_or_else(|| backup::key_file(out));
-    Backup::of(dir).and_then(|backup| backup.write(out, &key_file)).map_err(text)?;
+    Backup::of(dir).and_then(|backup| backup.write(out, &key_file))?;
     print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))
 }
 
-fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), String> {
+fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), HsmdError> {
     let backup = read_backup(file, key_file)?;
     let (users, keys) = backup.hsm.counts();
     let hsm = &backup.hsm.identity().hsm_id;
@@ -285,55 +284,51 @@ fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), String> {
     ))
 }
 
-fn read_backup(file: &Path, key_file: Option<&Path>) -> Result<Backup, String> {
+fn read_backup(file: &Path, key_file: Option<&Path>) -> Result<Backup, HsmdError> {
     let default = backup::key_file(file);
     Backup::read(file, key_file.unwrap_or(&default)).map_err(|error| match error {
         backup::BackupError::Unreadable(key) if key.path == default && key.is_missing() && file.exists() => {
-            format!("{key}\nIf the backup's key is elsewhere, name it with --key-file")
+            HsmdError::NoBackupKey(key)
         }
-        error => text(error),
+        error => error.into(),
     })
 }
 
-fn run(dir: &Path, options: Options) -> Result<(), String> {
-    runtime()?.block_on(daemon::run(dir, options)).map_err(text)
+fn run(dir: &Path, options: Options) -> Result<(), HsmdError> {
+    Ok(runtime()?.block_on(daemon::run(dir, options))?)
 }
 
 /// Creates the runtime. It keeps tokio's default of 512 blocking threads, so that each HSM can wait for its
 /// disk while the others respond.
-fn runtime() -> Result<Runtime, String> {
-    Runtime::new().map_err(text)
+fn runtime() -> Result<Runtime, HsmdError> {
+    Ok(Runtime::new()?)
 }
 
-fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), String> {
+fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), HsmdError> {
     ignore_signals()?;
     let user = Unlock { user_type: UserType::parse(user_type), name };
-    unlock::unlock(dir, &user).map_err(text)?;
+    unlock::unlock(dir, &user)?;
     console::report("The password is unchanged: unlocking only resets the count of failed logins.");
     print(&format!("Unlocked {} {}\n", user.user_type, user.name))
 }
 
-fn zeroize(dir: &Path) -> Result<(), String> {
-    let target = ZeroizeTarget::open(dir).map_err(text)?;
+fn zeroize(dir: &Path) -> Result<(), HsmdError> {
+    let target = ZeroizeTarget::open(dir)?;
     let hsm_id = target.hsm_id().to_owned();
     print(&format!(
         "All users and keys of {hsm_id} and the owner's certificates will be erased permanently.\n\
          Type its ID to confirm: "
     ))?;
     let mut confirmation = String::new();
-    stdin().read_line(&mut confirmation).map_err(text)?;
+    stdin().read_line(&mut confirmation)?;
     if confirmation.trim() != hsm_id {
-        return Err(format!("not zeroized: that is not {hsm_id}"));
+        return Err(HsmdError::NotConfirmed { hsm_id });
     }
     ignore_signals()?;
-    target.zeroize().map_err(text)?;
+    target.zeroize()?;
     print(&format!("Zeroized {hsm_id}\n"))
 }
 
-fn print(written: &str) -> Result<(), String> {
-    console::write_stdout(written.as_bytes()).map_err(text)
-}
-
-fn text(error: impl Display) -> String {
-    error.to_string()
+fn print(written: &str) -> Result<(), HsmdError> {
+    Ok(console::write_stdout(written.as_bytes())?)
 }

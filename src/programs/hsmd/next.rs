@@ -7,6 +7,7 @@ use hsmd::provisioning::roster::MembershipChange;
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG, hsm_directories, read_settings};
 use protocol::device::Member;
 
+use super::error::HsmdError;
 use super::print;
 use crate::console;
 use crate::sanitize::shell_argument;
@@ -33,7 +34,7 @@ impl Users {
 }
 
 /// Prints how to run a cluster and log in. `action` is what was done to the directory, such as `Created`.
-pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), String> {
+pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), HsmdError> {
     let config = dir.join(CONFIG);
     let applications = dir.join(PKCS11_CONFIG);
     let mut steps = format!("{action} {}\nNext: hsmd run {}\n", dir.display(), shell_argument(dir));
@@ -59,7 +60,7 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
 /// Prints the next step for a new member.
 pub(super) fn print_member_steps(
     MembershipChange { member, directory, .. }: &MembershipChange,
-) -> Result<(), String> {
+) -> Result<(), HsmdError> {
     let directory = directory.clone().unwrap_or_default();
     print(&format!(
         "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd run {}\n",
@@ -73,7 +74,7 @@ pub(super) fn print_member_steps(
 /// Prints what is left to do after a member was removed.
 pub(super) fn print_removal_steps(
     MembershipChange { member, directory, members, elsewhere, .. }: &MembershipChange,
-) -> Result<(), String> {
+) -> Result<(), HsmdError> {
     let mut lines = vec![format!("Removed the HSM at {}:{}\n", member.hostname, member.port)];
     lines
         .extend(directory.iter().map(|kept| format!("Its users and keys are still in {}\n", kept.display())));
@@ -94,7 +95,7 @@ pub(super) fn print_removal_steps(
 }
 
 /// Prints how to sign the CSR and initialize the cluster.
-pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), String> {
+pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), HsmdError> {
     print(&format!(
         "Created {dir}\nSign {csr} with the owner's CA, then run\n\
          hsmd cluster initialize --dir {} --signed-cert <signed certificate> --trust-anchor customerCA.crt\n",

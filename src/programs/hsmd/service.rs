@@ -11,7 +11,8 @@ use service::control::back_up;
 use service::model::names::{AvailabilityZone, ClusterId, Region, SubnetId};
 use service::run::Options;
 
-use super::{print, runtime, text};
+use super::error::HsmdError;
+use super::{print, runtime};
 
 #[derive(Args)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
@@ -67,7 +68,7 @@ fn subnet_in_zone(text: &str) -> Result<(SubnetId, AvailabilityZone), String> {
     Ok((SubnetId::parse(subnet)?, AvailabilityZone::parse(zone)?))
 }
 
-pub(super) fn run(service: ServiceArguments) -> Result<(), String> {
+pub(super) fn run(service: ServiceArguments) -> Result<(), HsmdError> {
     let ServiceArguments {
         command,
         dir,
@@ -81,15 +82,15 @@ pub(super) fn run(service: ServiceArguments) -> Result<(), String> {
         check: only_check,
     } = service;
     if let Some(Command::Backup { dir, cluster }) = command {
-        return print(&format!("{}\n", back_up(&dir, cluster).map_err(text)?));
+        return print(&format!("{}\n", back_up(&dir, cluster)?));
     }
     if only_check {
-        check(listen).map_err(text)?;
+        check(listen)?;
         return print("ok\n");
     }
     let pace = Duration::from_secs(pace);
     let subnets = subnets.into_iter().collect();
     let account = account::Options { pace, port, ports: hsm_ports, subnets, ..account::Options::default() };
     let options = Options { listen, credentials, default_region: region, account };
-    runtime()?.block_on(service::run::run(&dir.unwrap_or_default(), options)).map_err(text)
+    Ok(runtime()?.block_on(service::run::run(&dir.unwrap_or_default(), options))?)
 }

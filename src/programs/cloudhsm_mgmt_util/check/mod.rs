@@ -18,9 +18,9 @@ use files::{AccessLog, UnusualSpace};
 use super::batch::{self, Ended, Worker};
 use super::hsms::{HsmArguments, Hsms};
 use super::record::{Recording, reject_passwords};
-use super::text;
 use super::text_file::TextFile;
 use crate::console;
+use crate::programs::error::ProgramError;
 use crate::sanitize::printed;
 
 use crate::testbed::Testbed;
@@ -116,10 +116,10 @@ struct Checked {
 
 impl CheckArguments {
     /// Plays all transcripts; returns the exit code.
-    pub(super) fn run(self) -> Result<u8, String> {
+    pub(super) fn run(self) -> Result<u8, ProgramError> {
         // Not left to clap, whose error would show the argument.
         if !self.values.iter().all(|argument| argument.contains('=')) {
-            return Err("--var: the form is NAME=VALUE".to_owned());
+            return Err(ProgramError::MalformedVariable);
         }
         // Each job has a cluster, with both ends of its connections.
         hsmd::process::allow_all_files();
@@ -131,7 +131,7 @@ impl CheckArguments {
             if junit.as_deref().is_some_and(junit::is_standard_output) { report_lines } else { super::print };
         let start = Instant::now();
         let write_junit = |cases: &[Case]| match &junit {
-            Some(path) => junit::write(path, cases, start.elapsed()).map_err(text),
+            Some(path) => junit::write(path, cases, start.elapsed()).map_err(ProgramError::File),
             None => Ok(()),
         };
         // CI must not show the report of an earlier run, even if this one is killed.
@@ -160,7 +160,7 @@ impl CheckArguments {
         });
         let written = write_junit(&cases);
         print(&case::summary(&cases));
-        if let Some(signal) = signal.map_err(text)? {
+        if let Some(signal) = signal? {
             console::exit_by_signal(signal);
         }
         written.map(|()| case::exit_code(&cases))

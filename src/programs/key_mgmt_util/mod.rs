@@ -1,7 +1,8 @@
 //! The key management tool.
 
+mod error;
+
 use std::ffi::OsString;
-use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -11,10 +12,10 @@ use clap::{CommandFactory, Parser};
 use client::cluster::{Dial, all_unlisted, members};
 use client::interrupt::Interrupt;
 use files::config::{Config, KeyConfig};
-use files::os_error_text;
 use tokio::runtime::Builder;
 
-use super::cloudhsm_mgmt_util::startup_failure::of_discovery;
+use self::error::KeyToolError;
+use super::error::exit;
 use super::options::{DevArguments, TerminalArguments, build_from_env, with_bare_dev};
 use super::sessions::{NOT_STARTED, Program};
 use super::usage;
@@ -27,7 +28,7 @@ use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
 use crate::outcome::Outcome;
 use crate::plural::counted;
 use crate::sanitize::shell_argument;
-use crate::shell::{Prompt, Tool, for_command_line};
+use crate::shell::Tool;
 use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
 
 /// Creates and manages the keys of a CloudHSM cluster
@@ -158,11 +159,13 @@ const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 pub fn main() -> ExitCode {
     let arguments = Arguments::read();
     console::start_log();
-    let ran = match arguments.generate {
-        Some(artifact) => print_artifact(artifact).map(|()| 0).map_err(|error| (FAILED, error.to_string())),
-        None => run(&arguments),
-    };
-    console::exit(PROGRAM, ran)
+    if let Some(artifact) = arguments.generate {
+        return exit(PROGRAM, print_artifact(artifact).map(|()| 0), FAILED);
+    }
+    let result = run(&arguments);
+    let error_code =
+        if matches!(result, Err(KeyToolError::Discovery { .. })) { NOT_STARTED } else { USAGE_ERROR };
+    exit(PROGRAM, result, error_code)
 }
 
 fn print_artifact(artifact: Artifact) -> io::Result<()> {
@@ -174,14 +177,11 @@ fn print_artifact(artifact: Artifact) -> io::Result<()> {
     )?)
 }
 
-/// An exit code and the error to report.
-type ExitError = (u8, String);
-
-fn run(arguments: &Arguments) -> Result<u8, ExitError> {
+fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     let (config, source) = read_words(arguments)?;
     let mut session = arguments.session;
     if session.kmu_build.is_none() {
-        session.kmu_build = build_from_env().map_err(usage_error)?;
+        session.kmu_build = build_from_env()?;
     }
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
@@ -191,7 +191,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
     } else {
         console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref())
     };
-    let mut console = console.map_err(usage_error)?;
+    let mut console = console?;
     arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
     let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
     if is_typed {
@@ -222,7 +222,7 @@ fn run(arguments: &Arguments) -> Result<u8, ExitError> {
         }
         None
     };
-    program.run(testbed, begin).map_err(usage_error)
+    Ok(program.run(testbed, begin)?)
 }
 
 /// Returns this tool's redaction, completion and hints for the console.
@@ -248,32 +248,31 @@ enum Source {
 }
 
 impl Source {
-    fn lines(&self) -> Result<Lines, ExitError> {
+    fn lines(&self) -> Result<Lines, KeyToolError> {
         match self {
             Self::Session | Self::Single(_) => Ok(Lines::Stdin),
             Self::File(path) => {
                 let name = usage::shown(Tool::Keys, &[], &path.to_string_lossy());
-                let failed = |error| usage_error(format!("{name}: {}", os_error_text(&error)));
-                Lines::of_file(path).map_err(failed)
+                Lines::of_file(path).map_err(|cause| KeyToolError::Script { name, cause })
             }
         }
     }
 }
 
 /// Returns the configuration file and the source of the commands.
-fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitError> {
+fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolError> {
     let words = arguments.words.as_slice();
     let (config, rest) = match words {
         [first, rest @ ..] if is_config(first) => (Some(Path::new(first)), rest),
         _ => (None, words),
     };
     if config.is_some() && arguments.dev.is_given() {
-        return Err(usage_error("either a configuration file or a development cluster, not both"));
+        return Err(KeyToolError::TwoClusters);
     }
     let unknown = |at: usize| {
         let (before, rest) = words.split_at(at);
         let word = usage::shown(Tool::Keys, before, rest.first().map_or("", String::as_str));
-        usage_error(format!("Error: Unknown commandline arguments: {word}{}", usage_hint(rest)))
+        KeyToolError::UnknownArguments { masked: word, rest: rest.to_vec() }
     };
     // The error about a missing file would quote its name.
     if config
@@ -285,23 +284,12 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), ExitErro
     match rest {
         [] => Ok((config, Source::Session)),
         [first, command @ ..] if first == SINGLE => {
-            Ok((config, Source::Single(SingleCommand::parse(command).map_err(usage_error)?)))
+            Ok((config, Source::Single(SingleCommand::parse(command)?)))
         }
         [first, file] if first == FILE => Ok((config, Source::File(file.into()))),
-        [first, ..] if first == FILE => Err(usage_error("scriptfile: it takes one file")),
+        [first, ..] if first == FILE => Err(KeyToolError::NotOneScript),
         [_, ..] => Err(unknown(words.len() - rest.len())),
     }
-}
-
-/// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.
-fn usage_hint(words: &[String]) -> String {
-    let command = words.iter().find_map(|word| for_command_line(word.split(' ').next()?, Prompt::Keys));
-    let (what, how) = match (command, words) {
-        (Some(command), _) => ("a command", command),
-        (None, [option, ..]) if option == "-f" => ("the commands of a file", format!("{FILE} <FILE>")),
-        (None, _) => return String::new(),
-    };
-    format!("\nTo run {what}: {PROGRAM} [CONFIG] {how}")
 }
 
 /// The HSMs, and how many of them have to hold a new token key.
@@ -312,31 +300,23 @@ struct Target {
     listed: Option<(PathBuf, Config)>,
 }
 
-fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, ExitError> {
-    if let Some(testbed) = arguments.dev.start().map_err(usage_error)? {
+fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolError> {
+    if let Some(testbed) = arguments.dev.start()? {
         announce(&testbed, arguments.dev.dev_dir.as_deref());
         return Ok(Target { testbed, minimum_nodes: 1, listed: None });
     }
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
-    let no_config = |error| {
-        usage_error(format!(
-            "{}{}",
-            crate::configure::describe_config_error(&error),
-            usage_hint(&[path.display().to_string()])
-        ))
-    };
-    let config = KeyConfig::load(path).map_err(no_config)?;
+    let config =
+        KeyConfig::load(path).map_err(|cause| KeyToolError::Config { path: path.to_owned(), cause })?;
     tracing::debug!(?path, "configuration");
     console::warn(PROGRAM, config.warnings());
     let dials: Vec<Dial> = match &config {
         KeyConfig::Client(client) => {
-            let runtime = Builder::new_current_thread().enable_all().build().map_err(usage_error)?;
+            let runtime = Builder::new_current_thread().enable_all().build()?;
             let members = runtime.block_on(members(client, arguments.session.limits()));
-            members.map_err(|error| (NOT_STARTED, of_discovery(&error, client)))?
+            members.map_err(|cause| KeyToolError::Discovery { cause, seeds: client.servers() })?
         }
-        KeyConfig::Console(config) => {
-            config.servers().map(Dial::new).collect::<Result<_, _>>().map_err(usage_error)?
-        }
+        KeyConfig::Console(config) => config.servers().map(Dial::new).collect::<Result<_, _>>()?,
     };
     let minimum_nodes = config.minimum_nodes();
     let listed = match config {
@@ -384,8 +364,4 @@ fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
         Some(Outcome::Done | Outcome::Quit) if session.console.is_lost() => FAILED,
         Some(Outcome::Done | Outcome::Quit) => 0,
     }
-}
-
-fn usage_error(error: impl Display) -> ExitError {
-    (USAGE_ERROR, error.to_string())
 }

@@ -1,0 +1,85 @@
+//! The errors that end a tool. They become text only in [`exit`].
+
+use std::ffi::OsString;
+use std::io;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use files::ReadError;
+use files::config::ConfigError;
+use wire::pem_file::PemError;
+
+use crate::command::LookupError;
+use crate::configure::{ConfigureError, ReplaceError, describe_config_error};
+use crate::console;
+use crate::signing::private_key::PrivateKeyError;
+use crate::signing::request::RequestError;
+use crate::testbed::{DirectiveError, TestbedError};
+use crate::transcript::Finding;
+use crate::translate::proof::ProofError;
+
+/// The exit code depends on the subcommand, so each `main` chooses it.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ProgramError {
+    #[error("a command is missing; --help lists them")]
+    NoCommand,
+    #[error("nothing to do")]
+    NothingToDo,
+    #[error("--output json reads commands from -c, -f or a pipe, not from a terminal")]
+    JsonAtTerminal,
+    #[error("--var: the form is NAME=VALUE")]
+    MalformedVariable,
+    #[error("{variable}: {} is not A or B", .value.display())]
+    UnknownBuild { variable: &'static str, value: OsString },
+    #[error(transparent)]
+    UnknownCommand(#[from] LookupError),
+
+    #[error("{}", describe_config_error(.0))]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    ClientCertificate(#[from] PemError),
+    #[error("{}: no HSM of this configuration is reachable and trusted", .0.display())]
+    NoTrustedHsm(PathBuf),
+    #[error("the development cluster has stopped")]
+    DevClusterStopped,
+    #[error(transparent)]
+    Testbed(#[from] TestbedError),
+    #[error(transparent)]
+    Directive(#[from] DirectiveError),
+
+    /// The name is masked if it may be a password.
+    #[error("{name}: {cause}")]
+    Script { name: String, cause: io::Error },
+    #[error(transparent)]
+    File(#[from] ReadError),
+    #[error("{}", .findings.iter().map(|finding| finding.in_file(.name)).collect::<Vec<_>>().join("\n"))]
+    Recording { name: String, findings: Vec<Finding> },
+    #[error("interrupted; no transcript was written")]
+    RecordingInterrupted,
+    #[error(transparent)]
+    Translation(#[from] ProofError),
+
+    #[error("{path}: {cause}")]
+    PrivateKey { path: String, cause: PrivateKeyError },
+    #[error("{path}: no pass phrase")]
+    NoPassphrase { path: String },
+    #[error(transparent)]
+    Signing(#[from] RequestError),
+
+    #[error(transparent)]
+    Configure(#[from] ConfigureError),
+    #[error(transparent)]
+    Replace(#[from] ReplaceError),
+    #[cfg(feature = "service")]
+    #[error(transparent)]
+    ClusterLookup(#[from] service::describe::DescribeError),
+
+    /// An error of a standard stream, a thread or a signal handler. That of a file needs its path.
+    #[error(transparent)]
+    System(#[from] io::Error),
+}
+
+/// Returns a program's exit code, which after an error is `error_code`, and prints that error.
+pub(super) fn exit(program: &str, result: Result<u8, impl std::error::Error>, error_code: u8) -> ExitCode {
+    console::exit(program, result.map_err(|error| (error_code, error.to_string())))
+}

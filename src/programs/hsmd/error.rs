@@ -1,0 +1,89 @@
+//! The errors that end `hsmd`.
+
+use std::io;
+use std::path::PathBuf;
+
+use files::{ReadError, os_error_text};
+use hsmd::auditing::log::LogError;
+use hsmd::auditing::segment::SegmentError;
+use hsmd::faults::{FaultSpec, InjectError};
+use hsmd::provisioning::backup::BackupError;
+use hsmd::provisioning::client_files::BundleError;
+use hsmd::provisioning::init::InitError;
+use hsmd::provisioning::initialize::InitializeError;
+use hsmd::provisioning::roster::RosterError;
+use hsmd::provisioning::unlock::UnlockError;
+use hsmd::provisioning::zeroize::ZeroizeError;
+use hsmd::storage::directory::DirectoryError;
+use monitoring::ready::WaitError;
+use service::check::HealthCheckError;
+use service::control::OnDemandBackupError;
+use service::run::ServiceError;
+
+use super::daemon::DaemonError;
+use crate::dev::ClusterModeError;
+use crate::testbed::{FAULTS, TestbedError};
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum HsmdError {
+    #[error("{0}\nIf the backup's key is elsewhere, name it with --key-file")]
+    NoBackupKey(ReadError),
+    #[error("not zeroized: that is not {hsm_id}")]
+    NotConfirmed { hsm_id: String },
+    #[error("{}: does not start where the previous file ends; name all files, oldest first", .0.display())]
+    AuditGap(PathBuf),
+    #[error("a program is missing")]
+    NoProgram,
+    #[error("{program}: {}", os_error_text(.cause))]
+    Spawn { program: String, cause: io::Error },
+
+    #[error("{words}: not a fault\n{FAULTS}")]
+    UnknownFault { words: String },
+    #[error("no cluster: pass --dir, or run this under `hsmd exec`")]
+    NoCluster,
+    #[error("{0}: takes effect at once; --fired is for faults with a COUNT")]
+    FaultWithoutCount(FaultSpec),
+    #[error("never fired: {0}")]
+    NeverFired(FaultSpec),
+    #[error("{0}: {1}")]
+    FaultQuery(FaultSpec, Box<InjectError>),
+
+    #[error(transparent)]
+    AuditLog(#[from] LogError),
+    #[error(transparent)]
+    AuditSegment(#[from] SegmentError),
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    #[error(transparent)]
+    Bundle(#[from] BundleError),
+    #[error(transparent)]
+    ClusterMode(#[from] ClusterModeError),
+    #[error(transparent)]
+    Daemon(#[from] DaemonError),
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    #[error(transparent)]
+    HealthCheck(#[from] HealthCheckError),
+    #[error(transparent)]
+    Init(#[from] InitError),
+    #[error(transparent)]
+    Initialize(#[from] InitializeError),
+    #[error(transparent)]
+    Inject(#[from] InjectError),
+    #[error(transparent)]
+    OnDemandBackup(#[from] OnDemandBackupError),
+    #[error(transparent)]
+    Roster(#[from] RosterError),
+    #[error(transparent)]
+    Service(#[from] ServiceError),
+    #[error(transparent)]
+    Testbed(#[from] TestbedError),
+    #[error(transparent)]
+    Unlock(#[from] UnlockError),
+    #[error(transparent)]
+    Wait(#[from] WaitError),
+    #[error(transparent)]
+    Zeroize(#[from] ZeroizeError),
+    #[error(transparent)]
+    System(#[from] io::Error),
+}

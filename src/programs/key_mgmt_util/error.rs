@@ -1,0 +1,55 @@
+//! The errors that end `key_mgmt_util`.
+
+use std::io;
+use std::path::PathBuf;
+
+use client::cluster::DiscoveryError;
+use files::config::{ConfigError, ServerConfig};
+use files::os_error_text;
+use wire::pem_file::PemError;
+
+use super::{FILE, PROGRAM};
+use crate::configure::describe_config_error;
+use crate::kmu::SingleError;
+use crate::programs::cloudhsm_mgmt_util::startup_failure::of_discovery;
+use crate::programs::error::ProgramError;
+use crate::shell::{Prompt, for_command_line};
+use crate::testbed::TestbedError;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum KeyToolError {
+    #[error("either a configuration file or a development cluster, not both")]
+    TwoClusters,
+    /// `rest` has the arguments from the unknown one on, and `masked` is that one without any password.
+    #[error("Error: Unknown commandline arguments: {masked}{}", usage_hint(.rest))]
+    UnknownArguments { masked: String, rest: Vec<String> },
+    #[error("scriptfile: it takes one file")]
+    NotOneScript,
+    #[error("{name}: {}", os_error_text(.cause))]
+    Script { name: String, cause: io::Error },
+    #[error("{}{}", describe_config_error(.cause), usage_hint(&[.path.display().to_string()]))]
+    Config { path: PathBuf, cause: ConfigError },
+    #[error("{}", of_discovery(.cause, .seeds))]
+    Discovery { cause: DiscoveryError, seeds: Vec<ServerConfig> },
+    #[error(transparent)]
+    SingleCommand(#[from] SingleError),
+    #[error(transparent)]
+    ClientCertificate(#[from] PemError),
+    #[error(transparent)]
+    Testbed(#[from] TestbedError),
+    #[error(transparent)]
+    Program(#[from] ProgramError),
+    #[error(transparent)]
+    System(#[from] io::Error),
+}
+
+/// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.
+fn usage_hint(words: &[String]) -> String {
+    let command = words.iter().find_map(|word| for_command_line(word.split(' ').next()?, Prompt::Keys));
+    let (what, how) = match (command, words) {
+        (Some(command), _) => ("a command", command),
+        (None, [option, ..]) if option == "-f" => ("the commands of a file", format!("{FILE} <FILE>")),
+        (None, _) => return String::new(),
+    };
+    format!("\nTo run {what}: {PROGRAM} [CONFIG] {how}")
+}
