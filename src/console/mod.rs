@@ -50,7 +50,32 @@ use protocol::Secret;
 pub use crate::deprecated::console::*;
 
 /// The input and output of a session's commands.
+///
+/// A [`Terminal`] takes its reader for an expect script until it has detected a person. A pipe, `-c` and `-f` are a
+/// [`Script`]. A transcript is played by `check`.
+///
+/// | Method | Person | Expect script | Pipe | Transcript |
+/// | --- | --- | --- | --- | --- |
+/// | `print` | fitted to the screen | unchanged | standard output | compared |
+/// | `list` | as `print`, or in a pager | as `print` | as `print` | as `print` |
+/// | `record` | nothing | nothing | a line of `--output json` | nothing |
+/// | `still_waiting` | a status line | one `hint` | nothing | nothing |
+/// | `blame` | nothing | nothing | standard error, with the line number | nothing |
+/// | `advise` | on the screen | nothing | standard error | the file may have it |
+/// | `hint` | as `advise`, unless hints are off | `hint:` on standard error, unless hints are off | as `advise` | as `advise` |
+/// | `warn` | standard error | standard error | as `advise` | as `advise` |
+/// | `screen` | its size, with line editing | `None` | `None` | `None`¹ |
+/// | `has_person` | yes | no | no | no¹ |
+/// | `has_diagnostics` | yes | yes | yes | no¹ |
+/// | `expects_the_original` | no | yes | no | if the file has all of AWS's prompts¹ |
+/// | `may_name_password` | yes | unless standard error is a terminal | unless standard error is a terminal | yes |
+/// | `repeats_logins` | yes | no | no | if the file shows that |
+/// | `prints_only_answers` | no | no | in `cloudhsm-cli` | no |
+///
+/// ¹ A file that may have been copied from a screen is played a second time, with a person's answers.
 pub trait Console {
+    // Input
+
     /// Prints `prompt` exactly once, and reads one command line without its line ending.
     fn line(&mut self, prompt: &str) -> Input<String>;
 
@@ -76,6 +101,9 @@ pub trait Console {
     /// before any output. If `is_command` accepts the next pasted line, it waits for the answer to a prompt.
     fn expect_pastes(&mut self, _is_command: fn(&str) -> bool) {}
 
+    /// Discards the rest of a paste after one of its lines has failed. Only a terminal with line editing does this.
+    fn drop_paste(&mut self) {}
+
     /// Tells a script that commands of this grammar may follow, which a password prompt must not take.
     #[doc(hidden)]
     #[expect(private_interfaces, reason = "only this crate's tools have such rules")]
@@ -86,8 +114,12 @@ pub trait Console {
         false
     }
 
-    /// Discards the rest of a paste after one of its lines has failed. Only a terminal with line editing does this.
-    fn drop_paste(&mut self) {}
+    /// Returns whether the lines come from standard input, which nothing else may then read.
+    fn reads_standard_input(&self) -> bool {
+        false
+    }
+
+    // Output and reports
 
     /// Writes text to the session's output. The text need not end with a newline.
     fn print(&mut self, text: &str);
@@ -96,14 +128,6 @@ pub trait Console {
     fn list(&mut self, text: &str) {
         self.print(text);
     }
-
-    /// Returns the screen size if a person reads the output, and `None` for programs and files.
-    fn screen(&self) -> Option<Screen> {
-        None
-    }
-
-    /// Selects when a terminal enables its interactive features. Other consoles have none.
-    fn set_mode(&mut self, _mode: TerminalMode) {}
 
     /// Finishes a command in JSON mode, where `make` turns the text printed so far into one JSON line. Text consoles
     /// ignore the call.
@@ -133,6 +157,19 @@ pub trait Console {
         self.advise(message);
     }
 
+    // Questions about the reader
+
+    /// Returns the screen size if a person reads the output, and `None` for programs and files.
+    fn screen(&self) -> Option<Screen> {
+        None
+    }
+
+    /// Returns whether a person is typing, and so can be prompted for missing arguments. A program that drives a
+    /// terminal expects AWS's usage error instead.
+    fn has_person(&self) -> bool {
+        false
+    }
+
     /// Returns whether warnings are shown. If not, as in a transcript, commands skip requests that only serve to find
     /// one.
     fn has_diagnostics(&self) -> bool {
@@ -144,12 +181,6 @@ pub trait Console {
     #[doc(alias = "is_aws_compatible")]
     fn expects_the_original(&self) -> bool {
         !self.has_person()
-    }
-
-    /// Returns whether a person is typing, and so can be prompted for missing arguments. A program that drives a
-    /// terminal expects AWS's usage error instead.
-    fn has_person(&self) -> bool {
-        false
     }
 
     /// Returns whether advice may spell out the password of a new HSM, which is "password". At a terminal, a script may
@@ -168,6 +199,27 @@ pub trait Console {
         false
     }
 
+    // The course of a session, and its directives
+
+    /// Selects when a terminal enables its interactive features. Other consoles have none.
+    fn set_mode(&mut self, _mode: TerminalMode) {}
+
+    /// Marks the start of a command. Until the next line is read, a signal lets the command finish and print its
+    /// results before the program exits. The command's remaining prompts get no answers.
+    #[doc(alias = "begin_command")]
+    fn commence(&mut self) {}
+
+    /// Marks the end of a command's output. If the reader closes the pipe now, it has missed no result.
+    fn conclude(&mut self) {}
+
+    /// Returns the signal that ended the session, which the program should then exit with.
+    fn ended_by(&self) -> Option<i32> {
+        None
+    }
+
+    /// Returns whether input or output has failed. If so, `line` returns `Ended` even if input remains.
+    fn is_lost(&self) -> bool;
+
     /// Passes each later `#!` directive to `listener`, just before the line that follows it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
 
@@ -183,27 +235,6 @@ pub trait Console {
 
     /// Continues reading after the listener has ended a session. The remaining lines may be meant for another tool.
     fn resume(&mut self, _redact: Redact, _is_answer: IsAnswer) {}
-
-    /// Marks the start of a command. Until the next line is read, a signal lets the command finish and print its
-    /// results before the program exits. The command's remaining prompts get no answers.
-    #[doc(alias = "begin_command")]
-    fn commence(&mut self) {}
-
-    /// Marks the end of a command's output. If the reader closes the pipe now, it has missed no result.
-    fn conclude(&mut self) {}
-
-    /// Returns the signal that ended the session, which the program should then exit with.
-    fn ended_by(&self) -> Option<i32> {
-        None
-    }
-
-    /// Returns whether the lines come from standard input, which nothing else may then read.
-    fn reads_standard_input(&self) -> bool {
-        false
-    }
-
-    /// Returns whether input or output has failed. If so, `line` returns `Ended` even if input remains.
-    fn is_lost(&self) -> bool;
 }
 
 /// Prompts for a password until the answer is not empty. No user has an empty password, and a stray Enter would

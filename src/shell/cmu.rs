@@ -2,8 +2,8 @@
 
 use super::misplaced::{self, Prompt};
 use super::{Shell, state};
-use crate::cmu::{COMMANDS, Session};
-use crate::command::split;
+use crate::cmu::{COMMANDS, Command, Session};
+use crate::command::{LookupError, split};
 use crate::console::{Console, Input, entered, stars};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 
@@ -32,37 +32,17 @@ impl Shell for Session<'_> {
     /// Ignores blank lines.
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
-        let shown = if self.console.masks_line() { stars } else { str::to_owned };
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
                 let (command, arguments) = COMMANDS.or_help(command, arguments);
-                let prompt = Session::prompt(self);
-                let server = self.pinned.unwrap_or_default();
-                let outcome = self.run(command, arguments);
-                if self.log.is_on() {
-                    let line = prompt + &redacted(line);
-                    let ids = COMMANDS.user_ids(command, arguments);
-                    self.log_command(command.name, &line, outcome, (server, &ids));
-                }
-                (command.name, outcome)
+                (command.name, run_and_log(self, command, arguments, line))
             }
             Err(unknown) => {
-                self.console.print(&format!("{unknown}\n").replacen(word, &redacted(&shown(word)), 1));
-                self.fail(ErrorKind::UnknownCommand, &unknown.without_word());
-                // Without line editing, even the current prompt is not accepted.
-                let other_mode =
-                    self.console.screen().and_then(|_| misplaced::other_mode(line, &Session::prompt(self)));
-                if let Some(advice) = other_mode
-                    .or_else(|| misplaced::advice(word, Prompt::Console))
-                    .or_else(|| misplaced::from_cli(line, Prompt::Console))
-                {
-                    let advice = self.with_dev_dir(advice, "key_mgmt_util");
-                    self.console.hint(&advice);
-                }
+                report_unknown_command(self, &unknown, word, line);
                 ("", Outcome::Failed)
             }
         };
-        self.record(name, &shown(line), outcome);
+        self.record(name, &mask_stray_password(self, line), outcome);
         outcome
     }
 
@@ -78,6 +58,41 @@ impl Shell for Session<'_> {
         self.print_unless_quiet("disconnecting from servers, please wait...\n");
         self.wait(async |cluster, _| cluster.close().await);
     }
+}
+
+/// Runs a command, and adds its line to the command log if that is on.
+fn run_and_log(session: &mut Session<'_>, command: &Command, arguments: &str, line: &str) -> Outcome {
+    // The command may change the mode.
+    let prompt = session.prompt();
+    let server = session.pinned.unwrap_or_default();
+    let outcome = session.run(command, arguments);
+    if session.log.is_on() {
+        let ids = COMMANDS.user_ids(command, arguments);
+        session.log_command(command.name, &(prompt + &redacted(line)), outcome, (server, &ids));
+    }
+    outcome
+}
+
+/// Prints the error for a line's first word, and a hint if the line belongs to another mode or tool.
+fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word: &str, line: &str) {
+    let shown = redacted(&mask_stray_password(session, word));
+    session.console.print(&format!("{unknown}\n").replacen(word, &shown, 1));
+    session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
+    // Without line editing, even the current prompt is not accepted.
+    let has_line_editing = session.console.screen().is_some();
+    let other_mode = if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };
+    if let Some(advice) = other_mode
+        .or_else(|| misplaced::advice(word, Prompt::Console))
+        .or_else(|| misplaced::from_cli(line, Prompt::Console))
+    {
+        let advice = session.with_dev_dir(advice, "key_mgmt_util");
+        session.console.hint(&advice);
+    }
+}
+
+/// Returns a part of the last line, or stars if that whole line may be a password.
+fn mask_stray_password(session: &Session<'_>, text: &str) -> String {
+    if session.console.masks_line() { stars(text) } else { text.to_owned() }
 }
 
 fn redacted(line: &str) -> String {
