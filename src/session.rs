@@ -78,6 +78,7 @@ impl<'a> SessionCore<'a> {
         // Only a development cluster's CA certificate is not read from a file.
         let is_dev =
             self.cluster.servers().iter().any(|server| matches!(server.dial().owner, Owner::Known(_)));
+        // Advice is text by now, so it gets this line only if it spells out the tool's name.
         if !is_dev || !advice.contains(other_tool) {
             return advice;
         }

@@ -271,7 +271,10 @@ impl<'a> Session<'a> {
         let is_due = server.is_connected() && server.is_trusted() && server.login().is_none();
         let is_wanted =
             self.console.repeats_logins() && self.running.as_ref().is_some_and(|running| !running.is_login);
-        self.cluster.kept_login(number).filter(|_| is_due && is_wanted && !self.interrupt.is_raised())?;
+        let has_kept_login = self.cluster.kept_login(number).is_some();
+        if !has_kept_login || !is_due || !is_wanted || self.interrupt.is_raised() {
+            return None;
+        }
         self.uncounted(async |cluster| cluster.resume_login(number).await).ok()?
     }
 

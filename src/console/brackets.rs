@@ -38,7 +38,9 @@ impl PasteFilter {
             self.partial.push(byte);
             if self.partial == START || self.partial == END {
                 self.is_open = self.partial == START;
-                self.has_opened |= self.is_open;
+                if self.is_open {
+                    self.has_opened = true;
+                }
                 self.partial.clear();
             }
         }

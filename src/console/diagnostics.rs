@@ -105,6 +105,7 @@ pub fn warn(program: &str, warnings: &[impl Display]) {
 #[must_use]
 pub fn exit(program: &str, result: Result<u8, (u8, String)>) -> ExitCode {
     let (code, error) = result.map_or_else(|(code, error)| (code, Some(error)), |code| (code, None));
+    // This public function takes text. If the error is the failed write, it has the same sentence from `Stream`.
     let loss = lost_output().filter(|loss| !error.as_ref().is_some_and(|error| error.contains(loss)));
     error.as_deref().into_iter().chain(loss).for_each(|error| report(&format!("{program}: {error}")));
     ExitCode::from(code.max(u8::from(loss.is_some())))

@@ -122,7 +122,9 @@ fn run(arguments: Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let mut console = open(&arguments, &interrupt)?;
-    arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
+    if let Some(mode) = arguments.terminal.terminal {
+        console.set_mode(mode);
+    }
     console.expect_pastes(Tool::Cli.is_pasted_command());
     let mut testbed = testbed(&arguments)?;
     testbed.environment.cluster_id = arguments.cluster_id;

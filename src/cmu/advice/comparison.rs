@@ -188,9 +188,11 @@ impl Comparison<'_> {
         let is_surplus = |name: &&Name| !own.iter().any(|inventory| inventory.users.contains_key(*name));
         let mut surplus = Surplus::default();
         for inventory in cluster.iter().filter_map(|number| self.inventories.of(*number)) {
-            for name in inventory.users.keys().filter(is_surplus).filter(|_| self.inventories.only.is_none())
-            {
-                surplus.users.entry(name).or_default().push(inventory.number);
+            // A CU compares only keys.
+            if self.inventories.only.is_none() {
+                for name in inventory.users.keys().filter(is_surplus) {
+                    surplus.users.entry(name).or_default().push(inventory.number);
+                }
             }
             for key in inventory.keys.iter().filter(|key| !handles.contains(&key.handle)) {
                 let Some(owner) = inventory.owner(key) else { continue };

@@ -75,6 +75,7 @@ pub(in crate::cmu) fn difference(
 
 /// Returns the advice, or the [`difference`] if it offers a login that a server would refuse again.
 pub(super) fn without_refused_login(session: &Session<'_>, advice: String) -> String {
+    // Advice is text by now. This finds a login only if `login_line` has worded it, as all advice must.
     let is_offered = |user: &&LoggedInUser| advice.contains(&login_line(Some(user), None));
     let offered = session.refused_logins.users.values().find(is_offered);
     offered.and_then(|user| difference(session, user, &session.cluster.server_numbers())).unwrap_or(advice)

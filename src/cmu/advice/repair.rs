@@ -1,6 +1,6 @@
 //! Builds the instructions that repair a server which has missed a change.
 
-use super::steps::{Steps, login_line, suitable_user};
+use super::steps::{Steps, current_user, login_line, suitable_user};
 use crate::cmu::{Row, Session};
 use client::cluster::ServerError;
 use protocol::quorum::Service;
@@ -42,13 +42,15 @@ pub(in crate::cmu) fn approvals(service: Service, name: &str, command: &str) -> 
     )
 }
 
+/// Returns whether the repair of a server begins with a login.
+pub(in crate::cmu) fn needs_login(session: &Session<'_>, number: usize) -> bool {
+    current_user(session, number).is_none()
+}
+
 /// Returns the login line that must come first, unless both servers still have a login. The line prompts for the
 /// password, which advice never shows.
 fn login(session: &Session<'_>, servers: [usize; 2], command: &str) -> Option<String> {
-    let needs_login = |number: usize| {
-        session.server(number).is_none_or(|server| !server.is_connected() || server.login().is_none())
-    };
-    if !servers.into_iter().any(needs_login) {
+    if !servers.into_iter().any(|number| needs_login(session, number)) {
         return None;
     }
     // Activation turns the PRECO into a CO, but not on the server that missed it.
@@ -60,5 +62,6 @@ fn login(session: &Session<'_>, servers: [usize; 2], command: &str) -> Option<St
 
 /// Returns the PRECO's name if the line activates an HSM.
 fn activated_user(line: &str) -> Option<&str> {
+    // This reads the `repeat_line` of `changePswd`. A field for it would have to pass through every change and copy.
     line.strip_prefix("changePswd PRECO ")?.split(' ').next()
 }

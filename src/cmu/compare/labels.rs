@@ -24,7 +24,10 @@ impl Labels {
         handles: &BTreeSet<KeyHandle>,
     ) -> Self {
         let mut labels = Self::default();
-        let Some(first) = handles.first().filter(|_| session.wants_diagnostics()) else { return labels };
+        if !session.wants_diagnostics() {
+            return labels;
+        }
+        let Some(first) = handles.first() else { return labels };
         let scope: Vec<_> = inventories.compared.iter().map(|inventory| inventory.number).collect();
         let start = SummarizeKeys { after: first.0.checked_sub(1).map(KeyHandle) };
         let next = |page: &KeySummaries| page.next().filter(|next| next.after.as_ref() < handles.last());

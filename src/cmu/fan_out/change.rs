@@ -9,7 +9,7 @@ use super::members::warn_of_new_members;
 use super::read::success;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
 use crate::cmu::advice::refused_login::difference;
-use crate::cmu::advice::repair::{approvals, hint_at_outage, repair};
+use crate::cmu::advice::repair::{approvals, hint_at_outage, needs_login, repair};
 use crate::cmu::advice::show_advice;
 use crate::cmu::advice::steps::{login_line, suitable_user};
 use crate::cmu::session::NOTHING_CHANGED;
@@ -204,7 +204,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             for number in missing.iter().chain(unknown) {
                 hint_at_outage(self.session, *number);
             }
-            if self.change.is_own_password && text.contains("\nloginHSM ") {
+            let repair_logs_in =
+                missing.iter().chain(unknown).any(|number| needs_login(self.session, *number));
+            if self.change.is_own_password && repair_logs_in {
                 let secret = self.session.secret_word();
                 let hint =
                     format!("On a server that has missed the change, loginHSM needs the earlier {secret}.");

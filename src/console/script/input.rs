@@ -80,7 +80,9 @@ impl<R: Read, W: Write> Script<R, W> {
             // The sender of the next line may be waiting for our output.
             self.write(Output::flush);
             // Nobody reads the prompt, so more input is not worth waiting for.
-            self.lost |= self.closed_at.is_some() && self.would_wait();
+            if self.closed_at.is_some() && self.would_wait() {
+                self.lost = true;
+            }
             let has_input = match self.origin {
                 _ if self.lost => false,
                 Some(Origin::StandardInput) => self.signals.await_input(),

@@ -216,11 +216,15 @@ impl<R: io::Read, W: Write> Script<R, W> {
                     self.echo(&format!("{}\n", super::entered(redact, &line)));
                 }
                 // A command must not run if its output cannot be written.
-                self.lost |= self.is_cut_off(&line);
+                if self.is_cut_off(&line) {
+                    self.lost = true;
+                }
                 if self.lost { Input::Ended } else { Input::Given(line) }
             }
             RawLine::Rejected(_, reason) => {
-                self.lost |= self.output.reject(&format!("Line ignored: {reason}\n")).is_err();
+                if self.output.reject(&format!("Line ignored: {reason}\n")).is_err() {
+                    self.lost = true;
+                }
                 let verb = if matches!(reason, AccessError::Nul) { "" } else { "is " };
                 self.report_at(self.line_number, &format!("the line {verb}{reason}"));
                 Input::Interrupted

@@ -113,7 +113,9 @@ impl<R: Read, W: Write> Script<R, W> {
             RawLine::Line(line) if is_refused(&line) => self.pushed_back = Some(line),
             RawLine::End if may_ask && !self.lost && !self.is_halted => {}
             read => {
-                self.passwords.is_after_empty |= matches!(&read, RawLine::Line(line) if line.is_empty());
+                if matches!(&read, RawLine::Line(line) if line.is_empty()) {
+                    self.passwords.is_after_empty = true;
+                }
                 self.write_prompt(late);
                 return match self.echo_line(read, |_| String::new()) {
                     Input::Given(line) => Input::Given(Secret::new(line)),

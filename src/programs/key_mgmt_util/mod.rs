@@ -192,7 +192,9 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref())
     };
     let mut console = console?;
-    arguments.terminal.terminal.into_iter().for_each(|mode| console.set_mode(mode));
+    if let Some(mode) = arguments.terminal.terminal {
+        console.set_mode(mode);
+    }
     let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
     if is_typed {
         console.expect_pastes(Tool::Keys.is_pasted_command());
