@@ -79,7 +79,7 @@ pub(crate) const PASSWORD_PROMPT: &str = "password";
 
 /// Splits each of these lowercase words with a backslash, in any letter case, so that no script that waits for one reacts.
 /// Advice is worded without them, so this is for the names, labels and paths in it.
-pub(crate) fn disarmed(text: &str, words: &[&str]) -> String {
+pub(crate) fn split_trigger_words(text: &str, words: &[&str]) -> String {
     let lowercase = text.to_ascii_lowercase();
     let middles = words
         .iter()

@@ -1,7 +1,7 @@
 //! Keeps passwords out of the echo, the history and error messages.
 
 use super::{Quoting, grammar};
-use crate::console::{entered, is_password_flag, known_words};
+use crate::console::{is_password_flag, redact_complete_line, redact_unknown_words};
 
 /// The words that name a command with a password, here or in the older tools.
 const WITH_PASSWORD: [&str; 6] =
@@ -24,14 +24,14 @@ pub(crate) fn redact(line: &str) -> String {
     }
     let is_complete = line.ends_with('\n') && !line.ends_with("\\\n");
     if is_complete && resembles_secret(line) && !grammar::accepts(line) {
-        return known_words(&redacted, grammar::knows);
+        return redact_unknown_words(&redacted, grammar::knows);
     }
     redacted
 }
 
 /// Returns the message about an invalid line, without the quoted words that may be its password.
 pub(crate) fn without_quoted_secrets(message: &str, line: &str) -> String {
-    let redacted = entered(redact, line);
+    let redacted = redact_complete_line(redact, line);
     let is_separator = |it: char| it.is_whitespace() || matches!(it, '=' | '"' | '\'');
     let is_secret = |word: &&str| word.len() >= SHORTEST && !redacted.contains(word);
     // A misspelt option is what the message is about.

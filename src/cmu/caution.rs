@@ -16,17 +16,17 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 ";
 
 /// Shows the banner and prompts for confirmation. The end of input counts as no.
-pub(super) fn confirm(session: &mut Session<'_>) -> Result<(), Stop> {
+pub(super) fn confirm_with_banner(session: &mut Session<'_>) -> Result<(), Stop> {
     // Ctrl-C has already interrupted a query that the command depends on.
     if session.interrupt.is_raised() {
         return Err(Stop::not_confirmed("interrupted"));
     }
     session.print_unless_quiet(CAUTION);
-    confirmed(session)
+    confirm_without_banner(session)
 }
 
 /// Prompts for confirmation without the banner. The end of input counts as no.
-pub(super) fn confirmed(session: &mut Session<'_>) -> Result<(), Stop> {
+pub(super) fn confirm_without_banner(session: &mut Session<'_>) -> Result<(), Stop> {
     if session.caution == Caution::Asked {
         hint_at_missing_login(session);
     }

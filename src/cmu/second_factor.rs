@@ -60,7 +60,7 @@ impl AuthFile {
         add: impl FnOnce(&mut O, NewSecondFactor),
     ) -> Result<(), Stop> {
         let command = change.name;
-        change.run_completed(session, operation.clone(), |session, accepting| {
+        change.run_signed(session, operation.clone(), |session, accepting| {
             let new = self.sign(session, command, accepting, digest, AuthData::new_second_factor)?;
             add(&mut operation, new);
             Ok(operation)
@@ -79,7 +79,7 @@ impl AuthFile {
     ) -> Result<R, Stop> {
         let Self { path } = self;
         self.must_be_free()?;
-        let digests = digests(session, command, scope, digest)?;
+        let digests = fetch_digests(session, command, scope, digest)?;
         AuthData::new(digests).write(path).map_err(|reason| cannot_write(path, &reason))?;
         session.console.print(&format!("Authentication data written to: \"{path}\"\n{HOW_TO_SIGN}"));
         let file = shell_argument(path);
@@ -117,7 +117,7 @@ fn cannot_write(path: &str, reason: &impl Display) -> Stop {
 
 /// Returns the digests of the servers that supply one. Failures are printed only if all servers fail; otherwise the
 /// command reports them when it reaches those servers.
-fn digests(
+fn fetch_digests(
     session: &mut Session<'_>,
     command: &str,
     scope: &[usize],

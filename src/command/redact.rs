@@ -2,7 +2,7 @@
 
 use super::redactor::Redactor;
 use super::{Argument, Command, Kind, Layout, LookupError, PROMPTED, ParsedArgs, Table, split};
-use crate::console::{DASHES, is_like_prompted, known_words};
+use crate::console::{DASHES, is_like_prompted, redact_unknown_words};
 use protocol::user::UserType;
 
 impl<A: ?Sized> Table<A> {
@@ -28,7 +28,7 @@ impl<A: ?Sized> Table<A> {
         if !line.ends_with('\n') || !self.resembles_secret(line) || self.accepts(line) {
             return redacted;
         }
-        known_words(&redacted, |word| self.knows(word))
+        redact_unknown_words(&redacted, |word| self.knows(word))
     }
 
     /// Returns whether the line resembles a command with a password, and does not have or name that password.

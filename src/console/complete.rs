@@ -60,15 +60,15 @@ const DESCRIPTION_WIDTH: usize = 48;
 
 /// Returns the offset of the line's last word, and the possible replacements for that word. Letter case is ignored. A
 /// complete word is followed by a space, so that the next one can be typed at once.
-pub(super) fn candidates(line: &str, completion: Completion) -> (usize, Vec<Suggestion>) {
+pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, Vec<Suggestion>) {
     let start = line.rfind(|at: char| at.is_ascii_whitespace()).map_or(0, |at| at.saturating_add(1));
     let typed = line.get(start..).unwrap_or_default();
     let mut found: Vec<Suggestion> = match completion {
         Completion::Words(words) => {
-            words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(suggestion).collect()
+            words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(to_suggestion).collect()
         }
         Completion::Path => {
-            let mut paths = paths(typed);
+            let mut paths = complete_path(typed);
             // Prefer matches in the typed case, because two file names may differ in case alone.
             if paths.iter().any(|path| path.starts_with(typed)) {
                 paths.retain(|path| path.starts_with(typed));
@@ -84,7 +84,7 @@ pub(super) fn candidates(line: &str, completion: Completion) -> (usize, Vec<Sugg
     (start, found)
 }
 
-fn suggestion(Candidate { word, description }: &Candidate) -> Suggestion {
+fn to_suggestion(Candidate { word, description }: &Candidate) -> Suggestion {
     let display = match description.as_str() {
         "" => format!("{word} "),
         description => format!("{word} ({})", truncate(&shown(description), DESCRIPTION_WIDTH)),
@@ -98,7 +98,7 @@ fn has_prefix(word: &str, prefix: &str) -> bool {
 
 /// Returns the paths that start with `typed`. A directory ends in a slash, so that its entries can be completed next.
 /// Names that contain whitespace are omitted, because a command line has no quoting.
-fn paths(typed: &str) -> Vec<String> {
+fn complete_path(typed: &str) -> Vec<String> {
     let (directory, name) = typed.split_at(typed.rfind('/').map_or(0, |at| at.saturating_add(1)));
     let parent = if directory.is_empty() { Path::new(".") } else { Path::new(directory) };
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
@@ -124,7 +124,7 @@ mod tests {
     use super::{Candidate, Completion};
 
     fn candidates(line: &str, completion: Completion) -> (usize, Vec<String>) {
-        let (start, found) = super::candidates(line, completion);
+        let (start, found) = super::complete_last_word(line, completion);
         (start, found.into_iter().map(|entry| entry.replacement).collect())
     }
 
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn a_description_is_sanitized_and_not_inserted() {
         let key = Candidate { word: "6".to_owned(), description: "a\x1b[2J\nb".to_owned() };
-        let (_, found) = super::candidates("x ", Completion::Words(vec![key]));
+        let (_, found) = super::complete_last_word("x ", Completion::Words(vec![key]));
         assert_eq!((found[0].display.as_str(), found[0].replacement.as_str()), ("6 (a?[2J?b)", "6 "));
     }
 

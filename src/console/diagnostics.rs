@@ -12,7 +12,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use super::stream::{Stream, lost_output};
-use crate::sanitize::{PASSWORD_PROMPT, disarmed, printed};
+use crate::sanitize::{PASSWORD_PROMPT, printed, split_trigger_words};
 use files::config::Log;
 
 thread_local! {
@@ -22,17 +22,17 @@ thread_local! {
 
 /// Starts logging to standard error, filtered by `RUST_LOG`.
 pub fn start_log() {
-    start(BoxMakeWriter::new(|| Stream::Error), LevelFilter::ERROR);
+    install_subscriber(BoxMakeWriter::new(|| Stream::Error), LevelFilter::ERROR);
 }
 
 /// Starts logging to the configured file at the configured level. Without a file, this is [`start_log`].
 pub fn start_log_as(log: &Log) {
     let Some(file) = log.open() else { return start_log() };
     let level = log.log_level.as_deref().and_then(|level| level.parse().ok());
-    start(BoxMakeWriter::new(file), level.unwrap_or(LevelFilter::INFO));
+    install_subscriber(BoxMakeWriter::new(file), level.unwrap_or(LevelFilter::INFO));
 }
 
-fn start(writer: BoxMakeWriter, default: LevelFilter) {
+fn install_subscriber(writer: BoxMakeWriter, default: LevelFilter) {
     // The libraries log the same warnings, where no script can take the word for a prompt.
     files::report_warnings_with(|warning| report_advice(&warning.replace("he password", "he secret")));
     tracing_subscriber::fmt()
@@ -82,16 +82,16 @@ pub(crate) fn capture_reports<T>(work: impl FnOnce() -> T) -> (T, String) {
 
 /// Prints a hint or a warning to standard error, where a script may be watching for a password prompt.
 pub(super) fn report_advice(line: &str) {
-    report(&harmless(line, &[PASSWORD_PROMPT]));
+    report(&split_triggers_for_stderr(line, &[PASSWORD_PROMPT]));
 }
 
 /// Splits these words in a line for standard error. The login to a new HSM stays as it is, unless that is a terminal.
-pub(super) fn harmless(line: &str, words: &[&str]) -> String {
+pub(super) fn split_triggers_for_stderr(line: &str, words: &[&str]) -> String {
     const FIRST_LOGIN: &str = "loginHSM PRECO admin password";
     if io::stderr().is_terminal() {
-        return disarmed(line, words);
+        return split_trigger_words(line, words);
     }
-    line.split(FIRST_LOGIN).map(|part| disarmed(part, words)).collect::<Vec<_>>().join(FIRST_LOGIN)
+    line.split(FIRST_LOGIN).map(|part| split_trigger_words(part, words)).collect::<Vec<_>>().join(FIRST_LOGIN)
 }
 
 /// Prints each warning to standard error, after the program's name.

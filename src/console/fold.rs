@@ -17,11 +17,11 @@ pub fn fold(text: &str, columns: usize, indent: usize) -> String {
 
 /// Narrows the tables in `text` that are wider than `columns`. Cells are separated by tabs, or by two or more spaces.
 /// Other lines are left for the terminal to wrap, so that they can be copied in one piece.
-pub(super) fn fit(text: &str, columns: usize) -> String {
+pub(super) fn fit_tables(text: &str, columns: usize) -> String {
     let mut fitted = String::with_capacity(text.len());
     let mut table = Vec::new();
     for line in text.split_inclusive('\n') {
-        if cells(line).nth(1).is_some() {
+        if split_cells(line).nth(1).is_some() {
             table.push(line);
             continue;
         }
@@ -36,7 +36,7 @@ pub(super) fn fit(text: &str, columns: usize) -> String {
 /// Returns the number of screen rows that the text occupies.
 #[must_use]
 pub fn rows(text: &str, columns: usize) -> usize {
-    text.lines().map(|line| width(line).max(1).div_ceil(columns.max(1))).sum()
+    text.lines().map(|line| display_width(line).max(1).div_ceil(columns.max(1))).sum()
 }
 
 /// Truncates the text with an ellipsis if it is wider than `max_width`.
@@ -53,10 +53,10 @@ pub(super) fn truncate(text: &str, max_width: usize) -> String {
 }
 
 fn fit_table(rows: &[&str], columns: usize) -> String {
-    if rows.iter().all(|row| width(row) <= columns) {
+    if rows.iter().all(|row| display_width(row) <= columns) {
         return rows.concat();
     }
-    let widths = widths(rows, columns);
+    let widths = column_widths(rows, columns);
     rows.iter().map(|row| format_row(row, &widths, columns)).collect()
 }
 
@@ -64,7 +64,7 @@ fn fit_table(rows: &[&str], columns: usize) -> String {
 fn format_row(row: &str, widths: &[usize], columns: usize) -> String {
     let mut formatted = String::new();
     let mut column = 0_usize;
-    for (cell, width) in cells(row).zip(widths) {
+    for (cell, width) in split_cells(row).zip(widths) {
         if column > 0 && column.saturating_add(cell.width()) > columns {
             formatted.truncate(formatted.trim_end().len());
             formatted.push_str("\n    ");
@@ -79,9 +79,9 @@ fn format_row(row: &str, widths: &[usize], columns: usize) -> String {
 }
 
 /// Returns the width of each column, capped at the screen's width so that one huge cell does not widen every row.
-fn widths(rows: &[&str], columns: usize) -> Vec<usize> {
+fn column_widths(rows: &[&str], columns: usize) -> Vec<usize> {
     let mut widths = Vec::new();
-    for (at, cell) in rows.iter().flat_map(|row| cells(row).enumerate()) {
+    for (at, cell) in rows.iter().flat_map(|row| split_cells(row).enumerate()) {
         let width = cell.width().min(columns);
         match widths.get_mut(at) {
             Some(widest) => *widest = width.max(*widest),
@@ -91,13 +91,13 @@ fn widths(rows: &[&str], columns: usize) -> Vec<usize> {
     widths
 }
 
-fn cells(line: &str) -> impl Iterator<Item = &str> {
+fn split_cells(line: &str) -> impl Iterator<Item = &str> {
     let cells = line.split('\t').flat_map(|cell| cell.split("  "));
     cells.map(str::trim).filter(|cell| !cell.is_empty())
 }
 
 /// Returns the display width of a line, with a tab stop every eight columns.
-fn width(line: &str) -> usize {
+fn display_width(line: &str) -> usize {
     line.trim_end().split_inclusive('\t').fold(0_usize, |column, part| {
         let end = column.saturating_add(part.trim_end_matches('\t').width());
         if part.ends_with('\t') { (end / 8).saturating_add(1).saturating_mul(8) } else { end }
@@ -120,31 +120,31 @@ mod tests {
     fn only_wide_tables_change() {
         let long = "a long line with words\n\ta tab and a long line with words\n";
         for text in ["", "\n", "no end", "blanks  \n", "\ttab\n", "a\tb\n c\td\n", "continue(y/n)?", long] {
-            assert_eq!(fit(text, 20), text);
+            assert_eq!(fit_tables(text, 20), text);
         }
     }
 
     #[test]
     fn a_wide_table_is_narrowed() {
         let table = "Users:\n\n    User Id\t\tUser Type\t  2FA\n         1\t\tCO\t\t NO\n";
-        assert_eq!(fit(table, 40), "Users:\n\nUser Id  User Type  2FA\n1        CO         NO\n");
-        assert_eq!(fit(table, 80), table);
+        assert_eq!(fit_tables(table, 40), "Users:\n\nUser Id  User Type  2FA\n1        CO         NO\n");
+        assert_eq!(fit_tables(table, 80), table);
     }
 
     #[test]
     fn cells_that_do_not_fit_continue_below() {
         let table = "Id\tName\tLoginState\n0\tserver\tLogged in as 'bob(CO)'\n";
         let formatted = "Id  Name    LoginState\n0   server\n    Logged in as 'bob(CO)'\n";
-        assert_eq!(fit(table, 24), formatted);
+        assert_eq!(fit_tables(table, 24), formatted);
     }
 
     #[test]
     fn a_huge_cell_or_row_does_not_inflate_the_others() {
         let huge = format!("a\t{}\tb\n", "x".repeat(1_000_000));
         let table = format!("{huge}{}", "1\t2\t3\n".repeat(1_000));
-        assert!(fit(&table, 80).len() < 2 * table.len() + 1_000 * 100);
+        assert!(fit_tables(&table, 80).len() < 2 * table.len() + 1_000 * 100);
         let many = format!("{}\n{}\n", "x  ".repeat(300_000), "y  ".repeat(300_000));
-        assert!(fit(&many, 80).len() < 2 * many.len());
+        assert!(fit_tables(&many, 80).len() < 2 * many.len());
     }
 
     #[test]

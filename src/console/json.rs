@@ -12,6 +12,6 @@ impl<R: Read, W: Write> JsonConsole<R, W> {
     /// Makes a silent script write its JSON lines to `output`.
     #[expect(clippy::new_ret_no_self, reason = "JSON is one of a script's formats")]
     pub fn new(script: Script<R, io::Sink>, output: W) -> Script<R, W> {
-        script.writing(output, Format::Json(String::new()))
+        script.with_output(output, Format::Json(String::new()))
     }
 }

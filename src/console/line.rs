@@ -23,7 +23,7 @@ pub(super) fn starts_with_hash(line: &str) -> bool {
 pub(super) const MAX_LINE: usize = 64 * 1024;
 
 /// Decodes a line. The caller passes at most [`MAX_LINE`] + 1 bytes, which is enough to detect an overlong one.
-pub(super) fn decode(line: &[u8]) -> RawLine {
+pub(super) fn decode_line(line: &[u8]) -> RawLine {
     let text = if line.len() > MAX_LINE {
         Err(AccessError::TooLarge(MAX_LINE as u64))
     } else {

@@ -35,7 +35,9 @@ pub use json::JsonConsole;
 pub(crate) use line_rules::{LineRules, expects_password_line, is_like_prompted, is_remark};
 pub use opening::{Lines, Output, is_at_terminal, open, open_for, open_split};
 pub(crate) use opening::{open_for_command, open_quiet};
-pub(crate) use redaction::{DASHES, PASSWORD_WORDS, entered, is_password_flag, known_words, stars};
+pub(crate) use redaction::{
+    DASHES, PASSWORD_WORDS, is_password_flag, redact_complete_line, redact_every_word, redact_unknown_words,
+};
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 pub(crate) use script::{MissingPassword, NOT_A_PASSWORD};
 pub use signals::{exit_by_signal, not_ignored};

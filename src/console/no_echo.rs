@@ -21,7 +21,7 @@ impl NoEcho {
         if let Ok(modes) = tcgetattr(io::stdin())
             && let Ok(mut saved) = SAVED.lock()
         {
-            hide(saved.insert(modes));
+            turn_echo_off(saved.insert(modes));
         }
         Self
     }
@@ -41,7 +41,7 @@ pub(super) fn hide_after_continuing() {
             && let Some(modes) = &*saved
         {
             if !is_in_background() {
-                return hide(modes);
+                return turn_echo_off(modes);
             }
             drop(saved);
             thread::sleep(POLL_INTERVAL);
@@ -60,7 +60,7 @@ pub(super) fn restore() {
     }
 }
 
-fn hide(modes: &Termios) {
+fn turn_echo_off(modes: &Termios) {
     let mut hidden = modes.clone();
     hidden.local_modes -= LocalModes::ECHO;
     // `Now` rather than `Flush`, which would drop an answer that was typed ahead.

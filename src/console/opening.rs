@@ -88,7 +88,7 @@ fn open_script(
         Lines::Named { name, lines } => (lines, Origin::Named(name)),
     };
     let script = Script::new(input, io::sink(), language.redact, EchoedBy::Console).named(origin);
-    on_standard_output(script.skipping(language.is_answer), format, interrupt)
+    on_standard_output(script.skipping_answers(language.is_answer), format, interrupt)
 }
 
 /// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if
@@ -125,7 +125,7 @@ pub fn open(
     };
     let script = Script::new(io::stdin().lock(), io::sink(), language.redact, echo);
     on_standard_output(
-        script.named(Origin::StandardInput).skipping(language.is_answer),
+        script.named(Origin::StandardInput).skipping_answers(language.is_answer),
         Format::Text,
         interrupt,
     )
@@ -146,6 +146,6 @@ fn on_standard_output(
     interrupt: &Interrupt,
 ) -> io::Result<Box<dyn Console>> {
     Ok(Box::new(
-        script.writing(standard_output(), format).with_signals(SignalWatch::start(interrupt.clone())?),
+        script.with_output(standard_output(), format).with_signals(SignalWatch::start(interrupt.clone())?),
     ))
 }

@@ -12,20 +12,20 @@ pub(crate) const DASHES: [char; 12] = [
 pub(crate) const PASSWORD_WORDS: [&str; 7] = ["pass", "passwd", "password", "pin", "pswd", "pw", "pwd"];
 
 /// Redacts a line that is complete. Unlike one that is still being typed, it can be recognized as invalid.
-pub(crate) fn entered(redact: Redact, line: &str) -> String {
+pub(crate) fn redact_complete_line(redact: Redact, line: &str) -> String {
     let mut redacted = redact(&format!("{line}\n"));
     redacted.pop();
     redacted
 }
 
 /// Redacts a line that may be a password as a whole.
-pub(crate) fn stars(line: &str) -> String {
+pub(crate) fn redact_every_word(line: &str) -> String {
     line.chars().map(|it| if it.is_ascii_whitespace() { it } else { '*' }).collect()
 }
 
 /// Returns an invalid line with `*` for each character of an unknown word, because its password may be anywhere. The
 /// letters that begin the line stay: they are the command's name, even if it is misspelt.
-pub(crate) fn known_words(line: &str, is_known: impl Fn(&str) -> bool) -> String {
+pub(crate) fn redact_unknown_words(line: &str, is_known: impl Fn(&str) -> bool) -> String {
     let mut is_first = true;
     let mut shown = String::with_capacity(line.len());
     for piece in line.split_inclusive(char::is_whitespace) {

@@ -118,13 +118,13 @@ pub fn exit_by_signal(signal: i32) {
 /// Returns the subset of `signals` that this process does not ignore.
 #[must_use]
 pub fn not_ignored(signals: &[i32]) -> Vec<i32> {
-    let ignored = ignored();
+    let ignored = ignored_signal_mask();
     signals.iter().copied().filter(|signal| ignored >> signal & 1 == 0).collect()
 }
 
 /// Returns the mask of ignored signals, with signal N at bit N. It is read from `/proc`, because there is no safe call
 /// to query a handler. Without `/proc` it is 0.
-fn ignored() -> u64 {
+fn ignored_signal_mask() -> u64 {
     let status = files::read("/proc/self/status", files::limit::CONFIG).unwrap_or_default();
     let status = String::from_utf8_lossy(&status);
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));

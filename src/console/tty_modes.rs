@@ -21,8 +21,8 @@ impl TtyPhase {
     /// Returns the modes of this phase, given those of the shell.
     pub(super) fn modes(self, shell: Termios) -> Termios {
         match self {
-            Self::Starting | Self::Running => interruptible(raw(shell)),
-            Self::Prompting => uninterruptible(raw(shell)),
+            Self::Starting | Self::Running => with_only_ctrl_c(with_raw_input(shell)),
+            Self::Prompting => without_signal_keys(with_raw_input(shell)),
             Self::Delegated => without_suspend(shell),
             Self::Closed => shell,
         }
@@ -30,7 +30,7 @@ impl TtyPhase {
 }
 
 /// Returns the modes for raw input: no echo, no line buffering, and no translation of CR and LF.
-fn raw(mut mode: Termios) -> Termios {
+fn with_raw_input(mut mode: Termios) -> Termios {
     // IEXTEN and IXON are cleared too, because the line editor binds Ctrl-V, Ctrl-S and Ctrl-Q.
     mode.local_modes -= LocalModes::ICANON | LocalModes::ECHO | LocalModes::ECHONL | LocalModes::IEXTEN;
     mode.input_modes -= InputModes::ICRNL | InputModes::INLCR | InputModes::IGNCR | InputModes::IXON;
@@ -42,7 +42,7 @@ fn raw(mut mode: Termios) -> Termios {
 
 /// Makes Ctrl-C the only key that raises a signal. Ctrl-Z stays queued until the next prompt, where `Tty::suspend`
 /// handles it.
-fn interruptible(mut mode: Termios) -> Termios {
+fn with_only_ctrl_c(mut mode: Termios) -> Termios {
     mode.local_modes |= LocalModes::ISIG;
     mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
     mode.special_codes[SpecialCodeIndex::VQUIT] = DISABLED;
@@ -57,7 +57,7 @@ fn without_suspend(mut mode: Termios) -> Termios {
 
 /// Disables all signal keys. rustyline binds these codes as keys even when they are disabled (NUL), so they are set to
 /// their usual values.
-fn uninterruptible(mut mode: Termios) -> Termios {
+fn without_signal_keys(mut mode: Termios) -> Termios {
     mode.local_modes -= LocalModes::ISIG;
     mode.special_codes[SpecialCodeIndex::VINTR] = 3;
     mode.special_codes[SpecialCodeIndex::VEOF] = 4;

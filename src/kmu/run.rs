@@ -5,7 +5,7 @@ use super::commands::help::{list, page};
 use super::failure_summary::summarize_failure;
 use super::{COMMANDS, Session};
 use crate::command::{UsageError, split};
-use crate::console::{entered, stars};
+use crate::console::{redact_complete_line, redact_every_word};
 use crate::outcome::{ErrorKind, Outcome};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
@@ -15,7 +15,7 @@ pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
         && let Some((word, arguments)) = split(line)
         && let Ok(command) = COMMANDS.find(word)
     {
-        let line = format!("Command:  {}", entered(|line| COMMANDS.redact(line), line));
+        let line = format!("Command:  {}", redact_complete_line(|line| COMMANDS.redact(line), line));
         let ids = COMMANDS.user_ids(command, arguments);
         session.log_command(command.name, &line, outcome, (0, &ids));
     }
@@ -29,7 +29,8 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
         Err(unknown) => {
             // AWS's KMU prints only the list, which would not show in a log what went wrong.
             let line = line.trim_ascii();
-            let line = if session.console.masks_line() { stars(line) } else { COMMANDS.redact(line) };
+            let line =
+                if session.console.masks_line() { redact_every_word(line) } else { COMMANDS.redact(line) };
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
             return Outcome::Failed;

@@ -2,7 +2,7 @@
 
 use super::{COMMANDS, Logins, Session, run_line};
 use crate::command::PROMPTED;
-use crate::console::entered;
+use crate::console::redact_complete_line;
 use crate::outcome::Outcome;
 use protocol::Access;
 
@@ -114,6 +114,6 @@ fn blank_word(words: &[String]) -> Option<String> {
     let is_split = |word: &String| word.is_empty() || word.contains(|at: char| at.is_ascii_whitespace());
     let (before, rest) = words.split_at(words.iter().position(is_split)?);
     let start = before.iter().map(|word| word.chars().count() + 1).sum();
-    let redacted = entered(|line| COMMANDS.redact(line), &words.join(" "));
+    let redacted = redact_complete_line(|line| COMMANDS.redact(line), &words.join(" "));
     Some(redacted.chars().skip(start).take(rest.first()?.chars().count()).collect())
 }

@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use clap::Parser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use crate::console::{LineRules, entered, is_password_flag};
-use crate::shell::{Tool, masked};
+use crate::console::{LineRules, is_password_flag, redact_complete_line};
+use crate::shell::{Tool, redact_for_any_tool};
 use protocol::user::PASSWORD_LENGTHS;
 
 /// Parses a tool's arguments. The error quotes no word that may be a password.
@@ -59,5 +59,8 @@ pub(super) fn shown(tool: Tool, before: &[String], word: &str) -> String {
     if !is_quoted && (is_in_command || last.is_some_and(is_due)) {
         return "********".to_owned();
     }
-    masked(&Tool::intended(word).map_or_else(|| word.to_owned(), |tool| entered(tool.redact(), word)))
+    redact_for_any_tool(
+        &Tool::intended(word)
+            .map_or_else(|| word.to_owned(), |tool| redact_complete_line(tool.redact(), word)),
+    )
 }

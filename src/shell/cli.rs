@@ -4,9 +4,9 @@ use super::{Shell, state};
 use crate::cli::{
     Command, Failure, Line, LineCommand, LineError, Session, parse, text, without_quoted_secrets,
 };
-use crate::console::{Console, Input, stars};
+use crate::console::{Console, Input, redact_every_word};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
-use crate::sanitize::{PASSWORD_PROMPT, disarmed, escaped};
+use crate::sanitize::{PASSWORD_PROMPT, escaped, split_trigger_words};
 use client::Coverage;
 
 impl Shell for Session<'_> {
@@ -56,7 +56,7 @@ impl Shell for Session<'_> {
                 self.console.print(&error.text);
                 Outcome::Done
             }
-            Err(error) => self.reject(&line, error),
+            Err(error) => self.report_invalid_line(&line, error),
         }
     }
 
@@ -76,10 +76,10 @@ impl Session<'_> {
     }
 
     /// Prints why a line is not a command.
-    fn reject(&mut self, line: &str, mut error: LineError) -> Outcome {
+    fn report_invalid_line(&mut self, line: &str, mut error: LineError) -> Outcome {
         let tip = error.successor.take();
         let is_masked = self.console.masks_line();
-        if is_masked && let Err(masked) = parse(&stars(line)) {
+        if is_masked && let Err(masked) = parse(&redact_every_word(line)) {
             error = masked;
         }
         // Programs that parse standard output expect only JSON there.
@@ -90,7 +90,7 @@ impl Session<'_> {
                 && !self.console.has_person()
                 && !self.console.expects_the_original();
             let text = if is_script { &without_quoted_secrets(&error.text, line) } else { &error.text };
-            self.console.print(&with_harmless_tip(self.console, text, tip.as_deref()));
+            self.console.print(&split_triggers_in_tip(self.console, text, tip.as_deref()));
         }
         let summary = error.summary(line);
         self.console.blame(&summary.message);
@@ -125,7 +125,10 @@ impl Session<'_> {
 }
 
 /// Returns a usage error whose tip does not trigger a script that drives the terminal.
-fn with_harmless_tip(console: &dyn Console, text: &str, tip: Option<&str>) -> String {
+fn split_triggers_in_tip(console: &dyn Console, text: &str, tip: Option<&str>) -> String {
     let tip = tip.filter(|_| console.expects_the_original() && console.has_diagnostics());
-    tip.map_or_else(|| text.to_owned(), |tip| text.replace(tip, &disarmed(tip, &[PASSWORD_PROMPT])))
+    tip.map_or_else(
+        || text.to_owned(),
+        |tip| text.replace(tip, &split_trigger_words(tip, &[PASSWORD_PROMPT])),
+    )
 }

@@ -4,7 +4,7 @@ use super::misplaced::{self, Prompt};
 use super::{Shell, state};
 use crate::cmu::{COMMANDS, Command, Session};
 use crate::command::{LookupError, split};
-use crate::console::{Console, Input, entered, stars};
+use crate::console::{Console, Input, redact_complete_line, redact_every_word};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
 
 impl Shell for Session<'_> {
@@ -68,14 +68,14 @@ fn run_and_log(session: &mut Session<'_>, command: &Command, arguments: &str, li
     let outcome = session.run(command, arguments);
     if session.log.is_on() {
         let ids = COMMANDS.user_ids(command, arguments);
-        session.log_command(command.name, &(prompt + &redacted(line)), outcome, (server, &ids));
+        session.log_command(command.name, &(prompt + &redact_passwords(line)), outcome, (server, &ids));
     }
     outcome
 }
 
 /// Prints the error for a line's first word, and a hint if the line belongs to another mode or tool.
 fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word: &str, line: &str) {
-    let shown = redacted(&mask_stray_password(session, word));
+    let shown = redact_passwords(&mask_stray_password(session, word));
     session.console.print(&format!("{unknown}\n").replacen(word, &shown, 1));
     session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
     // Without line editing, even the current prompt is not accepted.
@@ -92,9 +92,9 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
 
 /// Returns a part of the last line, or stars if that whole line may be a password.
 fn mask_stray_password(session: &Session<'_>, text: &str) -> String {
-    if session.console.masks_line() { stars(text) } else { text.to_owned() }
+    if session.console.masks_line() { redact_every_word(text) } else { text.to_owned() }
 }
 
-fn redacted(line: &str) -> String {
-    entered(|line| COMMANDS.redact(line), line)
+fn redact_passwords(line: &str) -> String {
+    redact_complete_line(|line| COMMANDS.redact(line), line)
 }

@@ -2,12 +2,12 @@
 
 use super::Tool;
 use crate::command::is_like_secret;
-use crate::console::{PASSWORD_WORDS, entered, is_password_flag};
+use crate::console::{PASSWORD_WORDS, is_password_flag, redact_complete_line};
 use protocol::user::UserType;
 
 /// Returns the line with a `*` for each character that stands where some tool has a password. Other text, such as output,
 /// stays readable, which a tool's own redaction does not promise.
-pub(crate) fn masked(line: &str) -> String {
+pub(crate) fn redact_for_any_tool(line: &str) -> String {
     let shown = without_arguments(&without_variables(&Tool::Cli.redact()(line)));
     let mut shown = shown.chars();
     let restore = |piece: &str| {
@@ -27,7 +27,7 @@ fn without_arguments(line: &str) -> String {
             let redact = Tool::Console.redact();
             let line = format!("{LOGIN}{rest}");
             let is_named = WITH_PASSWORD.iter().any(|name| before.ends_with(name));
-            let arguments = if is_named { entered(redact, &line) } else { redact(&line) };
+            let arguments = if is_named { redact_complete_line(redact, &line) } else { redact(&line) };
             return shown + arguments.strip_prefix(LOGIN).unwrap_or_default();
         }
         let visible = match word.split_once('=') {

@@ -47,8 +47,12 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
                 "In its place, with a file that is signed before (cloudhsm_mgmt_util sign): {syntax}"
             ))
         }
-        Prompt::Console => named(kmu::COMMANDS.iter().map(|command| command.name), word, "key_mgmt_util"),
-        Prompt::Keys => named(cmu::COMMANDS.iter().map(|command| command.name), word, "cloudhsm_mgmt_util"),
+        Prompt::Console => {
+            other_tool_hint(kmu::COMMANDS.iter().map(|command| command.name), word, "key_mgmt_util")
+        }
+        Prompt::Keys => {
+            other_tool_hint(cmu::COMMANDS.iter().map(|command| command.name), word, "cloudhsm_mgmt_util")
+        }
     }
 }
 
@@ -100,7 +104,11 @@ fn is_after_prompt(word: &str, end: &str) -> bool {
     (end == ">" && (before == "aws-cloudhsm" || server)) || (end != ">" && before.is_empty())
 }
 
-fn named(mut commands: impl Iterator<Item = &'static str>, word: &str, tool: &str) -> Option<String> {
+fn other_tool_hint(
+    mut commands: impl Iterator<Item = &'static str>,
+    word: &str,
+    tool: &str,
+) -> Option<String> {
     commands.find(|name| *name == word).map(|name| format!("{name} is a command of {tool}"))
 }
 

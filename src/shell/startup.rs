@@ -26,7 +26,7 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
         // Both closures print, and `open` holds both at once.
         let console = std::cell::RefCell::new(console);
         let before =
-            |server: &Server| verbosity.print_unless_quiet(*console.borrow_mut(), &connecting(server));
+            |server: &Server| verbosity.print_unless_quiet(*console.borrow_mut(), &connecting_line(server));
         let after = |server: &Server, opened: &OpenOutcome| {
             print_connection(*console.borrow_mut(), verbosity, server, opened);
             missing = missing.saturating_add(usize::from(matches!(opened, OpenOutcome::Failed(_))));
@@ -51,7 +51,7 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
     goes_on
 }
 
-fn connecting(server: &Server) -> String {
+fn connecting_line(server: &Server) -> String {
     let dial = server.dial();
     format!("Connecting to server '{}': hostname '{}', port {}...\n", dial.name, dial.hostname, dial.port)
 }

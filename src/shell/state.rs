@@ -21,7 +21,11 @@ pub(super) fn of_servers(session: &mut SessionCore<'_>, scope: &[usize], noun: &
         }
     }
     let login = |(user, servers): (String, Vec<usize>)| {
-        if servers.len() == up.len() { user } else { format!("{user} on {}", numbered(noun, &servers)) }
+        if servers.len() == up.len() {
+            user
+        } else {
+            format!("{user} on {}", format_numbered(noun, &servers))
+        }
     };
     let down: Vec<usize> = down.into_iter().map(Server::number).collect();
     summary(logins.into_iter().map(login), &down, noun)
@@ -29,11 +33,11 @@ pub(super) fn of_servers(session: &mut SessionCore<'_>, scope: &[usize], noun: &
 
 /// Joins the parts, as in `admin(CO); servers 1, 2 down`.
 pub(super) fn summary(logins: impl IntoIterator<Item = String>, down: &[usize], noun: &str) -> String {
-    let down = (!down.is_empty()).then(|| format!("{} down", numbered(noun, down)));
+    let down = (!down.is_empty()).then(|| format!("{} down", format_numbered(noun, down)));
     logins.into_iter().chain(down).collect::<Vec<_>>().join("; ")
 }
 
-fn numbered(noun: &str, servers: &[usize]) -> String {
+fn format_numbered(noun: &str, servers: &[usize]) -> String {
     let numbers: Vec<String> = servers.iter().map(usize::to_string).collect();
     format!("{noun}{} {}", if servers.len() == 1 { "" } else { "s" }, numbers.join(", "))
 }

@@ -1,9 +1,9 @@
 //! The lines of scripts and transcripts that begin with `#!`.
 
 use super::{SessionArguments, Site, TestbedError, Unused, next};
-use crate::console::entered;
+use crate::console::redact_complete_line;
 use crate::dev::TypeArguments;
-use crate::shell::{Tool, masked};
+use crate::shell::{Tool, redact_for_any_tool};
 use hsm::Choice;
 use hsmd::faults::FaultSpec;
 
@@ -160,7 +160,7 @@ impl<'a> Directive<'a> {
         match Directive::parse(text) {
             Ok(Directive::Setup(command)) => {
                 let tool = Tool::intended(command).unwrap_or(Tool::Console);
-                format!("#! setup {}", masked(&entered(tool.redact(), command)))
+                format!("#! setup {}", redact_for_any_tool(&redact_complete_line(tool.redact(), command)))
             }
             Ok(_) => line.to_owned(),
             Err(_) => {

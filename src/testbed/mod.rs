@@ -145,7 +145,7 @@ impl Testbed {
                 Err(TestbedError::InSession)
             }
             Directive::Options(arguments) => {
-                self.state(arguments);
+                self.apply_options(arguments);
                 Ok(())
             }
             Directive::SetupFile(path) => self.set_up_from(path),

@@ -245,7 +245,7 @@ impl Listener {
             Directive::Tool(tool, None) if is_new && (tool, None) == (current, self.site.get()) => Ok(None),
             Directive::Options(arguments) => {
                 let before = self.testbed.arguments();
-                self.testbed.state(arguments);
+                self.testbed.apply_options(arguments);
                 let is_same = is_new && self.testbed.arguments() == before;
                 Ok((!is_same).then(|| Stop::Next(current, self.site.get().filter(|_| is_new))))
             }

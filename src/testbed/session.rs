@@ -151,7 +151,7 @@ impl Testbed {
     }
 
     /// Runs an `#! options` directive, whose options hold for all later sessions.
-    pub(super) fn state(&self, arguments: SessionArguments) {
+    pub(super) fn apply_options(&self, arguments: SessionArguments) {
         self.stated.set(arguments.or(self.stated.get()));
     }
 

@@ -9,7 +9,7 @@ use super::setup_session::SetupSession;
 use super::{Directive, Testbed, TestbedError, directive};
 use crate::console;
 use crate::outcome::{Account, Effect};
-use crate::shell::{Tool, masked};
+use crate::shell::{Tool, redact_for_any_tool};
 use files::ReadError;
 use hsm::{FIRST_PASSWORD, Hsm};
 use protocol::Secret;
@@ -32,8 +32,10 @@ impl Setup {
     /// If it cannot be read, or is not text.
     pub fn read(path: &Path) -> Result<Self, TestbedError> {
         // `#! setup` takes a command, too, so one may stand here by mistake.
-        let text = console::read_script(path)
-            .map_err(|error| ReadError { path: masked(&path.to_string_lossy()).into(), ..error })?;
+        let text = console::read_script(path).map_err(|error| ReadError {
+            path: redact_for_any_tool(&path.to_string_lossy()).into(),
+            ..error
+        })?;
         console::warn_of_spaces(path, (1..).zip(text.lines()));
         Ok(Self { name: path.display().to_string(), text: text.into() })
     }
@@ -188,7 +190,7 @@ impl Testbed {
         }
         let tool = Tool::intended(line).unwrap_or(Tool::Console);
         tool.validate(line)
-            .map_err(|error| TestbedError::InvalidSetup(tool.name(), masked(&error.message)))?;
+            .map_err(|error| TestbedError::InvalidSetup(tool.name(), redact_for_any_tool(&error.message)))?;
         if tool.command(line) == Some("server") {
             return Err(TestbedError::ServerMode);
         }

@@ -12,7 +12,7 @@ use super::{Environment, PinUse, SessionOptions, Testbed, TestbedError};
 use crate::cmu::Caution;
 use crate::console::{self, EchoedBy, Script};
 use crate::outcome::{CommandError, CommandResult, Effect};
-use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool, masked};
+use crate::shell::{self, Event, OnError, SessionStatus, Shell, Tool, redact_for_any_tool};
 use files::Protection;
 
 /// A session that runs the lines that it is sent, until one fails.
@@ -88,7 +88,9 @@ impl SetupSession {
         }
         // A tool that fails at startup has run no command, and has only printed why.
         let printed = String::from_utf8_lossy(&ended.printed);
-        let reason = ended.error.map_or_else(|| printed.trim().to_owned(), |error| masked(&error.message));
+        let reason = ended
+            .error
+            .map_or_else(|| printed.trim().to_owned(), |error| redact_for_any_tool(&error.message));
         Err(TestbedError::SetupFailed(reason.trim_start_matches("the command failed: ").to_owned()))
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::cli;
 use crate::cmu::{self, Caution, OnRefusal};
-use crate::console::entered;
+use crate::console::redact_complete_line;
 use crate::shell::Tool;
 pub(super) use crate::testbed::directive;
 use crate::testbed::{Directive, SessionOptions};
@@ -281,7 +281,9 @@ pub(crate) fn is_password_prompt(prompt: &str) -> bool {
 /// Returns the line without its password.
 pub(super) fn redacted(line: &str) -> String {
     match (command(line), answer(line)) {
-        (Some((prompt, typed)), _) => format!("{prompt}{}", entered(tool_of(prompt).redact(), typed)),
+        (Some((prompt, typed)), _) => {
+            format!("{prompt}{}", redact_complete_line(tool_of(prompt).redact(), typed))
+        }
         (None, Some((prompt, _))) if is_password_prompt(prompt) => prompt.to_owned(),
         (None, _) => Directive::redacted(line),
     }

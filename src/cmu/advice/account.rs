@@ -4,7 +4,7 @@ use super::copying::copy_users;
 use super::failed_command::FailedCommand;
 use super::steps::{Steps, as_officer, current_user, on_each};
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
-use crate::cmu::compare::servers;
+use crate::cmu::compare::format_servers;
 use crate::cmu::{Command, Row, Session};
 use crate::command::{Kind, PROMPTED, Permission};
 use crate::common::did_you_mean;
@@ -22,7 +22,11 @@ pub(in crate::cmu) fn missing_type(command: &Command, arguments: &str) -> Option
 }
 
 /// Returns advice for a user whom these servers do not have.
-pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lacking: &[usize]) -> String {
+pub(super) fn for_missing_user(
+    session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
+    lacking: &[usize],
+) -> String {
     let Some((user_type, name)) = failed.user else {
         // An ID may belong to a different user on another server, so only names can be followed up.
         let names: Vec<_> =
@@ -33,26 +37,27 @@ pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lac
     let users =
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
     if let Some(first) = unactivated_user(&users) {
-        return activation(session, lacking, &first);
+        return activation_advice(session, lacking, &first);
     }
     let is_deletion = failed.command.permission == Some(Permission::of::<DeleteUser>());
     let others: Vec<_> =
         session.scope().into_iter().filter(|number| is_deletion && !lacking.contains(number)).collect();
     let user = UserRef::exactly(user_type, name);
-    let command = [failed.about(user_type, name)];
+    let command = [failed.line_for_user(user_type, name)];
     let lists = UserLists::read(session, &others);
     let left = not_deleted_on(session, &user, &others, &lists);
     if !lists.0.is_empty() {
         if left.is_empty() {
             return "The deletion is complete: no server has the user".to_owned();
         }
-        return format!("Only {} can have the user: {}", servers(&left), on_each(session, &left, &command));
+        let steps = on_each(session, &left, &command);
+        return format!("Only {} can have the user: {steps}", format_servers(&left));
     }
     // Once the right user is gone, another one with such a name must not be offered for deletion.
     let is_typo = !session.tally.is_repetition();
     if let Some(other) = users.iter().find(|user| user.name.eq_ignore_ascii_case(name)) {
         let name = shown(&other.name);
-        let steps = on_each(session, lacking, &[failed.about(other.user_type, &name)]);
+        let steps = on_each(session, lacking, &[failed.line_for_user(other.user_type, &name)]);
         return if is_typo {
             format!("There is a {} {name}: {steps}", other.user_type)
         } else {
@@ -63,7 +68,7 @@ pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lac
         let steps = on_each(session, &left, &command);
         return format!(
             "No server that responds has the user. If the name is right, start {}; then: {steps}",
-            servers(&left)
+            format_servers(&left)
         );
     }
     let elsewhere = match is_deletion {
@@ -81,7 +86,7 @@ pub(super) fn missing(session: &mut Session<'_>, failed: &FailedCommand<'_>, lac
     })
 }
 
-fn activation(session: &Session<'_>, servers: &[usize], name: &str) -> String {
+fn activation_advice(session: &Session<'_>, servers: &[usize], name: &str) -> String {
     let (note, password) = match session.console.may_name_password() {
         true => ("", "password"),
         false => (" (see help loginHSM)", PROMPTED),
@@ -100,7 +105,7 @@ fn not_deleted_on(session: &Session<'_>, user: &UserRef, servers: &[usize], list
 }
 
 fn deleted_on(numbers: &[usize]) -> String {
-    format!("The user has been deleted already on {}", servers(numbers))
+    format!("The user has been deleted already on {}", format_servers(numbers))
 }
 
 /// Names the servers outside the scope of a deletion that have the user. They may be another cluster, whose users are
@@ -111,7 +116,11 @@ fn still_elsewhere(session: &mut Session<'_>, user: &UserRef, lacking: &[usize])
     let holders: Vec<_> =
         lists.iter().filter(|(_, users)| user.find(users).is_some()).map(|(number, _)| *number).collect();
     (!holders.is_empty()).then(|| {
-        format!("There is nothing to delete on {}; {user} is only on {}", servers(lacking), servers(&holders))
+        format!(
+            "There is nothing to delete on {}; {user} is only on {}",
+            format_servers(lacking),
+            format_servers(&holders)
+        )
     })
 }
 

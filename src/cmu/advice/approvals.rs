@@ -9,7 +9,11 @@ use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{GetMValue, ListTokens, Service};
 
 /// Returns how many approvals the server requires, how many it has, and the next command.
-pub(super) fn needed(session: &mut Session<'_>, failed: &FailedCommand<'_>, server: usize) -> Option<String> {
+pub(super) fn for_missing_approvals(
+    session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
+    server: usize,
+) -> Option<String> {
     // A command without a service of its own, such as syncHSM, needs approvals when it copies users.
     let service = failed.command.permission.and_then(|permission| permission.service);
     let service = service.unwrap_or(Service::UserManagement);

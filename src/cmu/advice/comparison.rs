@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::steps::{Steps, on_each};
 use crate::cmu::Session;
 use crate::cmu::compare::others::OtherDifference;
-use crate::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, servers};
+use crate::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, format_servers};
 use crate::plural::counted;
 use protocol::key::KeyHandle;
 
@@ -67,7 +67,7 @@ impl Comparison<'_> {
             let steps = Steps::new(session).in_mode(Some(source), "syncHSM all").text();
             hints.push(format!("To make the others match server {source}: {steps}"));
         }
-        hints.extend(self.unlocks(session));
+        hints.extend(self.unlock_hints(session));
         let (own, foreign): (Vec<_>, Vec<_>) =
             session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
         let own = own.concat();
@@ -75,7 +75,7 @@ impl Comparison<'_> {
         let surpluses: Vec<_> = foreign.iter().map(|cluster| self.surplus(&own, cluster)).collect();
         let mut removals = Vec::new();
         for (cluster, surplus) in foreign.iter().zip(&surpluses) {
-            removals.extend(self.removals(session, surplus, cluster));
+            removals.extend(self.removal_hints(session, surplus, cluster));
             removals.extend(self.others.iter().filter_map(|other| other.removal(&own, cluster)));
         }
         if !removals.is_empty() {
@@ -91,7 +91,7 @@ impl Comparison<'_> {
     }
 
     /// Unlocks users in server mode, because `changePswd` in global mode would reach the source.
-    fn unlocks(&self, session: &Session<'_>) -> Vec<String> {
+    fn unlock_hints(&self, session: &Session<'_>) -> Vec<String> {
         let mut locked = BTreeMap::<&Name, Vec<usize>>::new();
         for plan in self.plans {
             for name in self.still_locked(plan) {
@@ -102,7 +102,7 @@ impl Comparison<'_> {
             let line = format!("changePswd {} {} -hpswd", name.user_type, name.word());
             format!(
                 "To unlock {name} on {}, set the same {} again: {}",
-                servers(&numbers),
+                format_servers(&numbers),
                 session.secret_word(),
                 on_each(session, &numbers, &[line])
             )
@@ -130,13 +130,13 @@ impl Comparison<'_> {
         !self.is_brief || surplus.users.len().saturating_add(surplus.key_count()) <= MAX_ON_SCREEN
     }
 
-    fn removals(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
+    fn removal_hints(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
         if !self.fits(surplus) {
             return vec![format!(
                 "For the commands that remove {} and {} from {}: compareHSM full {}",
                 counted(surplus.users.len(), "user"),
                 counted(surplus.key_count(), "key"),
-                servers(cluster),
+                format_servers(cluster),
                 self.source
             )];
         }
@@ -174,7 +174,7 @@ impl Comparison<'_> {
         Some((
             format!(
                 "To delete keys, their owner {owner} must first be on {} too: {steps}",
-                servers(&lacking)
+                format_servers(&lacking)
             ),
             lacking,
         ))
@@ -215,7 +215,7 @@ impl Comparison<'_> {
                     handles.iter().map(|handle| format!(", then deleteKey -k {handle}")).collect();
                 format!("runs key_mgmt_util on that cluster: loginHSM -u CU -s {name} -hpswd{deletions}")
             };
-            hints.push(format!("To remove {keys} from {}, the owner {name} {how}", servers(cluster)));
+            hints.push(format!("To remove {keys} from {}, the owner {name} {how}", format_servers(cluster)));
         }
         hints
     }
@@ -228,17 +228,17 @@ fn user_removals(session: &Session<'_>, users: &BTreeMap<&Name, Vec<usize>>) -> 
         groups.entry(numbers).or_default().push(Name::clone(name));
     }
     let removal = |(numbers, names): (&[usize], Vec<Name>)| {
-        let lines: Vec<_> = names.iter().map(deletion).collect();
+        let lines: Vec<_> = names.iter().map(delete_user_line).collect();
         format!(
             "To remove {} from {}: {}",
             Items::Users(names).text(),
-            servers(numbers),
+            format_servers(numbers),
             on_each(session, numbers, &lines)
         )
     };
     groups.into_iter().map(removal).collect()
 }
 
-pub(super) fn deletion(name: &Name) -> String {
+pub(super) fn delete_user_line(name: &Name) -> String {
     format!("deleteUser {} {}", name.user_type, name.word())
 }

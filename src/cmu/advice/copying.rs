@@ -3,7 +3,7 @@
 use super::failed_command::FailedCommand;
 use super::steps::{Steps, as_officer};
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
-use crate::cmu::compare::servers;
+use crate::cmu::compare::format_servers;
 use crate::cmu::{Row, Session};
 
 /// The line before a copy whose direction the operator has not chosen. A server cannot tell what it has missed from
@@ -42,7 +42,12 @@ pub(super) fn copy_users(
     let verb = if names.len() == 1 { "is" } else { "are" };
     let caveat = if failed.source.is_some() { "" } else { MAY_UNDO };
     (!names.is_empty()).then(|| {
-        format!("{caveat}{} {verb} missing on {}: {}", names.join(", "), servers(&lacking), steps.text())
+        format!(
+            "{caveat}{} {verb} missing on {}: {}",
+            names.join(", "),
+            format_servers(&lacking),
+            steps.text()
+        )
     })
 }
 
@@ -55,7 +60,7 @@ pub(super) fn missing_key(session: &Session<'_>, failed: &FailedCommand<'_>, lac
     };
     let copy = |steps: Steps, number| steps.in_mode(Some(source), format!("syncKey {handle} {number}"));
     let steps = lacking.iter().fold(Steps::new(session), copy);
-    format!("{MAY_UNDO}Key {handle} is missing on {}: {}", servers(lacking), steps.text())
+    format!("{MAY_UNDO}Key {handle} is missing on {}: {}", format_servers(lacking), steps.text())
 }
 
 /// Returns advice for a key copy whose handle belongs to another key on the destination.

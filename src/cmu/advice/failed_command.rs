@@ -42,7 +42,7 @@ impl<'l> FailedCommand<'l> {
     }
 
     /// Returns the command line for a different user, with a prompt in place of the password.
-    pub(super) fn about(&self, user_type: UserType, name: &str) -> String {
+    pub(super) fn line_for_user(&self, user_type: UserType, name: &str) -> String {
         let takes_password = self.command.arguments.iter().any(|argument| argument.kind == Kind::Password);
         let password = if takes_password { " -hpswd" } else { "" };
         format!("{} {user_type} {name}{password}", self.command.name)

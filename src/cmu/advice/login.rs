@@ -2,12 +2,12 @@
 
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
-use super::refused_login::difference;
+use super::refused_login::password_mismatch_note;
 use super::steps::{Steps, current_user, has_login, login_line, on_each, suitable_user};
 use crate::cmu::Session;
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
-use crate::cmu::commands::help::who;
-use crate::cmu::compare::servers;
+use crate::cmu::commands::help::permitted_users;
+use crate::cmu::compare::format_servers;
 use crate::command::Permission;
 use crate::common;
 use client::cluster::LoggedInUser;
@@ -46,7 +46,7 @@ pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, reje
     if needing == session.scope() {
         format!("Log in first: {steps}")
     } else {
-        format!("Nobody is logged in on {}: {steps}", servers(&needing))
+        format!("Nobody is logged in on {}: {steps}", format_servers(&needing))
     }
 }
 
@@ -93,13 +93,16 @@ pub(super) fn log_in_as_another(
     );
     let other = suitable_user(session, Some(wanted));
     let steps = Steps::new(session).reaching(&needing, login_line(other.as_ref(), Some(wanted))).text();
-    let location =
-        if rejecting == session.scope() { String::new() } else { format!(" on {}", servers(rejecting)) };
+    let location = if rejecting == session.scope() {
+        String::new()
+    } else {
+        format!(" on {}", format_servers(rejecting))
+    };
     let is_own_listing = name == "findAllKeys" && user.user_type == UserType::Cu;
     let alternative = if is_own_listing { "\nA CU can see their own keys with listKeys." } else { "" };
     Some(format!(
         "{name} is for {}, and {user} is logged in{location}: {steps}{alternative}",
-        who(failed.command.permission)
+        permitted_users(failed.command.permission)
     ))
 }
 
@@ -122,5 +125,5 @@ pub(super) fn after_login(
     let lists: Vec<_> = UserLists::read(session, servers).0.into_iter().map(|(_, users)| users).collect();
     let tries = common::after_login(&lists, user_type, name, "", session.secret_word())?;
     let user = LoggedInUser { user_type, name: name.to_owned() };
-    Some(difference(session, &user, servers).map(|text| text + "\n").unwrap_or_default() + &tries)
+    Some(password_mismatch_note(session, &user, servers).map(|text| text + "\n").unwrap_or_default() + &tries)
 }

@@ -1,6 +1,6 @@
 //! Advice after a failure, which AWS's CMU leaves to its user guide.
 //!
-//! The advice depends on the error, the servers that returned it, and the mode. [`remedy`](mod@remedy) maps each HSM
+//! The advice depends on the error, the servers that returned it, and the mode. [`remedy`] maps each HSM
 //! error to a remedy, and [`Steps`](steps::Steps) adds the mode changes that the suggested lines need. [`repair`]
 //! builds the lines for a server that has missed a change.
 //!
@@ -27,19 +27,20 @@ pub(super) use self::login::hint_at_missing_login;
 pub(super) use self::owner::for_limited_server;
 
 use self::failed_command::FailedCommand;
-use self::remedy::{Remedy, remedy};
+use self::remedy::{Remedy, remedy_for};
 use super::{COMMANDS, Row, Session};
 use client::cluster::ServerError;
 
 /// Shows the advice and the remark for the failure that has just been printed. Returns whether there was any.
 pub(super) fn show_advice(session: &mut Session<'_>) -> bool {
-    let advice = advice(session).map(|advice| refused_login::without_refused_login(session, advice));
+    let advice =
+        for_running_command(session).map(|advice| refused_login::without_refused_login(session, advice));
     let hints: Vec<String> = advice.into_iter().chain(session.remark.take()).collect();
     hints.iter().for_each(|hint| session.console.hint(hint));
     !hints.is_empty()
 }
 
-fn advice(session: &mut Session<'_>) -> Option<String> {
+fn for_running_command(session: &mut Session<'_>) -> Option<String> {
     // After Ctrl-C, the user does not want to wait for more requests.
     if session.interrupt.is_raised() {
         return None;
@@ -49,8 +50,8 @@ fn advice(session: &mut Session<'_>) -> Option<String> {
         FailedCommand::read(COMMANDS.find(running.name).ok()?, running.arguments.expose(), session.pinned);
     let Some((failure, servers)) = first_failure(session) else { return for_limited_server(session) };
     match failure {
-        ServerError::Refused(refusal) => for_remedy(session, &failed, remedy(refusal), &servers),
-        ServerError::Limited => owner::needed(session, *servers.first()?),
+        ServerError::Refused(refusal) => for_remedy(session, &failed, remedy_for(refusal), &servers),
+        ServerError::Limited => owner::for_untrusted_server(session, *servers.first()?),
         // The next command reconnects by itself.
         ServerError::NotReached(_) | ServerError::Interrupted | ServerError::NoAnswer(_) => None,
     }
@@ -85,11 +86,11 @@ fn for_remedy(
         Remedy::LogIn => Some(login::log_in(session, failed, servers)),
         Remedy::LogInAsAnother => login::log_in_as_another(session, failed, servers),
         Remedy::Account => login::after_login(session, failed, servers),
-        Remedy::User => Some(account::missing(session, failed, servers)),
+        Remedy::User => Some(account::for_missing_user(session, failed, servers)),
         Remedy::Sessions => account::close_sessions(session, failed, servers),
         Remedy::Key => Some(copying::missing_key(session, failed, servers)),
         Remedy::OtherKey => Some(copying::handle_taken(session)),
-        Remedy::Owner => owner::needed(session, *servers.first()?),
-        Remedy::Approvals => approvals::needed(session, failed, *servers.first()?),
+        Remedy::Owner => owner::for_untrusted_server(session, *servers.first()?),
+        Remedy::Approvals => approvals::for_missing_approvals(session, failed, *servers.first()?),
     }
 }

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::comparison::{Comparison, KEYS_FIRST, Surplus, deletion};
+use super::comparison::{Comparison, KEYS_FIRST, Surplus, delete_user_line};
 use super::steps::Steps;
 use crate::cmu::Session;
-use crate::cmu::compare::{Items, Name, servers};
+use crate::cmu::compare::{Items, Name, format_servers};
 
 impl Comparison<'_> {
     /// Returns the hints for the surplus in the source's cluster. The way out that destroys nothing comes first.
@@ -19,14 +19,14 @@ impl Comparison<'_> {
                 Vec::from_iter(parts.into_iter().flat_map(|(holders, _)| holders).collect::<BTreeSet<_>>());
             let rest = format!(
                 "If {} missed a deletion, list the commands: compareHSM full {source}",
-                servers(&holders)
+                format_servers(&holders)
             );
-            return vec![self.creation(&surplus, &holders, Items::brief), rest];
+            return vec![self.missed_creation_hint(&surplus, &holders, Items::brief), rest];
         }
         let mut hints = Vec::new();
         for (holders, part) in &parts {
-            hints.push(self.creation(part, holders, |items| self.labels.compact(items)));
-            hints.extend(self.deletions(session, part, holders));
+            hints.push(self.missed_creation_hint(part, holders, |items| self.labels.compact(items)));
+            hints.extend(self.missed_deletion_hints(session, part, holders));
         }
         if surplus.has_user_with_keys() {
             hints.push(KEYS_FIRST.to_owned());
@@ -56,7 +56,12 @@ impl Comparison<'_> {
     }
 
     /// Names a surplus, and the comparison that keeps it.
-    fn creation(&self, surplus: &Surplus<'_>, holders: &[usize], name: impl Fn(&Items) -> String) -> String {
+    fn missed_creation_hint(
+        &self,
+        surplus: &Surplus<'_>,
+        holders: &[usize],
+        name: impl Fn(&Items) -> String,
+    ) -> String {
         let source = self.source;
         let handles: BTreeSet<_> = surplus.keys.values().flatten().copied().collect();
         let items = [
@@ -66,15 +71,20 @@ impl Comparison<'_> {
         let names: Vec<_> = items.iter().filter(|items| items.len() > 0).map(name).collect();
         format!(
             "Unlike server {source}, {} {} {}.\nIf server {source} missed a creation, choose another source: compareHSM {}",
-            servers(holders),
+            format_servers(holders),
             if holders.len() == 1 { "has" } else { "have" },
             names.join(" and "),
             holders.first().unwrap_or(&source)
         )
     }
 
-    fn deletions(&self, session: &Session<'_>, surplus: &Surplus<'_>, holders: &[usize]) -> Vec<String> {
-        let place = servers(holders);
+    fn missed_deletion_hints(
+        &self,
+        session: &Session<'_>,
+        surplus: &Surplus<'_>,
+        holders: &[usize],
+    ) -> Vec<String> {
+        let place = format_servers(holders);
         let condition = format!("If {place} missed a deletion");
         let mut hints = Vec::new();
         for (owner, handles) in &surplus.keys {
@@ -112,7 +122,7 @@ impl Comparison<'_> {
         }
         for number in holders {
             for name in surplus.users.keys() {
-                steps = steps.in_mode(Some(*number), deletion(name));
+                steps = steps.in_mode(Some(*number), delete_user_line(name));
             }
         }
         steps.text()

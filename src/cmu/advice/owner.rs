@@ -13,11 +13,11 @@ pub(in crate::cmu) fn for_limited_server(session: &mut Session<'_>) -> Option<St
         session.server(*number).is_some_and(|server| server.is_connected() && server.limitation().is_some())
     };
     let limited = session.scope().into_iter().find(is_limited)?;
-    needed(session, limited)
+    for_untrusted_server(session, limited)
 }
 
 /// Returns the step after which the console can trust a server.
-pub(super) fn needed(session: &mut Session<'_>, server: usize) -> Option<String> {
+pub(super) fn for_untrusted_server(session: &mut Session<'_>, server: usize) -> Option<String> {
     // An uninitialized cluster has no CA certificate to copy.
     let operation = GetCertificate { kind: CertificateKind::CustomerRoot };
     let responses = session.watched(async |cluster| cluster.read(&[server], operation).await).ok()?;

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, RandomState};
 
 use super::steps::{current_user, login_line};
 use crate::cmu::Session;
-use crate::cmu::compare::servers;
+use crate::cmu::compare::format_servers;
 use client::cluster::{LoggedInUser, ServerError, ServerResult};
 use protocol::user::UserType;
 use protocol::{Refusal, Secret};
@@ -53,7 +53,7 @@ pub(in crate::cmu) fn note_login(
 }
 
 /// Says on which of these servers a user's password differs, if on any.
-pub(in crate::cmu) fn difference(
+pub(in crate::cmu) fn password_mismatch_note(
     session: &Session<'_>,
     user: &LoggedInUser,
     among: &[usize],
@@ -68,17 +68,19 @@ pub(in crate::cmu) fn difference(
             "The {secret} of {user} differs on {}.\n\
              If a server has missed a change, log in there in server mode with the earlier {secret}, and repeat \
              changePswd.",
-            servers(&numbers)
+            format_servers(&numbers)
         )
     })
 }
 
-/// Returns the advice, or the [`difference`] if it offers a login that a server would refuse again.
+/// Returns the advice, or the [`password_mismatch_note`] if it offers a login that a server would refuse again.
 pub(super) fn without_refused_login(session: &Session<'_>, advice: String) -> String {
     // Advice is text by now. This finds a login only if `login_line` has worded it, as all advice must.
     let is_offered = |user: &&LoggedInUser| advice.contains(&login_line(Some(user), None));
     let offered = session.refused_logins.users.values().find(is_offered);
-    offered.and_then(|user| difference(session, user, &session.cluster.server_numbers())).unwrap_or(advice)
+    offered
+        .and_then(|user| password_mismatch_note(session, user, &session.cluster.server_numbers()))
+        .unwrap_or(advice)
 }
 
 pub(in crate::cmu) fn is_user(user: &LoggedInUser, user_type: UserType, name: &str) -> bool {

@@ -33,7 +33,7 @@ pub(super) enum Remedy {
 
 /// Returns the remedy for an HSM error.
 #[expect(clippy::too_many_lines, reason = "a table with a line for each refusal")]
-pub(super) fn remedy(refusal: Refusal) -> Remedy {
+pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
     use Refusal as R;
     use Remedy::{Account, Approvals, Help, Line, LogIn, LogInAsAnother, NoAdvice, Owner, Sessions, User};
     match refusal {
@@ -130,14 +130,14 @@ pub(super) fn remedy(refusal: Refusal) -> Remedy {
 
 #[cfg(test)]
 mod tests {
-    use super::{Remedy, remedy};
+    use super::{Remedy, remedy_for};
     use crate::{cmu, kmu};
     use protocol::Refusal;
 
     #[test]
     fn advice_names_only_existing_commands() {
         for refusal in Refusal::ALL {
-            let Remedy::Line(line) = remedy(*refusal) else { continue };
+            let Remedy::Line(line) = remedy_for(*refusal) else { continue };
             let (before, after) = line.split_once(" in key_mgmt_util").unwrap_or((line, ""));
             let is_command =
                 |word: &&str| word.starts_with(char::is_lowercase) && word.contains(char::is_uppercase);

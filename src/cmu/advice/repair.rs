@@ -7,9 +7,14 @@ use protocol::quorum::Service;
 
 /// Returns the lines, ready to paste, that make a change on the server `lacking`. `command` runs in the server mode of
 /// `entered`, which for a copy is the source.
-pub(in crate::cmu) fn repair(session: &Session<'_>, lacking: usize, entered: usize, command: &str) -> String {
+pub(in crate::cmu) fn repair_instructions(
+    session: &Session<'_>,
+    lacking: usize,
+    entered: usize,
+    command: &str,
+) -> String {
     let mut steps = Steps::new(session);
-    if let Some(login) = login(session, [lacking, entered], command) {
+    if let Some(login) = login_before_repair(session, [lacking, entered], command) {
         // A copy needs a login on both servers.
         steps = steps.in_mode((lacking == entered).then_some(entered), login);
     }
@@ -31,7 +36,7 @@ pub(in crate::cmu) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
 
 /// Returns a reminder that the repair may need approvals. Only the HSM knows whether it does, except that activation
 /// never does.
-pub(in crate::cmu) fn approvals(service: Service, name: &str, command: &str) -> String {
+pub(in crate::cmu) fn approvals_reminder(service: Service, name: &str, command: &str) -> String {
     if activated_user(command).is_some() {
         return String::new();
     }
@@ -49,7 +54,7 @@ pub(in crate::cmu) fn needs_login(session: &Session<'_>, number: usize) -> bool 
 
 /// Returns the login line that must come first, unless both servers still have a login. The line prompts for the
 /// password, which advice never shows.
-fn login(session: &Session<'_>, servers: [usize; 2], command: &str) -> Option<String> {
+fn login_before_repair(session: &Session<'_>, servers: [usize; 2], command: &str) -> Option<String> {
     if !servers.into_iter().any(|number| needs_login(session, number)) {
         return None;
     }

@@ -17,7 +17,7 @@ pub(in crate::cmu) enum AttributeSelection {
 }
 
 /// Parses the [`ATTRIBUTE`] argument.
-pub(in crate::cmu) fn wanted(args: &ParsedArgs<'_>) -> Result<AttributeSelection, UsageError> {
+pub(in crate::cmu) fn parse_selection(args: &ParsedArgs<'_>) -> Result<AttributeSelection, UsageError> {
     let is_all =
         args.word(&ATTRIBUTE)? == ALL_ATTRIBUTES_NAME || args.number(&ATTRIBUTE) == Ok(ALL_ATTRIBUTES);
     if is_all {
@@ -28,7 +28,7 @@ pub(in crate::cmu) fn wanted(args: &ParsedArgs<'_>) -> Result<AttributeSelection
 }
 
 /// Parses the [`SETTABLE`] argument. The HSM decides whether the attribute can really be set.
-pub(in crate::cmu) fn settable(args: &ParsedArgs<'_>) -> Result<Attribute, UsageError> {
+pub(in crate::cmu) fn parse_settable(args: &ParsedArgs<'_>) -> Result<Attribute, UsageError> {
     parse_single(args, &SETTABLE)
 }
 
@@ -44,15 +44,15 @@ mod tests {
     use super::{
         ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, ATTRIBUTE, Attribute, AttributeSelection, ParsedArgs, SETTABLE,
     };
-    use super::{settable, wanted};
+    use super::{parse_selection, parse_settable};
     use crate::command::{Layout, UsageError};
 
     fn set(word: &str) -> Result<Attribute, UsageError> {
-        settable(&ParsedArgs::read(Layout::InOrder, &[SETTABLE], word)?)
+        parse_settable(&ParsedArgs::read(Layout::InOrder, &[SETTABLE], word)?)
     }
 
     fn get(word: &str) -> Result<AttributeSelection, UsageError> {
-        wanted(&ParsedArgs::read(Layout::InOrder, &[ATTRIBUTE], word)?)
+        parse_selection(&ParsedArgs::read(Layout::InOrder, &[ATTRIBUTE], word)?)
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub(super) const SERVICE: Argument = Argument::word("service", Kind::Service);
 pub(super) const OUTPUT_FILE: Argument = Argument::word("output-file", Kind::File).optional();
 
 /// Parses the [`SERVICE`] argument.
-pub(super) fn service(args: &ParsedArgs<'_>) -> Result<Service, UsageError> {
+pub(super) fn parse_service(args: &ParsedArgs<'_>) -> Result<Service, UsageError> {
     let word = args.word(&SERVICE)?;
     let service = word.parse().ok().and_then(Service::numbered);
     service.ok_or_else(|| {

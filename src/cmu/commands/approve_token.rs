@@ -1,6 +1,6 @@
 //! The `approveToken` command.
 
-use crate::cmu::fan_out::read::success;
+use crate::cmu::fan_out::read::success_formatter;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::signing::approval::Approvals;
@@ -38,8 +38,8 @@ impl Action for ApproveToken {
         session.reconnect(&scope);
         let Submission { rehearsed, performed } =
             session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await)?;
-        report(session, &approvals, &rehearsed);
-        report(session, &approvals, &performed);
+        report_failures(session, &approvals, &rehearsed);
+        report_failures(session, &approvals, &performed);
         let done: Vec<_> = performed
             .last()
             .into_iter()
@@ -47,7 +47,7 @@ impl Action for ApproveToken {
             .filter(|(_, response)| response.is_ok())
             .map(|(number, _)| *number)
             .collect();
-        let success = success(session, COMMAND.name);
+        let success = success_formatter(session, COMMAND.name);
         for number in &done {
             session.tally.done::<quorum::ApproveToken>(*number, &());
             let text = session.server(*number).map(&success).unwrap_or_default();
@@ -58,7 +58,7 @@ impl Action for ApproveToken {
 }
 
 /// Records and prints the failures of one round. Each message names its approval, because there may be several.
-fn report(session: &mut Session<'_>, approvals: &Approvals, round: &[ServerResults<()>]) {
+fn report_failures(session: &mut Session<'_>, approvals: &Approvals, round: &[ServerResults<()>]) {
     for ((approver, _), responses) in approvals.signed.iter().zip(round) {
         let name = format!("approval of {} by {} ({})", approvals.token_file, approver.name, approver.file);
         for (number, response) in responses {

@@ -3,7 +3,7 @@
 use crate::cmu::advice::refused_login::is_user;
 use crate::cmu::advice::steps::suitable_user;
 use crate::cmu::arguments::rules::{check_password, check_type};
-use crate::cmu::caution::confirm;
+use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::change::Change;
 use crate::cmu::second_factor::AuthFile;
@@ -42,7 +42,7 @@ impl Action for ChangePswd {
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
         let password = password.read_new(session, "Enter new password: ", "Re-enter new password: ")?;
         check_password(session, &password)?;
-        confirm(session)?;
+        confirm_with_banner(session)?;
         session.result.account(Effect::PasswordChanged, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::ChangePassword { user_type, name: name.clone(), password, second_factor: None };

@@ -6,8 +6,8 @@ use crate::cmu::advice::{Comparison, NO_SOURCE};
 use crate::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::cmu::compare::others::{self, OtherDifference};
 use crate::cmu::compare::{
-    self, CopyPlan, Difference, Inventories, Items, Labels, Name, Selection, Skipped, brief, differences,
-    gather, plan, servers, text,
+    self, CopyPlan, Difference, Inventories, Items, Labels, Name, Selection, Skipped, fetch_inventories,
+    find_differences, format_differences, format_for_screen, format_servers, plan_copies,
 };
 use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
@@ -72,21 +72,21 @@ impl Action for CompareHsm {
             return Err(no_such_server(session, number));
         }
         let scope = session.scope();
-        let mut inventories = gather(session, &scope, source)?;
-        let certificates = others::certificates(session, &mut inventories)?;
+        let mut inventories = fetch_inventories(session, &scope, source)?;
+        let certificates = others::compare_certificates(session, &mut inventories)?;
         let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
             // Leave the rest of the screen for the plan, or for the other messages.
             rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
             ..screen
         });
-        let differences = differences(&Vec::from_iter(&inventories.compared));
+        let differences = find_differences(&Vec::from_iter(&inventories.compared));
         let labels =
             Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
         print_differences(session, &differences, &labels, screen);
-        let result = conclude(session, &inventories, &differences, &certificates);
+        let result = print_conclusion(session, &inventories, &differences, &certificates);
         let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
         if let Some(source) = source {
-            let plans = plans(session, &inventories, source)?;
+            let plans = plan_copies_from(session, &inventories, source)?;
             session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
             let whole = plan_text(source, &plans, "");
             let is_plan_condensed = self.file.is_none()
@@ -133,12 +133,15 @@ fn print_differences(
 ) {
     // Scripts and transcripts rely on lines without labels.
     let labels = if session.console.has_person() { labels } else { &Labels::default() };
-    let text = screen.map_or_else(|| text(differences, labels), |screen| brief(differences, labels, screen));
+    let text = screen.map_or_else(
+        || format_differences(differences, labels),
+        |screen| format_for_screen(differences, labels, screen),
+    );
     session.console.list(&text);
 }
 
 /// Prints the other differences, what was not compared, and the summary.
-fn conclude(
+fn print_conclusion(
     session: &mut Session<'_>,
     inventories: &Inventories,
     differences: &[Difference],
@@ -163,7 +166,7 @@ fn conclude(
     if inventories.only.is_some() {
         session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
-    session.tally.report("differences", || json!(compare::rows(differences)));
+    session.tally.report("differences", || json!(compare::json_rows(differences)));
     for inventory in &inventories.compared {
         let users = if inventory.shows_users() { json!(inventory.users.len()) } else { Value::Null };
         session.tally.known(
@@ -171,7 +174,7 @@ fn conclude(
             json!({ "compared_users": users, "compared_keys": inventory.keys.len() }),
         );
     }
-    session.console.print(&summary(inventories, differences.len()));
+    session.console.print(&format_summary(inventories, differences.len()));
     match (inventories.missing.is_empty(), differences.is_empty()) {
         (false, _) => Err(Stop::Servers),
         (true, false) => Err(Stop::Different),
@@ -179,10 +182,10 @@ fn conclude(
     }
 }
 
-fn summary(Inventories { compared, only, .. }: &Inventories, different: usize) -> String {
+fn format_summary(Inventories { compared, only, .. }: &Inventories, different: usize) -> String {
     let numbers: Vec<usize> = compared.iter().map(|inventory| inventory.number).collect();
     let Some(first) = compared.first() else { return "compareHSM: no server was compared\n".to_owned() };
-    let location = servers(&numbers);
+    let location = format_servers(&numbers);
     if numbers.len() == 1 {
         return format!("compareHSM: there is nothing to compare {location} with\n");
     }
@@ -190,16 +193,16 @@ fn summary(Inventories { compared, only, .. }: &Inventories, different: usize) -
         let verb = if different == 1 { "differs" } else { "differ" };
         return format!(
             "compareHSM: {} {verb} on {location}\n",
-            count(different, "user or key", "users and keys")
+            format_count(different, "user or key", "users and keys")
         );
     }
-    let keys = count(first.keys.len(), "key", "keys");
+    let keys = format_count(first.keys.len(), "key", "keys");
     match only {
         Some(name) => {
             format!("compareHSM: {keys} of {name} {} the same on {location}\n", is_or_are(first.keys.len()))
         }
         None => {
-            let users = count(first.users.len(), "user", "users");
+            let users = format_count(first.users.len(), "user", "users");
             format!("compareHSM: {users} and {keys} are the same on {location}\n")
         }
     }
@@ -209,12 +212,16 @@ fn is_or_are(count: usize) -> &'static str {
     if count == 1 { "is" } else { "are" }
 }
 
-fn count(number: usize, singular: &str, plural: &str) -> String {
+fn format_count(number: usize, singular: &str, plural: &str) -> String {
     format!("{number} {}", if number == 1 { singular } else { plural })
 }
 
 /// Plans the copies that make the other servers match the source.
-fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Result<Vec<CopyPlan>, Stop> {
+fn plan_copies_from(
+    session: &Session<'_>,
+    inventories: &Inventories,
+    source: usize,
+) -> Result<Vec<CopyPlan>, Stop> {
     let Some(from) = inventories.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
     };
@@ -222,7 +229,7 @@ fn plans(session: &Session<'_>, inventories: &Inventories, source: usize) -> Res
     let planned = others.map(|inventory| {
         let login = session.server(inventory.number).and_then(|server| server.login());
         let login = login.map(|who| Name::new(who.user_type, &who.name));
-        plan(from, inventory, &Selection::Everything, login.as_ref())
+        plan_copies(from, inventory, &Selection::Everything, login.as_ref())
     });
     Ok(planned.collect())
 }

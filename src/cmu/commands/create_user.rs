@@ -1,7 +1,7 @@
 //! The `createUser` command.
 
 use crate::cmu::arguments::rules::{check_name, check_password, check_type};
-use crate::cmu::caution::confirm;
+use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::cmu::second_factor::AuthFile;
@@ -43,7 +43,7 @@ impl Action for CreateUser {
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
         let password = password.read_new(session, "Enter password: ", "Re-enter password: ")?;
         check_password(session, &password)?;
-        confirm(session)?;
+        confirm_with_banner(session)?;
         session.result.account(Effect::UserCreated, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::CreateUser { user_type, name: name.clone(), password, second_factor: None };

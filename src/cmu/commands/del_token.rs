@@ -1,6 +1,6 @@
 //! The `delToken` command.
 
-use crate::cmu::fan_out::read::{read, success};
+use crate::cmu::fan_out::read::{read_and_print, success_formatter};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
 use crate::signing::token_file;
@@ -43,7 +43,7 @@ impl Action for DelToken {
                 Err(reason) => return Err(Stop::failed(format!("{path}: {reason}"))),
             },
         };
-        let success = success(session, COMMAND.name);
-        read(session, COMMAND.name, operation, |server, ()| success(server))
+        let success = success_formatter(session, COMMAND.name);
+        read_and_print(session, COMMAND.name, operation, |server, ()| success(server))
     }
 }

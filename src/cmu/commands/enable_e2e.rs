@@ -31,7 +31,13 @@ impl Action for EnableE2e {
         // Reconnect only the untrusted servers, because a new connection ends the login.
         let mut failures = session.watched(async |cluster| {
             let mut failures = Vec::new();
-            cluster.open(&untrusted, |_| (), |server, opened| failures.extend(failure(server, opened))).await;
+            cluster
+                .open(
+                    &untrusted,
+                    |_| (),
+                    |server, opened| failures.extend(connection_failure(server, opened)),
+                )
+                .await;
             failures
         });
         for number in scope {
@@ -68,7 +74,7 @@ pub fn limited_lines(server: &Server, limitation: &Limitation) -> String {
     )
 }
 
-fn failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, String)> {
+fn connection_failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, String)> {
     let text = match opened {
         OpenOutcome::Trusted(_) => return None,
         OpenOutcome::Limited(_, limitation) => limited_lines(server, limitation),

@@ -6,7 +6,7 @@ use data_encoding::HEXLOWER;
 
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::arguments::{OUTPUT_FILE, USER_ID};
-use crate::cmu::fan_out::read::{filter_responses, success};
+use crate::cmu::fan_out::read::{filter_responses, success_formatter};
 use crate::cmu::fan_out::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
@@ -35,7 +35,7 @@ file, replacing its contents.",
     build: |args| {
         let user = Some(UserRef::parse(args, &USER_ID)?).filter(|user| *user != UserRef::Id(UserId(0)));
         let hash = args.boolean(&HASH)?;
-        let handle_filter = args.optional_value(&HANDLES, handles)?;
+        let handle_filter = args.optional_value(&HANDLES, parse_handles)?;
         Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
@@ -45,7 +45,7 @@ const HASH: Argument = Argument { what: "key-hash", ..Argument::word("key-hash (
 const HANDLES: Argument = Argument::option("-k", "key-handles", Kind::Handle, "key-handles");
 
 /// Parses a comma-separated list of handles and handle ranges.
-fn handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {
+fn parse_handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {
     let word = args.word(argument)?;
     let range = |part: &str| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
@@ -69,7 +69,7 @@ struct FindAllKeys {
 impl Action for FindAllKeys {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { user, hash, handle_filter, file } = *self;
-        let success = success(session, COMMAND.name);
+        let success = success_formatter(session, COMMAND.name);
         // With hashes, AWS's CMU prints its blank line after each hash instead.
         let between = if hash { "" } else { "\n" };
         let keep = |list: &mut KeyList| {
@@ -92,14 +92,14 @@ impl Action for FindAllKeys {
             session.result.random("hash", &HEXLOWER.encode(&hash));
         }
         Report { name: COMMAND.name, between, file }.show(session, responses, |server, keys| {
-            Ok(format!("{}{}", show(server, &keys), success(server)))
+            Ok(format!("{}{}", format_key_list(server, &keys), success(server)))
         })
     }
 }
 
-fn show(server: &Server, KeyList { keys, hash }: &KeyList) -> String {
+fn format_key_list(server: &Server, KeyList { keys, hash }: &KeyList) -> String {
     let count = keys.len();
-    let handles: Vec<_> = keys.iter().map(handle).collect();
+    let handles: Vec<_> = keys.iter().map(format_handle).collect();
     let mut text = format!(
         "Keys on {server}:\nNumber of keys found {count}\nnumber of keys matched from start index 0::{count}\n{}\n",
         handles.join(",")
@@ -111,7 +111,7 @@ fn show(server: &Server, KeyList { keys, hash }: &KeyList) -> String {
     text
 }
 
-fn handle((handle, hold): &(KeyHandle, Option<KeyRelation>)) -> String {
+fn format_handle((handle, hold): &(KeyHandle, Option<KeyRelation>)) -> String {
     let mark = match hold {
         None => "",
         Some(KeyRelation::Owned) => "(o)",

@@ -1,6 +1,6 @@
 //! The `getAttribute` command.
 
-use crate::cmu::arguments::attribute::{ATTRIBUTE, AttributeSelection, wanted};
+use crate::cmu::arguments::attribute::{ATTRIBUTE, AttributeSelection, parse_selection};
 use crate::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::cmu::fan_out::read::send_to_all;
 use crate::cmu::fan_out::report::Report;
@@ -25,7 +25,7 @@ file, the values are written to that file, replacing its contents.",
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;
-        let wanted = wanted(args)?;
+        let wanted = parse_selection(args)?;
         Ok(Box::new(GetAttribute { handle, wanted, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
@@ -47,13 +47,17 @@ impl Action for GetAttribute {
                 session.result.random(name, &format_listed(&value));
             }
         }
-        report.show(session, responses, |server, attributes| show(server, wanted, &attributes))
+        report.show(session, responses, |server, attributes| format_selection(server, wanted, &attributes))
     }
 }
 
-fn show(server: &Server, wanted: AttributeSelection, attributes: &Attributes) -> Result<String, String> {
+fn format_selection(
+    server: &Server,
+    wanted: AttributeSelection,
+    attributes: &Attributes,
+) -> Result<String, String> {
     let values = match wanted {
-        AttributeSelection::All => dump(attributes),
+        AttributeSelection::All => format_all_attributes(attributes),
         AttributeSelection::One(attribute) => match printed(attributes, attribute) {
             Some(value) => format!("{}\n{}\n", attribute.name(), format_single(&value)),
             None => return Err(format!("the key has no {}", attribute.name())),
@@ -63,7 +67,7 @@ fn show(server: &Server, wanted: AttributeSelection, attributes: &Attributes) ->
 }
 
 /// Formats all attributes of the key, in the order that AWS's CMU uses.
-fn dump(attributes: &Attributes) -> String {
+fn format_all_attributes(attributes: &Attributes) -> String {
     let present =
         Attribute::DUMPED.iter().filter_map(|attribute| Some((attribute, printed(attributes, *attribute)?)));
     present.map(|(attribute, value)| format!("{}\n{}\n", attribute.name(), format_listed(&value))).collect()
@@ -83,17 +87,17 @@ fn format_listed(value: &Value) -> String {
         Value::Byte(byte) => format!("{byte:#04x}"),
         Value::Number(number) => format!("{number:#010x}"),
         Value::Text(text) => shown(text).into_owned(),
-        Value::Bytes(bytes) => wrap_digits(&format!("0x{}", hex(bytes))),
+        Value::Bytes(bytes) => wrap_digits(&format!("0x{}", format_hex(bytes))),
     }
 }
 
-fn hex(bytes: &[u8]) -> String {
+fn format_hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Attribute, Attributes, Value, dump, format_listed, format_single};
+    use super::{Attribute, Attributes, Value, format_all_attributes, format_listed, format_single};
     use protocol::key::{KeyClass, KeyType};
 
     /// The example from the guide's page on genRSAKeyPair.
@@ -137,7 +141,7 @@ OBJ_ATTR_NEVER_EXTRACTABLE\n0x00\n";
             public_exponent: Some(vec![1, 0, 1]),
             unmodifiable: false,
         };
-        assert_eq!(dump(&key), GUIDE);
+        assert_eq!(format_all_attributes(&key), GUIDE);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The `getClusterInfo` command.
 
-use crate::cmu::fan_out::read::read;
+use crate::cmu::fan_out::read::read_and_print;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::sanitize::shown;
@@ -23,11 +23,11 @@ struct GetClusterInfo;
 
 impl Action for GetClusterInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        read(session, COMMAND.name, ListMembers, |server, members| show(server, &members))
+        read_and_print(session, COMMAND.name, ListMembers, |server, members| format_members(server, &members))
     }
 }
 
-fn show(server: &Server, members: &[Member]) -> String {
+fn format_members(server: &Server, members: &[Member]) -> String {
     let mut text = format!("Cluster info from {server}:\nNode Id\t\tHostname\t\tPort\n");
     for member in members {
         text.push_str(&format!("{}\t\t{}\t\t{}\n", member.node_id, shown(&member.hostname), member.port));

@@ -1,6 +1,6 @@
 //! The `getHSMInfo` command.
 
-use crate::cmu::fan_out::read::read;
+use crate::cmu::fan_out::read::read_and_print;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::common::hsm_info;
@@ -26,7 +26,7 @@ impl Action for GetHsmInfo {
             let nodes = session.scope().len();
             session.console.print(&format!("Getting HSM Info on {nodes} nodes\n"));
         }
-        read(session, COMMAND.name, DescribeHsm, |server, hsm| {
+        read_and_print(session, COMMAND.name, DescribeHsm, |server, hsm| {
             hsm_info(&format!("Server {}", server.number()), &hsm, server.cluster_type())
         })
     }

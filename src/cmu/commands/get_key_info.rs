@@ -38,11 +38,13 @@ impl Action for GetKeyInfo {
         // AWS's CMU reports success only in server mode.
         let end = session.pinned.map(|_| format!("{} success\n", COMMAND.name)).unwrap_or_default();
         let report = Report { name: COMMAND.name, between: "", file };
-        report.read(session, DescribeKey { handle }, |server, key| Ok(format!("{}{end}", show(server, &key))))
+        report.read(session, DescribeKey { handle }, |server, key| {
+            Ok(format!("{}{end}", format_key_info(server, &key)))
+        })
     }
 }
 
-fn show(server: &Server, key: &KeyDescription) -> String {
+fn format_key_info(server: &Server, key: &KeyDescription) -> String {
     let lifetime = match key.lifetime {
         Lifetime::Token => "Token/Flash",
         Lifetime::Session => "Session",
@@ -53,14 +55,14 @@ fn show(server: &Server, key: &KeyDescription) -> String {
         text.push_str(&format!("\n\talso, shared to following {share_count} user(s):\n"));
     }
     key.shared_with.iter().for_each(|user| text.push_str(&format!("\n\t\t {user}")));
-    text.push_str(&approval(key));
+    text.push_str(&approvals_line(key));
     text.push('\n');
     text
 }
 
 /// Returns the line about approvals. If the key has been unshared since its creation, too few users may be left to
 /// approve.
-fn approval(key: &KeyDescription) -> String {
+fn approvals_line(key: &KeyDescription) -> String {
     let needed = usize::from(key.m_value);
     let users = key.shared_with.len().saturating_add(1);
     match needed {

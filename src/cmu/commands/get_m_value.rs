@@ -1,7 +1,7 @@
 //! The `getMValue` command.
 
-use crate::cmu::arguments::{SERVICE, service};
-use crate::cmu::fan_out::read::read;
+use crate::cmu::arguments::{SERVICE, parse_service};
+use crate::cmu::fan_out::read::read_and_print;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use protocol::quorum;
@@ -16,7 +16,7 @@ The services are 3 (USER_MGMT: createUser, deleteUser, syncUser, and changePswd 
 setMValue). Each key has its own M value, which getKeyInfo shows.",
     example: "getMValue 3",
     permission: Some(Permission::of::<quorum::GetMValue>()),
-    build: |args| Ok(Box::new(GetMValue(quorum::GetMValue { service: service(args)? }))),
+    build: |args| Ok(Box::new(GetMValue(quorum::GetMValue { service: parse_service(args)? }))),
 };
 
 struct GetMValue(quorum::GetMValue);
@@ -26,7 +26,7 @@ impl Action for GetMValue {
         let service = self.0.service;
         let number = service.number();
         let name = service.name();
-        read(session, COMMAND.name, self.0, |server, m| {
+        read_and_print(session, COMMAND.name, self.0, |server, m| {
             format!("MValue of service {number}[{name}] on server {} : [{m}]\n", server.number())
         })
     }

@@ -1,8 +1,8 @@
 //! The `getToken` command.
 
-use crate::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, service};
+use crate::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, parse_service};
 use crate::cmu::failure::print_failure;
-use crate::cmu::fan_out::read::success;
+use crate::cmu::fan_out::read::success_formatter;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::sanitize::shown;
@@ -28,7 +28,7 @@ A token is valid for one operation in this session. It expires at logoutHSM, or 
     example: "getToken 3 officer1 officer1.token",
     permission: Some(Permission::of::<quorum::GetToken>()),
     build: |args| {
-        let service = service(args)?;
+        let service = parse_service(args)?;
         let name = args.text(&USER_NAME)?;
         let file = args.text(&FILE)?;
         let key = match (service.is_of_key(), args.has(&KEY)) {
@@ -55,7 +55,7 @@ impl Action for GetToken {
         let cannot_write = |reason: WriteTokensError| Stop::failed(format!("cannot write {file}: {reason}"));
         // Check first, so that the servers do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.scope().len()).map_err(cannot_write)?;
-        let success = success(session, COMMAND.name);
+        let success = success_formatter(session, COMMAND.name);
         let scope = session.scope();
         session.reconnect(&scope);
         let issued = session.watched(async |cluster| get_tokens(cluster, &scope, &operation).await)?;
@@ -71,7 +71,7 @@ impl Action for GetToken {
             }
             match (issued, session.server(number)) {
                 (Ok(token), Some(server)) => {
-                    let text = format!("{}{}", success(server), show(&token.about));
+                    let text = format!("{}{}", success(server), format_token_info(&token.about));
                     session.console.print(&text);
                     tokens.push(token);
                 }
@@ -91,7 +91,7 @@ impl Action for GetToken {
 }
 
 /// Formats the description of a token as AWS's CMU does.
-pub(super) fn show(about: &TokenInfo) -> String {
+pub(super) fn format_token_info(about: &TokenInfo) -> String {
     let TokenInfo { id, service, node, key, user } = about;
     let service = service.number();
     let user = shown(user);

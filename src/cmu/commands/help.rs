@@ -41,34 +41,34 @@ impl Action for Help {
 ///
 /// Fails if the word is not a command, and no command mentions it.
 pub fn help(word: Option<&str>) -> Result<String, LookupError> {
-    let Some(word) = word else { return Ok(list()) };
-    COMMANDS.find(word).map(page).or_else(|error| search(word).ok_or(error))
+    let Some(word) = word else { return Ok(format_command_list()) };
+    COMMANDS.find(word).map(page).or_else(|error| search_commands(word).ok_or(error))
 }
 
-fn list() -> String {
+fn format_command_list() -> String {
     let mut text = String::new();
     for Group { title, commands } in COMMANDS.groups {
         text.push_str(&format!("\n{title}:\n"));
-        text.extend(commands.iter().map(|command| row(command)));
+        text.extend(commands.iter().map(|command| format_row(command)));
     }
     text.push_str("\nhelp <command> explains one. A unique prefix of a name is enough, such as listU.\n\n");
     text
 }
 
-fn row(command: &Command) -> String {
+fn format_row(command: &Command) -> String {
     let width = COMMANDS.iter().map(|command| command.name.len()).max().unwrap_or_default();
     let line = format!("    {:<width$}  {}\n", command.name, command.summary);
     fold(&line, COLUMNS, width.saturating_add(6))
 }
 
 /// Lists the commands that have the word in their name or summary, followed by those that have it in their description.
-fn search(word: &str) -> Option<String> {
+fn search_commands(word: &str) -> Option<String> {
     let word = word.to_lowercase();
     let has = |text: &str| text.to_lowercase().contains(&word);
     let is_in_summary = |command: &&Command| has(command.name) || has(command.summary);
     let (first, others): (Vec<&Command>, Vec<&Command>) = COMMANDS.iter().partition(is_in_summary);
     let others = others.into_iter().filter(|command| has(command.description));
-    let rows: String = first.into_iter().chain(others).map(row).collect();
+    let rows: String = first.into_iter().chain(others).map(format_row).collect();
     // A single letter would match every command.
     (word.len() > 1 && !rows.is_empty()).then(|| format!("\n{rows}\nhelp <command> explains one.\n\n"))
 }
@@ -107,10 +107,10 @@ pub fn successor_line(name: &str) -> String {
 /// Returns the lines that say who may run a command, and which approvals it needs.
 #[must_use]
 pub fn permission_lines(permission: Option<Permission>) -> String {
-    format!("Who: {}\n{}", who(permission), approvals(permission))
+    format!("Who: {}\n{}", permitted_users(permission), approvals_line(permission))
 }
 
-fn approvals(permission: Option<Permission>) -> String {
+fn approvals_line(permission: Option<Permission>) -> String {
     let Some(service) = permission.and_then(|permission| permission.service) else { return String::new() };
     let number = service.number();
     let name = service.name();
@@ -119,7 +119,7 @@ fn approvals(permission: Option<Permission>) -> String {
 }
 
 /// Describes the users who may run a command. The AU is omitted, because it belongs to AWS and nobody can log in as it.
-pub(in crate::cmu) fn who(permission: Option<Permission>) -> &'static str {
+pub(in crate::cmu) fn permitted_users(permission: Option<Permission>) -> &'static str {
     match permission.map(|permission| permission.access) {
         None => "anyone; no HSM is contacted",
         Some(Access::Public) => "anyone, even in limited commands mode",
@@ -137,7 +137,7 @@ pub(in crate::cmu) fn who(permission: Option<Permission>) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use super::{COMMANDS, help, list, page};
+    use super::{COMMANDS, format_command_list, help, page};
 
     #[test]
     fn a_word_finds_the_commands_that_mention_it() {
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn everything_fits_on_a_screen() {
-        for text in COMMANDS.iter().map(page).chain([list()]) {
+        for text in COMMANDS.iter().map(page).chain([format_command_list()]) {
             let wide = text.lines().find(|line| line.chars().count() > 80);
             assert_eq!(wide, None);
         }

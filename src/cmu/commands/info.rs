@@ -44,11 +44,11 @@ impl Action for Info {
         let mut result = Ok(());
         for number in numbers {
             let Some(server) = session.core.cluster.servers().get(number) else { continue };
-            text.push_str(&row(server));
+            text.push_str(&format_row(server));
             if server.is_connected() {
-                session.tally.known(number, data(server));
+                session.tally.known(number, json_data(server));
             } else {
-                session.tally.missing(number, data(server), server.down_reason());
+                session.tally.missing(number, json_data(server), server.down_reason());
                 result = Err(Stop::Servers);
             }
         }
@@ -58,7 +58,7 @@ impl Action for Info {
     }
 }
 
-fn data(server: &Server) -> Value {
+fn json_data(server: &Server) -> Value {
     let dial = server.dial();
     // A disconnected server still remembers the login of its lost connection.
     let login = server.login().filter(|_| server.is_connected());
@@ -74,7 +74,7 @@ fn data(server: &Server) -> Value {
 const HEADER: &str =
     "Id     \tName   \t\t\tHostname       \t Port  \tState  \t\tPartition      \t LoginState\n";
 
-fn row(server: &Server) -> String {
+fn format_row(server: &Server) -> String {
     let dial = server.dial();
     let state = if server.is_connected() { "Connected" } else { "Not connected" };
     let login = match server.login().filter(|_| server.is_connected()) {

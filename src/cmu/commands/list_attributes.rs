@@ -25,13 +25,13 @@ struct ListAttributes {
 
 impl Action for ListAttributes {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let text = if self.is_help { page(&COMMAND) } else { list() };
+        let text = if self.is_help { page(&COMMAND) } else { format_attribute_list() };
         session.console.print(&text);
         Ok(())
     }
 }
 
-fn list() -> String {
+fn format_attribute_list() -> String {
     let mut text = String::from("Following are the possible attribute values for getAttribute:\n\n");
     let named = Attribute::ALL.iter().map(|attribute| (attribute.name(), attribute.number()));
     for (name, number) in named.chain([(ALL_ATTRIBUTES_NAME, ALL_ATTRIBUTES)]) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Value, json};
 
-use crate::cmu::compare::{self, ranges};
+use crate::cmu::compare::{self, format_ranges};
 use crate::cmu::failure::print_failure;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
@@ -55,8 +55,8 @@ impl Action for ListKeys {
         }
         if !key_table.servers.is_empty() {
             let rows = key_table.rows(self.word.as_deref().unwrap_or_default());
-            session.tally.report("keys", || rows.iter().map(KeyRow::data).collect());
-            session.console.list(&table(&key_table.servers, &rows));
+            session.tally.report("keys", || rows.iter().map(KeyRow::json_data).collect());
+            session.console.list(&format_table(&key_table.servers, &rows));
             if rows.is_empty() && self.word.is_some() && session.console.screen().is_some() {
                 session
                     .console
@@ -151,7 +151,7 @@ impl KeyRow<'_> {
             class => format!(" {}", class_name(class)),
         };
         let version = if self.differs {
-            format!(" (as on {})", ranges(self.servers.iter().copied()))
+            format!(" (as on {})", format_ranges(self.servers.iter().copied()))
         } else {
             String::new()
         };
@@ -160,12 +160,12 @@ impl KeyRow<'_> {
             format!("{}{class}", type_name(self.key.key_type)),
             or_dash(self.key.owner.clone()),
             or_dash(Vec::from_iter(self.key.shared_with.iter().map(String::as_str)).join(",")),
-            or_dash(ranges(self.missing.iter().copied())),
+            or_dash(format_ranges(self.missing.iter().copied())),
             shown(&self.key.label).into_owned(),
         ]
     }
 
-    fn data(&self) -> Value {
+    fn json_data(&self) -> Value {
         json!({
             "handle": self.handle.0,
             "type": type_name(self.key.key_type),
@@ -179,9 +179,9 @@ impl KeyRow<'_> {
     }
 }
 
-fn table(servers: &[usize], rows: &[KeyRow<'_>]) -> String {
+fn format_table(servers: &[usize], rows: &[KeyRow<'_>]) -> String {
     let handles: BTreeSet<_> = rows.iter().map(|row| row.handle).collect();
-    let location = compare::servers(servers);
+    let location = compare::format_servers(servers);
     let mut text = format!("Keys on {location}:\nNumber of keys found:{}\n", handles.len());
     if rows.is_empty() {
         return text;

@@ -1,6 +1,6 @@
 //! The `listTokens` command.
 
-use super::get_token::show;
+use super::get_token::format_token_info;
 use crate::cmu::failure::print_failure;
 use crate::cmu::fan_out::read::send_to_all;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -56,7 +56,7 @@ fn format_server(server: &Server, tokens: &[TokenRow]) -> String {
 
 fn format_token(at: usize, token: &TokenRow) -> String {
     let TokenRow { about, validity, required, approvers } = token;
-    let mut text = format!("-------- Token - {at} ----------\n{}", show(about));
+    let mut text = format!("-------- Token - {at} ----------\n{}", format_token_info(about));
     text.push_str(&format!(
         "Token Validity: {validity} sec\nRequired num of approvers : {required}\nCurrent num of approvals : {}\n",
         approvers.len()

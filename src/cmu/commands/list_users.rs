@@ -1,6 +1,6 @@
 //! The `listUsers` command.
 
-use crate::cmu::fan_out::read::{filter_responses, list, read, send_to_all};
+use crate::cmu::fan_out::read::{filter_responses, print_responses, read_and_print, send_to_all};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::sanitize::shown;
@@ -32,12 +32,12 @@ struct ListUsers {
 impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         if let Some(word) = self.word {
-            let keep = |users: &mut Vec<UserRow>| users.retain(|user| matches(user, &word));
+            let keep = |users: &mut Vec<UserRow>| users.retain(|user| matches_filter(user, &word));
             let responses = send_to_all(session, user::ListUsers)?;
             let responses = filter_responses::<user::ListUsers>(session, responses, keep);
             let has_match =
                 responses.iter().any(|(_, response)| response.as_ref().is_ok_and(|users| !users.is_empty()));
-            list(session, COMMAND.name, responses, |server, users| show(server, &users))?;
+            print_responses(session, COMMAND.name, responses, |server, users| format_users(server, &users))?;
             if !has_match {
                 session.console.advise(
                     "No user type or name matches; run listUsers without an argument to see all users",
@@ -46,8 +46,8 @@ impl Action for ListUsers {
             return Ok(());
         }
         let known = session.known.clone();
-        read(session, COMMAND.name, user::ListUsers, |server, users| {
-            let text = show(server, &users);
+        read_and_print(session, COMMAND.name, user::ListUsers, |server, users| {
+            let text = format_users(server, &users);
             // Tab completes user names from the last list.
             known.users(server.number(), users);
             text
@@ -57,7 +57,7 @@ impl Action for ListUsers {
 
 /// Returns whether the word is the user's type or, if it is not a type, part of the user's name. Letter case is
 /// ignored.
-fn matches(user: &UserRow, word: &str) -> bool {
+fn matches_filter(user: &UserRow, word: &str) -> bool {
     match UserType::parse(&word.to_ascii_uppercase()) {
         UserType::Unknown => user.name.to_ascii_lowercase().contains(&word.to_ascii_lowercase()),
         user_type => user.user_type == user_type,
@@ -66,7 +66,7 @@ fn matches(user: &UserRow, word: &str) -> bool {
 
 const HEADER: &str = "    User Id\t\tUser Type\tUser Name\t\t\t   MofnPubKey\t LoginFailureCnt\t 2FA\n";
 
-fn show(server: &Server, users: &[UserRow]) -> String {
+fn format_users(server: &Server, users: &[UserRow]) -> String {
     let mut text = format!("Users on {server}:\nNumber of users found:{}\n\n{HEADER}", users.len());
     users.iter().for_each(|user| add_row(&mut text, user));
     text

@@ -2,7 +2,7 @@
 
 use crate::cmu::advice::refused_login::note_login;
 use crate::cmu::credentials::{self, Credentials};
-use crate::cmu::fan_out::read::{Responses, list, send_to_all, success};
+use crate::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
@@ -52,12 +52,12 @@ impl Action for LoginHsm {
         };
         session.result.account(Effect::LoggedIn, user_type, &name, &password);
         let login = Login { user_type, name, password, second_factor };
-        let success = success(session, COMMAND.name);
+        let success = success_formatter(session, COMMAND.name);
         let responses = send_to_all(session, login.clone())?;
         client::login::warn_if_refused(&login.password, &responses);
         remember_login(session, &login, &responses);
         note_login(session, &LoggedInUser { user_type, name: login.name }, &login.password, &responses);
-        list(session, COMMAND.name, responses, |server, ()| success(server))
+        print_responses(session, COMMAND.name, responses, |server, ()| success(server))
     }
 }
 

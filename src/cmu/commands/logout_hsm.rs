@@ -1,6 +1,6 @@
 //! The `logoutHSM` command.
 
-use crate::cmu::fan_out::read::{read, success};
+use crate::cmu::fan_out::read::{read_and_print, success_formatter};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use protocol::session::Logout;
@@ -23,7 +23,7 @@ impl Action for LogoutHsm {
         for number in session.scope() {
             session.cluster.forget_login(number);
         }
-        let success = success(session, COMMAND.name);
-        read(session, COMMAND.name, Logout, |server, ()| success(server))
+        let success = success_formatter(session, COMMAND.name);
+        read_and_print(session, COMMAND.name, Logout, |server, ()| success(server))
     }
 }

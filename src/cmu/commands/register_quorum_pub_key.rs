@@ -1,7 +1,7 @@
 //! The `registerQuorumPubKey` command.
 
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
-use crate::cmu::caution::confirm;
+use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
@@ -50,7 +50,7 @@ struct RegisterQuorumPubKey {
 impl Action for RegisterQuorumPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let operation = self.read().map_err(Stop::failed)?;
-        confirm(session)?;
+        confirm_with_banner(session)?;
         let Self { type_word, name, token, signature, public_key } = *self;
         let repeat_line = format!("{} {type_word} {name} {token} {signature} {public_key}", COMMAND.name);
         Change::new(COMMAND.name, repeat_line, "listUsers").run(session, operation)

@@ -1,8 +1,8 @@
 //! The `setAttribute` command.
 
 use crate::cmu::arguments::KEY_HANDLE;
-use crate::cmu::arguments::attribute::{SETTABLE, settable};
-use crate::cmu::caution::confirm;
+use crate::cmu::arguments::attribute::{SETTABLE, parse_settable};
+use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
@@ -24,7 +24,7 @@ used instead.",
     permission: Some(Permission::of::<attribute::SetAttribute>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;
-        let attribute = settable(args)?;
+        let attribute = parse_settable(args)?;
         let is_text = matches!(attribute, Attribute::Label | Attribute::Id);
         let value =
             if is_text { Value::Text(args.text(&VALUE)?) } else { Value::Byte(args.boolean(&VALUE)?.into()) };
@@ -42,7 +42,7 @@ struct SetAttribute {
 impl Action for SetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { operation } = *self;
-        confirm(session)?;
+        confirm_with_banner(session)?;
         if let Value::Text(text) = &operation.value {
             session.remark = length_advice(text);
         }

@@ -1,7 +1,7 @@
 //! The `setMValue` command.
 
-use crate::cmu::arguments::{SERVICE, service};
-use crate::cmu::caution::confirm;
+use crate::cmu::arguments::{SERVICE, parse_service};
+use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, Permission};
@@ -21,7 +21,7 @@ lower than service 3's. Once it is set, setMValue needs an approved token for se
     example: "setMValue 3 2",
     permission: Some(Permission::of::<quorum::SetMValue>()),
     build: |args| {
-        let service = service(args)?;
+        let service = parse_service(args)?;
         // The HSM validates the range.
         let m = args.number::<u32>(&M)?.try_into().unwrap_or(u8::MAX);
         Ok(Box::new(SetMValue(quorum::SetMValue { service, m })))
@@ -35,7 +35,7 @@ struct SetMValue(quorum::SetMValue);
 impl Action for SetMValue {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.console.advise("Approvals cannot be switched off again: M stays at 2 or more");
-        confirm(session)?;
+        confirm_with_banner(session)?;
         let quorum::SetMValue { service, m } = self.0;
         let number = service.number();
         let repeat_line = format!("{} {number} {m}", COMMAND.name);

@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::KEY_HANDLE;
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
-use crate::cmu::caution::confirm;
+use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
 use crate::cmu::fan_out::share::Share;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -40,13 +40,13 @@ impl Action for Share {
         session.reconnect(&session.scope());
         let share = Some(self.check(session)?);
         let change = Change { share, ..Change::of_key(COMMAND.name, self.command_line(), "getKeyInfo") };
-        confirm(session)?;
+        confirm_with_banner(session)?;
         if self.users.iter().all(|user| matches!(user, UserRef::Id(_))) {
             return change.run(session, self.operation(&[]));
         }
         // Retry may bring back a server whose user IDs are not known yet, so resolve the names after the dry run. Any
         // request that needs a login would do as the probe.
-        change.run_prepared(session, ListTokens, |session, servers| {
+        change.run_after_probe(session, ListTokens, |session, servers| {
             UserLists::read(session, servers).request(|users| self.operation(users))
         })
     }

@@ -6,15 +6,15 @@ use serde_json::{Value, json};
 
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{SERVER, USER_ID};
-use crate::cmu::caution::confirm;
+use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::compare::{
-    CopyPlan, Inventories, Items, Labels, Name, Selection, SkipReason, Skipped, gather, plan, preview,
-    warn_before_plan,
+    CopyPlan, Inventories, Items, Labels, Name, Selection, SkipReason, Skipped, fetch_inventories,
+    format_preview, plan_copies, warn_before_plan,
 };
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
-use crate::cmu::transfer::{ObjectCounts, TransferProgress, TransferResult, transfer};
+use crate::cmu::transfer::{ObjectCounts, TransferProgress, TransferResult, execute_plans};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Permission};
 use crate::plural::counted;
@@ -94,7 +94,7 @@ impl Action for SyncHsm {
             let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
             return sync.finish(&results, &plans, is_complete);
         }
-        confirm(sync.session)?;
+        confirm_with_banner(sync.session)?;
         let results = sync.copy(&plans)?;
         let verified = sync.verify(&results);
         sync.finish(&results, &verified, is_complete)
@@ -150,7 +150,7 @@ impl SyncRun<'_, '_> {
     /// Fetches the servers' contents, and reports those that cannot be compared. Fails without the source or without a
     /// destination.
     fn gather(&mut self) -> Result<Inventories, Stop> {
-        let inventories = gather(self.session, &self.scope, Some(self.source))?;
+        let inventories = fetch_inventories(self.session, &self.scope, Some(self.source))?;
         for (number, failure) in &inventories.missing {
             let server_name = self.session.server(*number);
             let text = failure_lines(COMMAND.name, default_context, server_name, failure);
@@ -170,7 +170,7 @@ impl SyncRun<'_, '_> {
             .map(|inventory| {
                 let login = self.session.server(inventory.number).and_then(|server| server.login());
                 let login = login.map(|who| Name::new(who.user_type, &who.name));
-                plan(from, inventory, &self.selection, login.as_ref())
+                plan_copies(from, inventory, &self.selection, login.as_ref())
             })
             .collect()
     }
@@ -213,7 +213,7 @@ impl SyncRun<'_, '_> {
         }
         let handles = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, ..)| *handle).collect();
         let labels = Labels::read(self.session, inventories, &handles);
-        let text = preview(inventories, self.source, plans, &labels);
+        let text = format_preview(inventories, self.source, plans, &labels);
         self.session.hint_at_clusters();
         if self.session.console.has_person() {
             self.session.console.list(&text);
@@ -236,7 +236,7 @@ impl SyncRun<'_, '_> {
             async |cluster| {
                 // Let requests in flight complete after an interrupt, so that every copy is accounted for.
                 let previous = cluster.set_interrupt(Interrupt::default());
-                let copied = transfer(cluster, source, plans, &progress, &interrupt).await;
+                let copied = execute_plans(cluster, source, plans, &progress, &interrupt).await;
                 cluster.set_interrupt(previous);
                 copied
             },
@@ -288,8 +288,8 @@ impl SyncRun<'_, '_> {
                 self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
             let remaining = verified.iter().find(|plan| plan.destination == result.destination);
             all_match &= remaining.is_some_and(CopyPlan::is_fulfilled);
-            text.push_str(&verdict(&server_name, self.source, &self.selection, remaining));
-            self.session.tally.known(result.destination, data(result, remaining));
+            text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));
+            self.session.tally.known(result.destination, json_data(result, remaining));
         }
         if all_match {
             text.push_str("syncHSM success\n");
@@ -309,9 +309,9 @@ fn print_plans(session: &mut Session<'_>, plans: &[CopyPlan]) {
         let bytes: u64 = plan.keys.iter().map(|(.., size)| u64::from(*size)).sum();
         let items = match (plan.is_empty(), plan.keys.is_empty()) {
             (true, _) => "nothing to copy".to_owned(),
-            (false, true) => format!("{} to copy", self::counts(counts)),
+            (false, true) => format!("{} to copy", format_counts(counts)),
             (false, false) => {
-                format!("{} to copy, at most {} kB of keys", self::counts(counts), bytes.div_ceil(1000))
+                format!("{} to copy, at most {} kB of keys", format_counts(counts), bytes.div_ceil(1000))
             }
         };
         text.push_str(&format!("{server_name}: {items}\n"));
@@ -322,14 +322,14 @@ fn print_plans(session: &mut Session<'_>, plans: &[CopyPlan]) {
     session.console.print(&text);
 }
 
-fn counts(ObjectCounts { users, keys }: ObjectCounts) -> String {
+fn format_counts(ObjectCounts { users, keys }: ObjectCounts) -> String {
     format!("{} and {}", counted(users, "user"), counted(keys, "key"))
 }
 
 /// Formats the successful and failed copies to one destination.
 fn describe_result(session: &Session<'_>, result: &TransferResult) -> String {
     let server_name = session.server(result.destination).map(ToString::to_string).unwrap_or_default();
-    let mut text = format!("{server_name}: {} copied\n", counts(result.copied));
+    let mut text = format!("{server_name}: {} copied\n", format_counts(result.copied));
     let mut failed: BTreeMap<&str, (Vec<Name>, Vec<_>)> = BTreeMap::new();
     result
         .failed_users
@@ -350,7 +350,12 @@ fn describe_result(session: &Session<'_>, result: &TransferResult) -> String {
     text
 }
 
-fn verdict(server_name: &str, source: usize, selection: &Selection, remaining: Option<&CopyPlan>) -> String {
+fn format_verdict(
+    server_name: &str,
+    source: usize,
+    selection: &Selection,
+    remaining: Option<&CopyPlan>,
+) -> String {
     let items = match selection {
         Selection::Everything => "users and keys".to_owned(),
         Selection::Users => "users".to_owned(),
@@ -372,7 +377,7 @@ fn verdict(server_name: &str, source: usize, selection: &Selection, remaining: O
     }
 }
 
-fn data(result: &TransferResult, remaining: Option<&CopyPlan>) -> Value {
+fn json_data(result: &TransferResult, remaining: Option<&CopyPlan>) -> Value {
     let users = result.failed_users.iter().map(|(name, reason)| name.row(reason));
     let keys =
         result.failed_keys.iter().map(|(handle, reason)| json!({ "key_handle": handle.0, "text": reason }));

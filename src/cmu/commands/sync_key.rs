@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::cmu::compare::warn_after_key_copy;
-use crate::cmu::transfer::route::{CopyRoute, SyncCommand, copy};
+use crate::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use client::cluster::ServerError;
@@ -38,7 +38,7 @@ struct SyncKey {
 impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
-        copy(session, route, &*self)?;
+        copy_and_report(session, route, &*self)?;
         warn_after_key_copy(session, route.source, route.destination, self.handle);
         Ok(())
     }

@@ -3,7 +3,7 @@
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::fan_out::members::warn_of_missing_user;
-use crate::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy};
+use crate::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::sanitize::shown;
@@ -39,7 +39,7 @@ impl Action for SyncUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
         let id = self.user.id_on(session, route.source)?;
-        let inserted = copy(session, route, &UserCopy { id })?;
+        let inserted = copy_and_report(session, route, &UserCopy { id })?;
         warn_of_missing_user(session, route, id, &inserted);
         Ok(())
     }

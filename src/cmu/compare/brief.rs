@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use super::difference::{Difference, DifferenceKind, alike, text};
+use super::difference::{Difference, DifferenceKind, format_differences, group_by_kind};
 use super::labels::Labels;
 use super::plan::Items;
 use crate::console::{Screen, rows};
@@ -10,14 +10,18 @@ use crate::console::{Screen, rows};
 /// The maximum length of a list of names. A longer one is replaced by a count.
 const MAX_NAMES_LENGTH: usize = 48;
 
-/// Formats the differences as [`text`] does if they fit the screen. Otherwise it counts the users and keys for each
+/// Formats the differences as [`format_differences`] does if they fit the screen. Otherwise it counts the users and keys for each
 /// kind of difference, with the most common kind first.
-pub(in crate::cmu) fn brief(differences: &[Difference], labels: &Labels, screen: Screen) -> String {
-    let whole = text(differences, labels);
+pub(in crate::cmu) fn format_for_screen(
+    differences: &[Difference],
+    labels: &Labels,
+    screen: Screen,
+) -> String {
+    let whole = format_differences(differences, labels);
     if rows(&whole, screen.columns) <= screen.rows {
         return whole;
     }
-    let mut kinds = alike(differences);
+    let mut kinds = group_by_kind(differences);
     kinds.sort_by_key(|kind| Reverse(kind.items.len()));
     let mut brief = String::new();
     let mut rest = 0_usize;

@@ -29,7 +29,7 @@ pub(in crate::cmu) fn warn_before_plan(
     for (_, name, _) in &plan.users {
         users.remove(name);
     }
-    warn(session, from, to, users, "a key to copy");
+    warn_of_other_credentials(session, from, to, users, "a key to copy");
 }
 
 /// Warns about the users of a key that has been copied. Only a CO can compare credentials.
@@ -50,12 +50,16 @@ pub(in crate::cmu) fn warn_after_key_copy(
     }
     let Some([from, to]) = users_of_both(session, [source, destination]) else { return };
     // A CO can find a key's users only in a whole page of keys, which most copies can do without.
-    if from.users.keys().all(|name| name.user_type != UserType::Cu || mismatch(&from, &to, name).is_none()) {
+    if from
+        .users
+        .keys()
+        .all(|name| name.user_type != UserType::Cu || mismatch_verb(&from, &to, name).is_none())
+    {
         return;
     }
     let page = session.uncounted_reply(source, PrintKeys { after: handle.0.checked_sub(1).map(KeyHandle) });
     if let Some(key) = page.iter().flat_map(|page| &page.keys).find(|key| key.handle == handle) {
-        warn(session, &from, &to, users_of(&from, key), &format!("key {handle}"));
+        warn_of_other_credentials(session, &from, &to, users_of(&from, key), &format!("key {handle}"));
     }
 }
 
@@ -63,7 +67,7 @@ fn users_of<'a>(inventory: &'a Inventory, key: &KeyFingerprint) -> Vec<&'a Name>
     inventory.owner(key).into_iter().chain(inventory.shared_with(key)).collect()
 }
 
-fn warn<'a>(
+fn warn_of_other_credentials<'a>(
     session: &mut Session<'_>,
     from: &Inventory,
     to: &Inventory,
@@ -73,7 +77,7 @@ fn warn<'a>(
     let source = from.number;
     let destination = to.number;
     for name in users {
-        let Some(verb) = mismatch(from, to, name) else { continue };
+        let Some(verb) = mismatch_verb(from, to, name) else { continue };
         session.console.warn(&format!(
             "{name}, who can use {key}, {verb} different credentials on server {destination}; if those on server {source} \
              are right: syncUser {name} {destination}"
@@ -82,7 +86,7 @@ fn warn<'a>(
 }
 
 /// Returns the verb for a user whose credentials differ. Hashes with different parameters may be of the same password.
-fn mismatch(from: &Inventory, to: &Inventory, name: &Name) -> Option<&'static str> {
+fn mismatch_verb(from: &Inventory, to: &Inventory, name: &Name) -> Option<&'static str> {
     let (ours, theirs) = from.details(name).zip(to.details(name))?;
     (ours.password != theirs.password).then_some(if ours.method == theirs.method {
         "has"

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use super::inventory::{Inventory, Name};
 use super::labels::Labels;
 use super::plan::Items;
-use super::ranges::ranges;
+use super::ranges::format_ranges;
 use protocol::compare::{Fingerprint, KeyFingerprint, UserFingerprint};
 use protocol::key::KeyHandle;
 
@@ -39,7 +39,7 @@ const UNORDERED: &str = "changed on both sides of a network partition: repair it
 type State = Vec<Aspect>;
 
 /// Returns all differences: users first, then keys, each in order.
-pub(in crate::cmu) fn differences(all: &[&Inventory]) -> Vec<Difference> {
+pub(in crate::cmu) fn find_differences(all: &[&Inventory]) -> Vec<Difference> {
     let mut differences = Vec::new();
     if all.iter().all(|inventory| inventory.shows_users()) {
         let names: BTreeSet<&Name> = all.iter().flat_map(|inventory| inventory.users.keys()).collect();
@@ -73,9 +73,9 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
     let is_comparable = methods.collect::<BTreeSet<_>>().len() < 2;
     let states = all.iter().zip(&users).map(|(inventory, user)| {
         let Some(user) = user else {
-            return vec![missing(inventory.users.keys().find(|other| name.has_same_name(other)))];
+            return vec![missing_aspect(inventory.users.keys().find(|other| name.has_same_name(other)))];
         };
-        let mut state = vec![present()];
+        let mut state = vec![present_aspect()];
         if let Some(details) = &user.details {
             let credentials = letters.of("credentials", &details.password);
             let caveat = if is_comparable { "" } else { " (different hash parameters)" };
@@ -96,7 +96,7 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
         state
     });
     let states = states.collect();
-    grouped(Subject::User(name.clone()), all, states)
+    group_by_state(Subject::User(name.clone()), all, states)
 }
 
 /// Returns whether a key is identical on all servers. This is the fast path for most keys.
@@ -143,7 +143,7 @@ fn key_difference(
 ) -> Option<Difference> {
     let mut letters = Letters::default();
     let states = all.iter().zip(keys).map(|(inventory, key)| match key {
-        None => vec![missing(None)],
+        None => vec![missing_aspect(None)],
         Some(key) => key_state(inventory, key, &mut letters),
     });
     let mut states: Vec<State> = states.collect();
@@ -152,7 +152,8 @@ fn key_difference(
         states.iter_mut().for_each(|state| state.retain(|aspect| aspect.name != "attributes"));
     }
     let is_unordered = all.iter().any(|inventory| inventory.unordered.contains(&handle));
-    grouped(Subject::Key(handle), all, states).map(|difference| Difference { is_unordered, ..difference })
+    group_by_state(Subject::Key(handle), all, states)
+        .map(|difference| Difference { is_unordered, ..difference })
 }
 
 fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters) -> State {
@@ -169,7 +170,7 @@ fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters)
         format!("shared with {}", shared_with.join(","))
     };
     vec![
-        present(),
+        present_aspect(),
         aspect("value", json!(value), format!("key {value}")),
         aspect("owner", json!(owner), format!("owner {owner}")),
         aspect("shared_with", json!(shared_with), shared),
@@ -183,17 +184,17 @@ fn aspect(name: &'static str, value: Value, text: String) -> Aspect {
     Aspect { name, value, text }
 }
 
-fn present() -> Aspect {
+fn present_aspect() -> Aspect {
     aspect("present", json!(true), "present".to_owned())
 }
 
-fn missing(namesake: Option<&Name>) -> Aspect {
+fn missing_aspect(namesake: Option<&Name>) -> Aspect {
     let remark = namesake.map(|name| format!(", but there is {name}"));
     aspect("present", json!(false), format!("missing{}", remark.unwrap_or_default()))
 }
 
 /// Groups the servers by state. Returns `None` if all states are equal.
-fn grouped(subject: Subject, all: &[&Inventory], mut states: Vec<State>) -> Option<Difference> {
+fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) -> Option<Difference> {
     let exists = |state: &&State| state.first().is_some_and(|first| first.value == json!(true));
     let existing: Vec<State> = states.iter().filter(exists).cloned().collect();
     let varies = |aspect: &Aspect| {
@@ -206,7 +207,7 @@ fn grouped(subject: Subject, all: &[&Inventory], mut states: Vec<State>) -> Opti
         let is_present = state.len() > 1;
         let mut kept: State = state.iter().filter(|aspect| varies(aspect)).cloned().collect();
         if kept.is_empty() && is_present {
-            kept.push(present());
+            kept.push(present_aspect());
         }
         if is_present || !kept.is_empty() {
             *state = kept;
@@ -255,7 +256,7 @@ impl Difference {
         let group = |(numbers, state): &(Vec<usize>, State)| {
             let words: Vec<&str> =
                 state.iter().map(|aspect| aspect.text.as_str()).filter(|text| !text.is_empty()).collect();
-            format!("{}: {}", servers(numbers), words.join(", "))
+            format!("{}: {}", format_servers(numbers), words.join(", "))
         };
         let groups = self.groups.iter().map(group).collect::<Vec<_>>().join("; ");
         if self.is_unordered { format!("{groups} ({UNORDERED})") } else { groups }
@@ -283,9 +284,9 @@ impl Difference {
 }
 
 /// Formats server numbers as `server 1` or `servers 0-2,5`.
-pub(in crate::cmu) fn servers(numbers: &[usize]) -> String {
+pub(in crate::cmu) fn format_servers(numbers: &[usize]) -> String {
     let word = if numbers.len() == 1 { "server" } else { "servers" };
-    format!("{word} {}", ranges(numbers.iter().copied()))
+    format!("{word} {}", format_ranges(numbers.iter().copied()))
 }
 
 /// The users or keys that differ in the same way.
@@ -296,7 +297,7 @@ pub(super) struct DifferenceKind {
 }
 
 /// Groups the differences by kind, in order of first occurrence.
-pub(super) fn alike(differences: &[Difference]) -> Vec<DifferenceKind> {
+pub(super) fn group_by_kind(differences: &[Difference]) -> Vec<DifferenceKind> {
     let mut indexes = BTreeMap::new();
     let mut kinds = Vec::<(String, Vec<&Subject>)>::new();
     for difference in differences {
@@ -310,11 +311,14 @@ pub(super) fn alike(differences: &[Difference]) -> Vec<DifferenceKind> {
             subjects.push(&difference.subject);
         }
     }
-    kinds.into_iter().map(|(groups, subjects)| DifferenceKind { items: items(&subjects), groups }).collect()
+    kinds
+        .into_iter()
+        .map(|(groups, subjects)| DifferenceKind { items: collect_items(&subjects), groups })
+        .collect()
 }
 
 /// Collects subjects that are all users or all keys.
-fn items(subjects: &[&Subject]) -> Items {
+fn collect_items(subjects: &[&Subject]) -> Items {
     let mut users = Vec::new();
     let mut keys = Vec::new();
     for subject in subjects {
@@ -327,13 +331,13 @@ fn items(subjects: &[&Subject]) -> Items {
 }
 
 /// Formats one line for each kind of difference.
-pub(in crate::cmu) fn text(differences: &[Difference], labels: &Labels) -> String {
+pub(in crate::cmu) fn format_differences(differences: &[Difference], labels: &Labels) -> String {
     let line =
         |DifferenceKind { items, groups }: &DifferenceKind| format!("{}: {groups}\n", labels.text(items));
-    alike(differences).iter().map(line).collect()
+    group_by_kind(differences).iter().map(line).collect()
 }
 
 /// Returns the differences as JSON rows.
-pub(in crate::cmu) fn rows(differences: &[Difference]) -> Vec<Value> {
+pub(in crate::cmu) fn json_rows(differences: &[Difference]) -> Vec<Value> {
     differences.iter().map(Difference::row).collect()
 }

@@ -27,7 +27,7 @@ impl Inventories {
 
 /// Fetches the contents of these servers concurrently. Servers outside the clone family of `source`, or by default of
 /// the majority, cannot be compared.
-pub(in crate::cmu) fn gather(
+pub(in crate::cmu) fn fetch_inventories(
     session: &mut Session<'_>,
     scope: &[usize],
     source: Option<usize>,
@@ -42,7 +42,7 @@ pub(in crate::cmu) fn gather(
             Err(failure) => missing.push((*number, failure)),
         }
     }
-    let family = family(&found, source);
+    let family = reference_family(&found, source);
     let unrelated: Vec<_> = found
         .values()
         .filter(|inventory| Some(inventory.family) != family)
@@ -59,20 +59,20 @@ pub(in crate::cmu) fn gather(
     let only = found
         .values()
         .find(|inventory| !inventory.shows_users())
-        .and_then(|inventory| login(session, inventory.number));
+        .and_then(|inventory| logged_in_crypto_user(session, inventory.number));
     if let Some(owner) = &only {
         found.values_mut().for_each(|inventory| inventory.keep_keys_of(owner));
     }
     Ok(Inventories { compared: found.into_values().collect(), missing, only })
 }
 
-fn login(session: &Session<'_>, number: usize) -> Option<Name> {
+fn logged_in_crypto_user(session: &Session<'_>, number: usize) -> Option<Name> {
     let who = session.server(number)?.login()?;
     (who.user_type == UserType::Cu).then(|| Name::new(who.user_type, &who.name))
 }
 
 /// Returns the source's clone family, or else the one that most servers belong to.
-fn family(found: &BTreeMap<usize, Inventory>, source: Option<usize>) -> Option<[u8; 16]> {
+fn reference_family(found: &BTreeMap<usize, Inventory>, source: Option<usize>) -> Option<[u8; 16]> {
     if let Some(source) = source.and_then(|source| found.get(&source)) {
         return Some(source.family);
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{Inventories, servers};
+use super::{Inventories, format_servers};
 use crate::cmu::session::Session;
 use crate::cmu::stop::Stop;
 use crate::sanitize::shown;
@@ -27,8 +27,11 @@ const MISSING: &str = "missing";
 
 impl OtherDifference {
     pub(in crate::cmu) fn line(&self) -> String {
-        let values: Vec<_> =
-            self.values.iter().map(|(value, numbers)| format!("{value} on {}", servers(numbers))).collect();
+        let values: Vec<_> = self
+            .values
+            .iter()
+            .map(|(value, numbers)| format!("{value} on {}", format_servers(numbers)))
+            .collect();
         format!("{}: {}\n", self.subject, values.join("; "))
     }
 
@@ -47,7 +50,7 @@ impl OtherDifference {
         let holders: Vec<usize> = present.flat_map(|(_, numbers)| numbers).copied().collect();
         let is_on = |numbers: &[usize]| numbers.iter().any(|number| holders.contains(number));
         let removal = self.removal.as_ref().filter(|_| is_on(cluster) && !is_on(own))?;
-        Some(format!("To remove {} from {}, {removal}", self.subject, servers(cluster)))
+        Some(format!("To remove {} from {}, {removal}", self.subject, format_servers(cluster)))
     }
 
     fn removed_by(self, removal: String) -> Self {
@@ -93,20 +96,21 @@ pub(in crate::cmu) fn user_ids(inventories: &Inventories) -> Vec<OtherDifference
 }
 
 /// Compares stored certificates, trust anchors, and whether clients need a certificate.
-pub(in crate::cmu) fn certificates(
+pub(in crate::cmu) fn compare_certificates(
     session: &mut Session<'_>,
     inventories: &mut Inventories,
 ) -> Result<Vec<OtherDifference>, Stop> {
     let mut found = Vec::new();
-    let ids = read(session, inventories, ListCertificates)?.into_values().flatten().flatten();
+    let ids = read_from_each(session, inventories, ListCertificates)?.into_values().flatten().flatten();
     for id in ids.collect::<BTreeSet<_>>() {
-        let all = read(session, inventories, ReadCertificate { id })?;
+        let all = read_from_each(session, inventories, ReadCertificate { id })?;
         let label = all.values().flatten().next().map(|first| shown(&first.label)).unwrap_or_default();
-        let difference = OtherDifference::of(format!("Certificate \"{label}\""), all.into_iter(), lettered);
+        let difference =
+            OtherDifference::of(format!("Certificate \"{label}\""), all.into_iter(), format_version_letter);
         let removal = "a CU destroys it on that cluster, through PKCS #11";
         found.extend(difference.map(|difference| difference.removed_by(removal.to_owned())));
     }
-    let all: Vec<_> = read(session, inventories, DescribeMutualTls)?
+    let all: Vec<_> = read_from_each(session, inventories, DescribeMutualTls)?
         .into_iter()
         .map(|(number, tls)| (number, tls.unwrap_or_default()))
         .collect();
@@ -119,7 +123,8 @@ pub(in crate::cmu) fn certificates(
         let anchors = all.iter().map(|(number, tls)| {
             (*number, tls.trust_anchors.iter().find(|anchor| anchor.reference == reference))
         });
-        let difference = OtherDifference::of(format!("Trust anchor {reference:#04x}"), anchors, lettered);
+        let difference =
+            OtherDifference::of(format!("Trust anchor {reference:#04x}"), anchors, format_version_letter);
         let removal = format!(
             "a CO runs cloudhsm-cli on that cluster: cluster mtls deregister-trust-anchor --certificate-reference {reference:#04x}"
         );
@@ -130,13 +135,13 @@ pub(in crate::cmu) fn certificates(
     Ok(found)
 }
 
-fn lettered<T>(value: Option<T>, letter: char) -> String {
+fn format_version_letter<T>(value: Option<T>, letter: char) -> String {
     value.map_or_else(|| MISSING.to_owned(), |_| format!("content {letter}"))
 }
 
 /// Reads one object from each server, with `None` where it does not exist. A server that fails is excluded from the
 /// comparison.
-fn read<O: Operation>(
+fn read_from_each<O: Operation>(
     session: &mut Session<'_>,
     inventories: &mut Inventories,
     operation: O,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::difference::servers;
+use super::difference::format_servers;
 use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
 use super::labels::Labels;
@@ -16,7 +16,7 @@ use protocol::masked::OnConflict;
 const MAX_ADDITIONS_LENGTH: usize = 400;
 
 /// Formats the additions and replacements of the plans. Servers with the same plan share one section.
-pub(in crate::cmu) fn preview(
+pub(in crate::cmu) fn format_preview(
     inventories: &Inventories,
     source: usize,
     plans: &[CopyPlan],
@@ -32,7 +32,7 @@ pub(in crate::cmu) fn preview(
         }
     }
     let section = |(numbers, text): &(Vec<usize>, String)| {
-        format!("Plan for {}, from server {source}: {text}", servers(numbers))
+        format!("Plan for {}, from server {source}: {text}", format_servers(numbers))
     };
     sections.iter().map(section).collect()
 }

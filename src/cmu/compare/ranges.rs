@@ -1,7 +1,7 @@
 //! Formats lists of numbers as ranges.
 
 /// Formats ascending numbers as, for example, `0-2,5`.
-pub(in crate::cmu) fn ranges(numbers: impl IntoIterator<Item = usize>) -> String {
+pub(in crate::cmu) fn format_ranges(numbers: impl IntoIterator<Item = usize>) -> String {
     let mut runs: Vec<(usize, usize)> = Vec::new();
     for number in numbers {
         match runs.last_mut() {
@@ -19,11 +19,11 @@ pub(in crate::cmu) fn ranges(numbers: impl IntoIterator<Item = usize>) -> String
 
 #[cfg(test)]
 mod tests {
-    use super::ranges;
+    use super::format_ranges;
 
     #[test]
     fn consecutive_numbers_form_a_range() {
-        assert_eq!(ranges([0, 1, 2, 5, 7, 8]), "0-2,5,7,8");
-        assert_eq!(ranges([]), "");
+        assert_eq!(format_ranges([0, 1, 2, 5, 7, 8]), "0-2,5,7,8");
+        assert_eq!(format_ranges([]), "");
     }
 }

@@ -6,10 +6,10 @@ use std::mem::replace;
 
 pub(in crate::cmu) use super::change_wording::{AlreadyDone, Change};
 use super::members::warn_of_new_members;
-use super::read::success;
+use super::read::success_formatter;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
-use crate::cmu::advice::refused_login::difference;
-use crate::cmu::advice::repair::{approvals, hint_at_outage, needs_login, repair};
+use crate::cmu::advice::refused_login::password_mismatch_note;
+use crate::cmu::advice::repair::{approvals_reminder, hint_at_outage, needs_login, repair_instructions};
 use crate::cmu::advice::show_advice;
 use crate::cmu::advice::steps::{login_line, suitable_user};
 use crate::cmu::session::NOTHING_CHANGED;
@@ -33,21 +33,21 @@ impl Change {
 
     /// Like [`run`](Self::run), for a change that needs a signature for each server. `complete` obtains the signatures
     /// and returns the full operation.
-    pub(in crate::cmu) fn run_completed<O: Operation>(
+    pub(in crate::cmu) fn run_signed<O: Operation>(
         self,
         session: &mut Session<'_>,
         operation: O,
         complete: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<O, Stop>,
     ) -> Result<(), Stop> {
         // The dry run comes first, so that nobody signs a change that would be rejected.
-        self.run_prepared(session, operation, |session, servers| {
+        self.run_after_probe(session, operation, |session, servers| {
             Ok(PreparedRequest::new(complete(session, servers)?)?)
         })
     }
 
     /// Like [`run`](Self::run), for a change that depends on which servers take part. A dry run of `probe` determines
     /// those servers, and `prepare` then builds the request for them.
-    pub(in crate::cmu) fn run_prepared<P: Operation, O: Operation>(
+    pub(in crate::cmu) fn run_after_probe<P: Operation, O: Operation>(
         self,
         session: &mut Session<'_>,
         probe: P,
@@ -77,7 +77,9 @@ struct PendingChange<'a, 'b> {
 impl<'a, 'b> PendingChange<'a, 'b> {
     fn new(session: &'a mut Session<'b>, change: Change) -> Self {
         let user = suitable_user(session, None);
-        let differs = user.as_ref().is_some_and(|user| difference(session, user, &session.scope()).is_some());
+        let differs = user
+            .as_ref()
+            .is_some_and(|user| password_mismatch_note(session, user, &session.scope()).is_some());
         let prompt_state = PromptState {
             on_refusal: session.on_refusal,
             verbosity: session.verbosity,
@@ -156,7 +158,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         &mut self,
         work: impl AsyncFnOnce(&mut Cluster, &mut ChangeSupervisor<'_, '_>) -> T,
     ) -> T {
-        let success = success(self.session, self.change.name);
+        let success = success_formatter(self.session, self.change.name);
         let is_pinned = self.session.pinned.is_some();
         let change = &self.change;
         let prompt_state = &mut self.prompt_state;
@@ -199,7 +201,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         if done.is_empty() && unknown.is_empty() && self.session.interrupt.is_raised() {
             self.session.console.print(&format!("{NOTHING_CHANGED}\n"));
         } else if !unknown.is_empty() || !(done.is_empty() || missing.is_empty()) {
-            let text = self.summary::<O>(done, &missing, unknown);
+            let text = self.format_partial_outcome::<O>(done, &missing, unknown);
             self.session.console.print(&text);
             for number in missing.iter().chain(unknown) {
                 hint_at_outage(self.session, *number);
@@ -221,7 +223,12 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         if self.prompt_state.has_failed { Err(Stop::Servers) } else { Ok(()) }
     }
 
-    fn summary<O: Operation>(&self, done: &[usize], missing: &[usize], unknown: &[usize]) -> String {
+    fn format_partial_outcome<O: Operation>(
+        &self,
+        done: &[usize],
+        missing: &[usize],
+        unknown: &[usize],
+    ) -> String {
         let session = &*self.session;
         let Change { name, repeat_line, verification, .. } = &self.change;
         let mut text = String::from("\n");
@@ -241,10 +248,10 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             text.extend(verification.as_deref());
         }
         for number in missing.iter().chain(unknown) {
-            text.push_str(&repair(session, *number, *number, &self.change.repair_line(*number)));
+            text.push_str(&repair_instructions(session, *number, *number, &self.change.repair_line(*number)));
         }
         if let Some(service) = O::SERVICE {
-            text.push_str(&approvals(service, name, repeat_line));
+            text.push_str(&approvals_reminder(service, name, repeat_line));
         }
         text
     }

@@ -1,13 +1,13 @@
 //! Tells which servers belong to which cluster, for a configuration that lists a cluster and its clones.
 
 use crate::cmu::Session;
-use crate::cmu::compare::servers;
+use crate::cmu::compare::format_servers;
 use client::cluster::Server;
 
 impl Session<'_> {
     /// Shows the servers of each cluster, if there are several.
     pub(crate) fn hint_at_clusters(&mut self) {
-        let clusters: Vec<String> = self.clusters().iter().map(|numbers| servers(numbers)).collect();
+        let clusters: Vec<String> = self.clusters().iter().map(|numbers| format_servers(numbers)).collect();
         if clusters.len() > 1 {
             self.console.hint(&format!(
                 "The servers form {} clusters: {}",

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::cmu::Session;
 use crate::cmu::arguments::user_ref::UserRef;
-use crate::cmu::compare::servers;
+use crate::cmu::compare::format_servers;
 use crate::cmu::transfer::route::CopyRoute;
 use client::cluster::{
     Dial, Peers, Server, UnlistedMembers, all_unlisted, authenticated_users, peers, peers_of_each,
@@ -42,7 +42,7 @@ pub(in crate::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &s
     if !session.wants_diagnostics() {
         return;
     }
-    let known = session.known_members.clone().unwrap_or_else(|| configured(session));
+    let known = session.known_members.clone().unwrap_or_else(|| session_config(session));
     let mut servers = Vec::new();
     for members in session.clusters() {
         // A server that has just responded is unlikely to keep the operator waiting.
@@ -54,7 +54,7 @@ pub(in crate::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &s
             session.console.warn(&format!(
                 "{command} was not done on {}, a new member of the cluster of server {number}; start the console with \
                  --all-members, and repeat the command on that server",
-                address(&dial.hostname, dial.port)
+                format_address(&dial.hostname, dial.port)
             ));
         }
     }
@@ -65,11 +65,11 @@ pub(in crate::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str)
     if !session.wants_diagnostics() {
         return;
     }
-    let config = configured(session);
+    let config = session_config(session);
     let unlisted = session.watched(async |cluster| all_unlisted(cluster, &config).await);
     let unlisted = with_unique_names(session, unlisted);
     for cluster in &unlisted {
-        let members = cluster.members.iter().map(|member| address(&member.hostname, member.port));
+        let members = cluster.members.iter().map(|member| format_address(&member.hostname, member.port));
         session.console.warn(&format!(
             "{verdict}: {}, in the cluster of {} but not in the configuration; start the console with --all-members",
             members.collect::<Vec<_>>().join(", "),
@@ -96,7 +96,7 @@ pub(in crate::cmu) fn warn_of_missing_user(
     if !session.wants_diagnostics() {
         return;
     }
-    let config = configured(session);
+    let config = session_config(session);
     let Peers { mut listed, unlisted } =
         session.watched(async |cluster| peers(cluster, &config, route.destination).await);
     listed.retain(|number| *number != route.source);
@@ -110,18 +110,18 @@ pub(in crate::cmu) fn warn_of_missing_user(
 
     let dials: Vec<_> =
         listed.iter().filter_map(|number| Some(Dial::clone(&*session.server(*number)?.dial()))).collect();
-    let found = listed.iter().zip(presence(session, &dials, &name));
+    let found = listed.iter().zip(look_up_user_on_each(session, &dials, &name));
     let lacking: Vec<usize> =
         found.filter(|(_, has)| *has == Some(false)).map(|(number, _)| *number).collect();
     if !lacking.is_empty() {
         let lines: Vec<_> = lacking.iter().map(|number| format!("{copy} {number}")).collect();
         session.console.warn(&format!(
             "{name} is still missing on {}: {}",
-            servers(&lacking),
+            format_servers(&lacking),
             lines.join(", then ")
         ));
     }
-    for (dial, has) in unlisted.iter().zip(presence(session, &unlisted, &name)) {
+    for (dial, has) in unlisted.iter().zip(look_up_user_on_each(session, &unlisted, &name)) {
         let state = match (has, inserted) {
             (Some(false), _) => "is still missing",
             (None, _) => "may be missing",
@@ -137,7 +137,7 @@ pub(in crate::cmu) fn warn_of_missing_user(
              --all-members, and log in\n\
              Its startup line that begins with E2E shows the number of that server. Copy in server mode: server {}, \
              then {copy} <server-number>",
-            address(&dial.hostname, dial.port),
+            format_address(&dial.hostname, dial.port),
             route.destination,
             route.source
         ));
@@ -152,7 +152,7 @@ fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) 
             session.cluster.servers().iter().filter(|server| server.name() == asked.name).collect();
         let own = namesakes.iter().find(|server| Arc::ptr_eq(&server.dial(), asked));
         if let Some(server) = own.filter(|_| namesakes.len() > 1) {
-            let name = format!("server {}({})", server.number(), address(&asked.hostname, asked.port));
+            let name = format!("server {}({})", server.number(), format_address(&asked.hostname, asked.port));
             Arc::make_mut(asked).name = name;
         }
     }
@@ -161,18 +161,18 @@ fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) 
 
 /// Returns whether each HSM has the user, or `None` if it does not respond. This uses separate connections, so that a
 /// hung member costs neither the request timeout nor a login.
-fn presence(session: &mut Session<'_>, dials: &[Dial], user: &UserRef) -> Vec<Option<bool>> {
+fn look_up_user_on_each(session: &mut Session<'_>, dials: &[Dial], user: &UserRef) -> Vec<Option<bool>> {
     let lists = session.watched(async |_| authenticated_users(dials, TIMEOUT).await);
     let has = |users: Vec<UserRow>| user.find(&users).is_some();
     lists.into_iter().map(|users| users.map(has)).collect()
 }
 
 /// Returns the addresses of the session's servers, which exclude entries that the file disables.
-fn configured(session: &Session<'_>) -> Config {
+fn session_config(session: &Session<'_>) -> Config {
     let dials = session.cluster.servers().iter().map(Server::dial);
     Config::of(dials.map(|dial| ServerConfig::new(&dial.hostname, dial.port, Path::new(""))))
 }
 
-fn address(hostname: &str, port: u16) -> String {
+fn format_address(hostname: &str, port: u16) -> String {
     if port == PORT { hostname.to_owned() } else { format!("{hostname}:{port}") }
 }

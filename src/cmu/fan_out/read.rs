@@ -9,18 +9,18 @@ use client::cluster::{PreparedRequest, Server, ServerResult};
 use protocol::Operation;
 
 /// Sends the operation to every server in scope, and prints each response or failure in server order.
-pub(in crate::cmu) fn read<O: Operation>(
+pub(in crate::cmu) fn read_and_print<O: Operation>(
     session: &mut Session<'_>,
     command: &str,
     operation: O,
     show: impl Fn(&Server, O::Reply) -> String,
 ) -> Result<(), Stop> {
     let responses = send_to_all(session, operation)?;
-    list(session, command, responses, show)
+    print_responses(session, command, responses, show)
 }
 
 /// Prints each response or failure in server order.
-pub(in crate::cmu) fn list<R>(
+pub(in crate::cmu) fn print_responses<R>(
     session: &mut Session<'_>,
     command: &str,
     responses: Responses<R>,
@@ -78,7 +78,10 @@ pub(in crate::cmu) fn filter_responses<O: Operation>(
 }
 
 /// Returns a function that formats the success line, which names the server in global mode.
-pub(in crate::cmu) fn success(session: &Session<'_>, command: &str) -> impl Fn(&Server) -> String + use<> {
+pub(in crate::cmu) fn success_formatter(
+    session: &Session<'_>,
+    command: &str,
+) -> impl Fn(&Server) -> String + use<> {
     let command = command.to_owned();
     let is_global = session.pinned.is_none();
     move |server| {

@@ -69,8 +69,8 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
                 None
             }
             Err(failure) => {
-                self.record(server, failure);
-                Some((self.as_shown(failure), self.lines(server, failure)))
+                self.record_failure(server, failure);
+                Some((self.as_shown(failure), self.format_failure(server, failure)))
             }
         };
         self.dry_run.results.insert(server.number(), result);
@@ -90,7 +90,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
     }
 
     fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
-        self.record(server, failure);
+        self.record_failure(server, failure);
         if self.was_done(failure) {
             self.print(&format!("This server has done this already.\n{}", (self.success)(server)));
             return Choice::LeaveOut;
@@ -113,7 +113,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
 
 impl ChangeSupervisor<'_, '_> {
     fn decide(&mut self, server: &Server, failure: &ServerError) -> Choice {
-        self.print(&self.lines(server, failure));
+        self.print(&self.format_failure(server, failure));
         if !self.is_pinned && self.tally.can_skip(failure) {
             return Choice::LeaveOut;
         }
@@ -196,7 +196,7 @@ impl ChangeSupervisor<'_, '_> {
         Choice::Stop
     }
 
-    fn record(&mut self, server: &Server, failure: &ServerError) {
+    fn record_failure(&mut self, server: &Server, failure: &ServerError) {
         if matches!(failure, ServerError::Refused(refusal) if refusal.is_of_repetition()) {
             self.tally.note_repetition();
         }
@@ -230,7 +230,7 @@ impl ChangeSupervisor<'_, '_> {
         }
     }
 
-    fn lines(&self, server: &Server, failure: &ServerError) -> String {
+    fn format_failure(&self, server: &Server, failure: &ServerError) -> String {
         // In server mode the prompt names the server.
         let location = (!self.is_pinned).then_some(server);
         failure_lines(self.change.name, self.change.context, location, &self.as_shown(failure))

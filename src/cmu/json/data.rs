@@ -26,7 +26,7 @@ use protocol::wrap::{SealedBytes, WrappedBytes};
 use protocol::{Reply, Visit};
 
 /// Returns the data of a response, or `null` if it is a bare acknowledgement.
-pub(in crate::cmu) fn data(reply: &Reply) -> Value {
+pub(in crate::cmu) fn reply_data(reply: &Reply) -> Value {
     reply.visit(&Json)
 }
 

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::data::data;
+use super::data::reply_data;
 use crate::cmu::{COMMANDS, Outcome, Row, Session};
-use crate::console::entered;
+use crate::console::redact_complete_line;
 use client::cluster::{Server, ServerError};
 
 impl Session<'_> {
@@ -20,7 +20,7 @@ impl Session<'_> {
         let contacts_hsms = COMMANDS.find(command).is_ok_and(|command| command.permission.is_some());
         // A command that contacts HSMs has a row for each server, even if it stopped before sending anything.
         let servers = if contacts_hsms || !self.tally.is_empty() { self.rows() } else { Vec::new() };
-        let line = entered(|line| COMMANDS.redact(line), line);
+        let line = redact_complete_line(|line| COMMANDS.redact(line), line);
         let extra = self.tally.take_extra();
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
@@ -32,7 +32,7 @@ impl Session<'_> {
                 "line": line.trim(),
                 "scope": scope,
                 "ok": ok,
-                "outcome": name(outcome),
+                "outcome": outcome_name(outcome),
                 "servers": servers,
                 "text": text.lines().collect::<Vec<_>>(),
             });
@@ -79,19 +79,19 @@ impl Session<'_> {
         let is_relevant =
             |server: &&Server| scope.contains(&server.number()) || self.tally.row(server.number()).is_some();
         let servers = self.cluster.servers().iter().filter(is_relevant);
-        servers.map(|server| row(server, self.tally.row(server.number()))).collect()
+        servers.map(|server| server_row(server, self.tally.row(server.number()))).collect()
     }
 }
 
-fn row(server: &Server, row: Option<&Row>) -> Value {
+fn server_row(server: &Server, row: Option<&Row>) -> Value {
     let mut object = json!({ "server": server.number(), "name": server.name(), "hsm_id": server.hsm_id() });
     let extra = match row {
         None | Some(Row::NotAttempted) => json!({ "outcome": "not_attempted" }),
         Some(Row::Done(reply)) => {
-            json!({ "outcome": "ok", "data": reply.as_ref().map_or(Value::Null, data) })
+            json!({ "outcome": "ok", "data": reply.as_ref().map_or(Value::Null, reply_data) })
         }
         Some(Row::Known(data)) => json!({ "outcome": "ok", "data": data }),
-        Some(Row::Failed(failure) | Row::Excused(failure)) => failed(failure),
+        Some(Row::Failed(failure) | Row::Excused(failure)) => failure_fields(failure),
         Some(Row::Missing(data, reason)) => json!({ "outcome": "not_reached", "text": reason, "data": data }),
     };
     if let (Value::Object(object), Value::Object(extra)) = (&mut object, extra) {
@@ -100,7 +100,7 @@ fn row(server: &Server, row: Option<&Row>) -> Value {
     object
 }
 
-fn failed(failure: &ServerError) -> Value {
+fn failure_fields(failure: &ServerError) -> Value {
     let text = failure.to_string();
     match failure {
         ServerError::Refused(refusal) => {
@@ -114,7 +114,7 @@ fn failed(failure: &ServerError) -> Value {
     }
 }
 
-fn name(outcome: Outcome) -> &'static str {
+fn outcome_name(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Done | Outcome::Quit => "ok",
         Outcome::Unreached => "unreached",

@@ -54,8 +54,14 @@ impl TransferResult {
             copied: ObjectCounts { users: users.copied.len(), keys: keys.copied.len() },
             equal: users.equal.len().saturating_add(keys.equal.len()),
             bytes: users.bytes.saturating_add(keys.bytes),
-            failed_users: failed_users.filter_map(|(id, reason)| Some((name(id)?, text(&reason)))).collect(),
-            failed_keys: keys.failed.into_iter().map(|(handle, reason)| (handle, text(&reason))).collect(),
+            failed_users: failed_users
+                .filter_map(|(id, reason)| Some((name(id)?, describe_copy_error(&reason))))
+                .collect(),
+            failed_keys: keys
+                .failed
+                .into_iter()
+                .map(|(handle, reason)| (handle, describe_copy_error(&reason)))
+                .collect(),
             lost: users.lost.or(keys.lost),
         }
     }
@@ -74,7 +80,7 @@ impl TransferResult {
 }
 
 /// Executes the plans. Returns the result of each, and the source's failure if it was lost on the way.
-pub(super) async fn transfer(
+pub(super) async fn execute_plans(
     cluster: &mut Cluster,
     source: usize,
     plans: &[CopyPlan],
@@ -114,7 +120,7 @@ fn key_copies(plan: &CopyPlan) -> Destination<KeyHandle> {
     Destination::new(plan.destination, wanted.collect())
 }
 
-fn text(reason: &CopyError) -> String {
+fn describe_copy_error(reason: &CopyError) -> String {
     match reason {
         CopyError::Differs => {
             "it was created on the destination after the servers were compared; run syncHSM again".to_owned()

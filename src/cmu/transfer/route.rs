@@ -3,9 +3,9 @@
 //! The source only extracts a masked object, which changes nothing there. As the destination is the only server that
 //! changes, no dry run is needed.
 
-use crate::cmu::advice::repair::{hint_at_outage, repair};
+use crate::cmu::advice::repair::{hint_at_outage, repair_instructions};
 use crate::cmu::arguments::user_ref::UserRef;
-use crate::cmu::caution::confirmed;
+use crate::cmu::caution::confirm_without_banner;
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Session, Stop};
@@ -57,13 +57,13 @@ pub(in crate::cmu) struct CopyRoute {
 }
 
 /// Copies an object, prints the result, and returns what the destination did with it.
-pub(in crate::cmu) fn copy<T: SyncCommand>(
+pub(in crate::cmu) fn copy_and_report<T: SyncCommand>(
     session: &mut Session<'_>,
     route: CopyRoute,
     command: &T,
 ) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
-    let object = query(session, route.source, T::Kind::extract(&[command.id()]));
-    let object = single(T::Kind::extracted(object, 1));
+    let object = query_server(session, route.source, T::Kind::extract(&[command.id()]));
+    let object = only_result(T::Kind::extracted(object, 1));
     let object = route.finish(session, command, CopyPhase::Extract, object)?;
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
     let mut inserted = route.insert::<T::Kind>(session, &object, OnConflict::Compare);
@@ -131,8 +131,8 @@ impl CopyRoute {
         let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing }]) else {
             return not_sent();
         };
-        let responses = session.execute(&[self.destination], &request(insert)?);
-        single(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), 1))
+        let responses = session.execute(&[self.destination], &prepare_request(insert)?);
+        only_result(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), 1))
     }
 
     /// Returns the response of one phase, or reports its failure.
@@ -169,7 +169,7 @@ impl CopyRoute {
         let server = session.server(destination).map(ToString::to_string).unwrap_or_default();
         let name = command.command();
         let verify_command = command.verify_command();
-        let repair = repair(session, destination, source, &command.repeat_line(destination));
+        let repair = repair_instructions(session, destination, source, &command.repeat_line(destination));
         format!(
             "\n{name} may have been done on {server}\nUse {verify_command} to see what is there.\n{repair}"
         )
@@ -183,25 +183,30 @@ impl CopyRoute {
         differences: &[Difference],
     ) -> Result<(), Stop> {
         let server = session.server(self.destination).map(ToString::to_string).unwrap_or_default();
-        let differences: Vec<&str> = differences.iter().map(|difference| describe(*difference)).collect();
+        let differences: Vec<&str> =
+            differences.iter().map(|difference| describe_difference(*difference)).collect();
         session.console.print(&format!(
             "{name} is already on {server} with different {}, which would be replaced\n\n",
             differences.join(" and ")
         ));
-        confirmed(session)
+        confirm_without_banner(session)
     }
 }
 
-fn query<O: Operation>(session: &mut Session<'_>, number: usize, operation: O) -> ServerResult<O::Reply> {
-    session.query(&[number], &request(operation)?).pop().unwrap_or_else(not_sent)
+fn query_server<O: Operation>(
+    session: &mut Session<'_>,
+    number: usize,
+    operation: O,
+) -> ServerResult<O::Reply> {
+    session.query(&[number], &prepare_request(operation)?).pop().unwrap_or_else(not_sent)
 }
 
-fn request<O: Operation>(operation: O) -> Result<PreparedRequest<O>, ServerError> {
+fn prepare_request<O: Operation>(operation: O) -> Result<PreparedRequest<O>, ServerError> {
     PreparedRequest::new(operation).map_err(|error| ServerError::NotReached(error.to_string()))
 }
 
 /// Returns the result for the only object of a batch.
-fn single<R>(rows: ServerResult<Rows<R>>) -> ServerResult<R> {
+fn only_result<R>(rows: ServerResult<Rows<R>>) -> ServerResult<R> {
     rows?.pop().map_or_else(not_sent, |row| row.map_err(ServerError::Refused))
 }
 
@@ -209,7 +214,7 @@ fn not_sent<R>() -> ServerResult<R> {
     Err(ServerError::NotReached("request not sent".to_owned()))
 }
 
-fn describe(difference: Difference) -> &'static str {
+fn describe_difference(difference: Difference) -> &'static str {
     match difference {
         Difference::Password => "credentials",
         Difference::Owner => "owner",

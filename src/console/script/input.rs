@@ -6,7 +6,7 @@ use std::{fs, mem};
 use zeroize::Zeroizing;
 
 use super::{Origin, Output, Script};
-use crate::console::line::{MAX_LINE, RawLine, decode};
+use crate::console::line::{MAX_LINE, RawLine, decode_line};
 use crate::console::signals::has_input;
 use files::{AccessError, limit, os_error_text};
 
@@ -37,7 +37,7 @@ impl<R: Read, W: Write> Script<R, W> {
             if waiting == Waiting::Never && self.would_wait() {
                 return RawLine::End;
             }
-            let Some(&first) = self.buffered().first() else { break };
+            let Some(&first) = self.fill_buffer().first() else { break };
             if mem::take(&mut self.after_return) && first == b'\n' {
                 self.input.consume(1);
                 continue;
@@ -52,7 +52,7 @@ impl<R: Read, W: Write> Script<R, W> {
             let taken = end.map_or(buffered.len(), |end| end.saturating_add(1));
             self.input.consume(taken);
             if end.is_some() {
-                return decode(&line);
+                return decode_line(&line);
             }
             // A device such as /dev/zero may never send a line ending.
             length = length.saturating_add(taken);
@@ -60,7 +60,11 @@ impl<R: Read, W: Write> Script<R, W> {
                 self.fail_input(&AccessError::TooLarge(limit::SCRIPT).to_string());
             }
         }
-        if length > 0 && !self.lost && self.signals.caught().is_none() { decode(&line) } else { RawLine::End }
+        if length > 0 && !self.lost && self.signals.caught().is_none() {
+            decode_line(&line)
+        } else {
+            RawLine::End
+        }
     }
 
     pub(super) fn would_wait(&self) -> bool {
@@ -75,7 +79,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Returns the buffered input, and waits for more if there is none. The result is empty at the end of input, after
     /// a signal, and after an I/O error.
-    fn buffered(&mut self) -> &[u8] {
+    fn fill_buffer(&mut self) -> &[u8] {
         if self.input.buffer().is_empty() && !self.lost {
             // The sender of the next line may be waiting for our output.
             self.write(Output::flush);

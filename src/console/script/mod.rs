@@ -105,7 +105,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
     }
 
     /// Returns a new script with this one's input and settings, which writes to `output` in this format.
-    pub(super) fn writing<V: Write>(self, output: V, format: Format) -> Script<R, V> {
+    pub(super) fn with_output<V: Write>(self, output: V, format: Format) -> Script<R, V> {
         Script {
             input: self.input,
             output: Output::new(output, format),
@@ -143,7 +143,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
 
     /// Makes the script skip answers to prompts that did not appear.
     #[must_use]
-    pub(crate) fn skipping(self, is_answer: IsAnswer) -> Self {
+    pub(crate) fn skipping_answers(self, is_answer: IsAnswer) -> Self {
         Self { is_answer, ..self }
     }
 
@@ -213,7 +213,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
         match if self.is_halted { RawLine::End } else { read } {
             RawLine::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {
-                    self.echo(&format!("{}\n", super::entered(redact, &line)));
+                    self.echo(&format!("{}\n", super::redact_complete_line(redact, &line)));
                 }
                 // A command must not run if its output cannot be written.
                 if self.is_cut_off(&line) {

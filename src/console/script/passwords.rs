@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 use super::{EchoedBy, Origin, Script};
 use crate::console::line::{RawLine, starts_with_hash};
 use crate::console::line_rules::{LineRules, expects_password_line, is_remark};
-use crate::console::{Console, Input, Stream, report, stars};
+use crate::console::{Console, Input, Stream, redact_every_word, report};
 
 /// The reason why a password prompt has not taken the next line.
 pub(crate) const NOT_A_PASSWORD: &str = "the password is missing: the next line is a command or an answer";
@@ -73,7 +73,7 @@ impl<R: Read, W: Write> Script<R, W> {
             self.passwords.is_pending = expects_password_line(line, self.redact);
             self.note_command(begun.as_deref().map(String::as_str), line);
         }
-        self.echo_line(read, if self.passwords.is_masked { stars } else { self.redact })
+        self.echo_line(read, if self.passwords.is_masked { redact_every_word } else { self.redact })
     }
 
     fn note_command(&mut self, begun: Option<&str>, line: &str) {

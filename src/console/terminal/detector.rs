@@ -61,7 +61,7 @@ impl HumanDetector {
         let times = [self.prompted_at].into_iter().chain(self.key_times.iter().copied());
         let gaps: Vec<Duration> =
             times.zip(&self.key_times).map(|(before, key)| key.duration_since(before)).collect();
-        self.guess = guess(&gaps);
+        self.guess = classify_by_delays(&gaps);
         self.guess == Guess::Person
     }
 }
@@ -72,7 +72,7 @@ pub(crate) fn is_job_of_a_shell() -> bool {
 }
 
 /// Classifies a line by the delay before each of its characters.
-fn guess(gaps: &[Duration]) -> Guess {
+fn classify_by_delays(gaps: &[Duration]) -> Guess {
     let Some((reaction, between)) = gaps.split_first() else { return Guess::Undecided };
     if *reaction < MIN_REACTION_TIME {
         return Guess::Program;
@@ -98,10 +98,10 @@ const MIN_GAPS: usize = 3;
 
 #[cfg(test)]
 mod tests {
-    use super::{Duration, Guess, guess};
+    use super::{Duration, Guess, classify_by_delays};
 
     fn guess_millis(gaps: &[u64]) -> Guess {
-        guess(&gaps.iter().map(|gap| Duration::from_millis(*gap)).collect::<Vec<_>>())
+        classify_by_delays(&gaps.iter().map(|gap| Duration::from_millis(*gap)).collect::<Vec<_>>())
     }
 
     #[test]

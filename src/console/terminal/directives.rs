@@ -31,7 +31,7 @@ const MARK: &str = "#!";
 
 impl Terminal {
     /// Passes the input to the listener if it is a directive, and returns whether it was one.
-    pub(super) fn dispatch(&mut self, input: &Input<String>) -> bool {
+    pub(super) fn run_if_directive(&mut self, input: &Input<String>) -> bool {
         let (Input::Given(line), Some(listener)) = (input, &mut self.directives.listener) else {
             return false;
         };
@@ -45,7 +45,7 @@ impl Terminal {
 }
 
 /// Extends the completion of a tool's commands with that of directives.
-pub(super) fn completing(commands: Complete, directives: Complete) -> Complete {
+pub(super) fn with_directive_completion(commands: Complete, directives: Complete) -> Complete {
     Rc::new(move |line| {
         let start = line.trim_start();
         if let Some(text) = start.strip_prefix(MARK).filter(|text| text.starts_with(' ')) {

@@ -47,7 +47,7 @@ impl LineEditor {
             return None;
         }
         Some(Self {
-            rustyline: rustyline(&language, history_of(&[]))?,
+            rustyline: new_editor(&language, history_of(&[]))?,
             language,
             history: history.map(Path::to_owned),
             unwritten: Vec::new(),
@@ -168,7 +168,7 @@ impl LineEditor {
     /// Replaces the editor with a new one that has the same history.
     fn renew(&mut self) {
         let history = mem::take(self.rustyline.history_mut());
-        if let Some(fresh) = rustyline(&self.language, history) {
+        if let Some(fresh) = new_editor(&self.language, history) {
             self.rustyline = fresh;
         }
     }
@@ -188,7 +188,7 @@ fn history_of(earlier: &[&str]) -> MemHistory {
 /// The terminal types on which rustyline does not edit, plus an unset type, which rustyline would assume to be capable.
 const UNSUPPORTED_TERMS: [&str; 4] = ["", "dumb", "cons25", "emacs"];
 
-fn rustyline(language: &Language, history: MemHistory) -> Option<Editor<EditorHelper, MemHistory>> {
+fn new_editor(language: &Language, history: MemHistory) -> Option<Editor<EditorHelper, MemHistory>> {
     let config = Config::builder()
         // Redaction happens in the highlighter, which rustyline calls only if colours are on.
         .color_mode(ColorMode::Forced)

@@ -22,7 +22,7 @@ use super::paste::without_prompt;
 use super::secrets::Secrets;
 use super::state_label::{StateLabel, dim, has_colours};
 use crate::console::Language;
-use crate::console::complete::{Suggestion, candidates};
+use crate::console::complete::{Suggestion, complete_last_word};
 use crate::console::fold::truncate;
 use crate::console::tty::Tty;
 
@@ -105,7 +105,7 @@ impl EditorHelper {
     ///
     /// A word that has been a secret stays hidden while the line is edited. If the line currently has no secret, parts
     /// of such words are hidden too, because the command before them may have been erased.
-    fn shown(&self, line: &str) -> String {
+    fn redact_keeping_width(&self, line: &str) -> String {
         let redacted = self.redact(line);
         let has_a_secret = redacted != line;
         let mut redacted = redacted.chars();
@@ -129,11 +129,11 @@ impl EditorHelper {
         if word != shown {
             self.has_seen_secret.store(true, Ordering::SeqCst);
             self.secrets.borrow_mut().insert(name);
-            return widen(word, shown.chars());
+            return widen_stars(word, shown.chars());
         }
         let secrets = self.secrets.borrow();
         if secrets.contains(name) || (!line_has_a_secret && secrets.contains_part(name)) {
-            widen(word, name.chars().map(|_| '*').chain(" ".chars()))
+            widen_stars(word, name.chars().map(|_| '*').chain(" ".chars()))
         } else {
             word.to_owned()
         }
@@ -142,7 +142,7 @@ impl EditorHelper {
 
 /// Repeats each `*` to the width of the character that it hides, because rustyline positions the cursor by the width of
 /// the original line.
-fn widen(word: &str, shown: impl Iterator<Item = char>) -> String {
+fn widen_stars(word: &str, shown: impl Iterator<Item = char>) -> String {
     word.chars()
         .zip(shown)
         .map(|(typed, shown)| {
@@ -159,7 +159,7 @@ impl Completer for EditorHelper {
 
     fn complete(&self, line: &str, pos: usize, _ctx: &Context<'_>) -> rustyline::Result<(usize, Vec<Pair>)> {
         let line = line.get(..pos).unwrap_or_default();
-        let (start, found) = candidates(line, (self.language.complete)(line));
+        let (start, found) = complete_last_word(line, (self.language.complete)(line));
         let pair = |Suggestion { display, replacement }| Pair { display, replacement };
         Ok((start, found.into_iter().map(pair).collect()))
     }
@@ -226,7 +226,7 @@ impl Highlighter for EditorHelper {
             // A search needs the whole row.
             label.draw(end, if self.search_width.get().is_some() { 0 } else { columns })
         });
-        Cow::Owned(self.shown(line) + &label.unwrap_or_default())
+        Cow::Owned(self.redact_keeping_width(line) + &label.unwrap_or_default())
     }
 
     fn highlight_prompt<'b, 's: 'b, 'p: 'b>(&'s self, prompt: &'p str, default: bool) -> Cow<'b, str> {
@@ -241,7 +241,7 @@ impl Highlighter for EditorHelper {
     /// Returns whether the line must be repainted. Otherwise rustyline echoes an appended character unredacted, and
     /// erases the state along with a deleted one. It also repaints after the first `false`.
     fn highlight_char(&self, line: &str, _pos: usize, _kind: CmdKind) -> bool {
-        self.shown(line) != line
+        self.redact_keeping_width(line) != line
             || self.layout(line).is_some_and(|(label, end, columns)| label.margin(end, columns).is_some())
     }
 }
@@ -321,22 +321,22 @@ mod tests {
     #[test]
     fn a_secret_stays_hidden_without_its_command() {
         let helper = EditorHelper::new(language());
-        assert_eq!(helper.shown("pin hush"), "pin ****");
-        assert_eq!(helper.shown("pi hush"), "pi ****");
-        assert_eq!(helper.shown("hush now"), "**** now");
-        assert_eq!(helper.shown("SH! ush"), "SH! ***");
+        assert_eq!(helper.redact_keeping_width("pin hush"), "pin ****");
+        assert_eq!(helper.redact_keeping_width("pi hush"), "pi ****");
+        assert_eq!(helper.redact_keeping_width("hush now"), "**** now");
+        assert_eq!(helper.redact_keeping_width("SH! ush"), "SH! ***");
     }
 
     #[test]
     fn stars_are_as_wide_as_what_they_hide() {
         let helper = EditorHelper::new(language());
-        assert_eq!(helper.shown("pin 宽a"), "pin ***");
+        assert_eq!(helper.redact_keeping_width("pin 宽a"), "pin ***");
     }
 
     #[test]
     fn other_lines_are_shown_as_they_are() {
         let helper = EditorHelper::new(language());
-        assert_eq!(helper.shown("pinless  hush "), "pinless  hush ");
+        assert_eq!(helper.redact_keeping_width("pinless  hush "), "pinless  hush ");
         assert!(helper.secrets.borrow().is_empty());
     }
 }

@@ -5,7 +5,7 @@ use std::env;
 
 use super::layout::lay_out;
 use super::{Audience, Terminal};
-use crate::console::diagnostics::harmless;
+use crate::console::diagnostics::split_triggers_for_stderr;
 use crate::sanitize::{PASSWORD_PROMPT, printed};
 
 /// Words that expect scripts commonly wait for. A hint can contain them only through a name, a label or a path.
@@ -34,17 +34,17 @@ pub(super) fn are_enabled(reader: Audience) -> bool {
 
 /// Returns the advice as `hint:` lines.
 pub(super) fn lines(advice: &str) -> impl Iterator<Item = String> {
-    advice.lines().map(|line| format!("hint: {}", plain(line)))
+    advice.lines().map(|line| format!("hint: {}", make_safe_for_expect(line)))
 }
 
 /// Rewrites `<user-name>` as `USER-NAME`, because many scripts take any `>` for the prompt, and splits the words that
 /// they wait for.
-pub(super) fn plain(line: &str) -> String {
+pub(super) fn make_safe_for_expect(line: &str) -> String {
     let mut is_placeholder = false;
     let convert = |character: char| {
         is_placeholder = character == '<' || (is_placeholder && character != '>');
         let is_kept = !(character.is_control() || matches!(character, '<' | '>'));
         is_kept.then(|| if is_placeholder { character.to_ascii_uppercase() } else { character })
     };
-    harmless(&line.chars().filter_map(convert).collect::<String>(), &TRIGGER_WORDS)
+    split_triggers_for_stderr(&line.chars().filter_map(convert).collect::<String>(), &TRIGGER_WORDS)
 }

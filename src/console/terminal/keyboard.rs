@@ -59,8 +59,8 @@ impl Keyboard {
     /// Waits for the next keystroke.
     pub(super) fn next(&mut self) -> Keystroke {
         loop {
-            let Some(byte) = self.byte() else { return Keystroke::HangUp };
-            if let Some(key) = self.key(byte) {
+            let Some(byte) = self.next_byte() else { return Keystroke::HangUp };
+            if let Some(key) = self.decode_keystroke(byte) {
                 return key;
             }
         }
@@ -223,7 +223,7 @@ impl Keyboard {
         self.after_return = true;
     }
 
-    fn byte(&mut self) -> Option<u8> {
+    fn next_byte(&mut self) -> Option<u8> {
         while self.ahead.is_empty() && self.fill() {}
         pop_and_zeroize(&mut self.ahead)
     }
@@ -235,19 +235,19 @@ impl Keyboard {
     }
 
     /// Returns the keystroke that this byte completes, if any.
-    fn key(&mut self, byte: u8) -> Option<Keystroke> {
+    fn decode_keystroke(&mut self, byte: u8) -> Option<Keystroke> {
         let after_return = mem::replace(&mut self.after_return, byte == b'\r');
         match byte {
             b'\n' if after_return => None,
             b'\r' | b'\n' => Some(Keystroke::Enter),
             0..0x20 | 0x7f => Some(Keystroke::Control(byte)),
-            _ => self.text(byte),
+            _ => self.decode_character(byte),
         }
     }
 
     /// Returns the character that this byte completes, if any. Unicode control characters are dropped, because the
     /// terminal would interpret their echo.
-    fn text(&mut self, byte: u8) -> Option<Keystroke> {
+    fn decode_character(&mut self, byte: u8) -> Option<Keystroke> {
         self.character.push(byte);
         let character = str::from_utf8(&self.character).ok()?.chars().next();
         self.character.zeroize();

@@ -42,13 +42,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use self::detector::HumanDetector;
-use self::directives::{Directives, completing};
+use self::directives::{Directives, with_directive_completion};
 use self::editor::LineEditor;
 use self::keyboard::Keyboard;
 use self::paste::{PastedCommands, without_prompt};
 use self::state_label::StateLabel;
 use self::typed_line::Echo;
-use super::fold::{fit, rows, truncate};
+use super::fold::{fit_tables, rows, truncate};
 use super::tty::Tty;
 use super::tty_modes::TtyPhase;
 use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
@@ -134,7 +134,7 @@ impl Terminal {
     }
 
     /// Runs `read` with the terminal in its prompting modes, and discards input typed before a Ctrl-C.
-    fn prompting(&mut self, read: impl FnOnce(&mut Self) -> Input<String>) -> Input<String> {
+    fn with_prompt_modes(&mut self, read: impl FnOnce(&mut Self) -> Input<String>) -> Input<String> {
         if self.ended || self.directives.is_halted {
             return Input::Ended;
         }
@@ -175,9 +175,9 @@ impl Terminal {
     fn read_past_directives(&mut self, prompt: &str) -> Input<String> {
         loop {
             // Redact the answer, because the line may have been meant as a command with a password.
-            let input =
-                self.prompting(|terminal| terminal.read_answer(prompt, Echo::Redacted(terminal.redact)));
-            if !self.dispatch(&input) {
+            let input = self
+                .with_prompt_modes(|terminal| terminal.read_answer(prompt, Echo::Redacted(terminal.redact)));
+            if !self.run_if_directive(&input) {
                 return input;
             }
             self.stop_paste();
@@ -206,7 +206,7 @@ impl Console for Terminal {
     fn line(&mut self, prompt: &str) -> Input<String> {
         prompt.clone_into(&mut self.pasted_commands.prompt);
         self.keyboard.resume_paste();
-        let input = match self.prompting(|terminal| terminal.read_command(prompt)) {
+        let input = match self.with_prompt_modes(|terminal| terminal.read_command(prompt)) {
             // A pasted prompt is still there if it was echoed already, or inserted before other text.
             Input::Given(mut line) if self.has_screen() => {
                 line.drain(..line.len().saturating_sub(without_prompt(&line, prompt).len()));
@@ -220,7 +220,7 @@ impl Console for Terminal {
             }
             editor.add_to_history(line);
         }
-        self.dispatch(&input);
+        self.run_if_directive(&input);
         input
     }
 
@@ -255,7 +255,9 @@ impl Console for Terminal {
 
     fn support_directives(&mut self, support: DirectiveSupport) {
         if let Some(editor) = &mut self.editor {
-            editor.extend_completion(|commands| completing(commands, Rc::clone(&support.complete)));
+            editor.extend_completion(|commands| {
+                with_directive_completion(commands, Rc::clone(&support.complete))
+            });
         }
         self.directives.support = Some(support);
     }
@@ -272,7 +274,7 @@ impl Console for Terminal {
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         self.hold_paste();
-        match self.prompting(|terminal| terminal.read_answer(prompt, Echo::Nothing)) {
+        match self.with_prompt_modes(|terminal| terminal.read_answer(prompt, Echo::Nothing)) {
             Input::Given(secret) => Input::Given(Secret::new(secret)),
             Input::Interrupted => Input::Interrupted,
             Input::Ended => Input::Ended,
@@ -284,7 +286,7 @@ impl Console for Terminal {
         let text = printed(text);
         match self.reader {
             Audience::Unknown => self.tty.write(&text),
-            Audience::Person => self.tty.write(&fit(&text, self.tty.screen().columns)),
+            Audience::Person => self.tty.write(&fit_tables(&text, self.tty.screen().columns)),
         }
     }
 
@@ -292,7 +294,7 @@ impl Console for Terminal {
     /// typed.
     fn list(&mut self, text: &str) {
         let Some(screen) = self.screen() else { return self.print(text) };
-        let fitted = fit(&printed(text), screen.columns);
+        let fitted = fit_tables(&printed(text), screen.columns);
         let is_long = rows(&fitted, screen.columns) >= screen.rows;
         if !is_long
             || !self.tty.is_held()
@@ -330,7 +332,9 @@ impl Console for Terminal {
     fn warn(&mut self, message: &str) {
         self.show_status(String::new());
         match self.reader {
-            Audience::Unknown => message.lines().for_each(|line| super::report(&hints::plain(line))),
+            Audience::Unknown => {
+                message.lines().for_each(|line| super::report(&hints::make_safe_for_expect(line)));
+            }
             Audience::Person if io::stderr().is_terminal() => {
                 super::report(self.for_person(message).trim_end());
             }

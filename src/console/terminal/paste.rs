@@ -27,7 +27,7 @@ pub(super) struct PastedCommands {
 
 impl PastedCommands {
     /// Returns whether the first line that is not a comment is a command, if there is such a line.
-    fn begins(&self, text: &str) -> bool {
+    fn begins_with_command(&self, text: &str) -> bool {
         let Some(is_command) = self.is_command else { return false };
         let mut lines = lines_with_text(text).map(|line| without_prompt(line, &self.prompt));
         lines.find(|line| !is_spaced_comment(line)).is_none_or(is_command)
@@ -63,7 +63,7 @@ impl Terminal {
             return;
         }
         let rest = self.keyboard.rest_of_paste();
-        if !self.pasted_commands.begins(rest) || rest.contains(CTRL_C) {
+        if !self.pasted_commands.begins_with_command(rest) || rest.contains(CTRL_C) {
             return self.stop_paste();
         }
         self.keyboard.hold_paste();

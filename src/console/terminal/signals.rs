@@ -24,7 +24,7 @@ pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
         for signal in signals.forever() {
             // Signals from the kernel have a positive `si_code`; those from `kill` do not.
             let sender = if signal.si_code > 0 { Sender::Keyboard } else { Sender::Process };
-            handle(signal.si_signo, sender, &tty, &interrupt);
+            handle_signal(signal.si_signo, sender, &tty, &interrupt);
             if signal.si_signo == SIGINT {
                 tty.sigint_pending().store(false, Ordering::SeqCst);
             }
@@ -45,7 +45,7 @@ enum Sender {
     Process,
 }
 
-fn handle(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
+fn handle_signal(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
     match (signal, tty.phase(), sender) {
         (SIGINT | SIGQUIT, TtyPhase::Delegated, Sender::Keyboard) => {}
         // A Ctrl-C pressed just as a command ends arrives at the next prompt, and must not end the program.

@@ -1,8 +1,8 @@
 //! Finds the passwords in the console's command-line arguments, which the process list must not show.
 
 use crate::cmu::is_answer;
-use crate::console::{entered, is_remark};
-use crate::shell::{Tool, masked};
+use crate::console::{is_remark, redact_complete_line};
+use crate::shell::{Tool, redact_for_any_tool};
 
 /// Returns the end of an argument from its first password on, given the arguments before it.
 pub(super) fn secret(before: &[String], word: &str) -> Option<String> {
@@ -61,8 +61,8 @@ fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
 fn start_of_secret(line: &str) -> Option<usize> {
     let shown = match Tool::intended(line) {
         _ if is_answer(line) => return None,
-        Some(tool) => entered(tool.redact(), line),
-        None if line.starts_with("#! ") => masked(line),
+        Some(tool) => redact_complete_line(tool.redact(), line),
+        None if line.starts_with("#! ") => redact_for_any_tool(line),
         // What is no command may be the answer to a password prompt.
         None => return Some(0),
     };

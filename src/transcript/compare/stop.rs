@@ -2,7 +2,7 @@
 
 use super::evaluation::{Evaluation, OnWarning};
 use super::reason::activation_hint;
-use crate::shell::masked;
+use crate::shell::redact_for_any_tool;
 use crate::transcript::failure::FailureKind;
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Journal, Log};
@@ -70,7 +70,11 @@ impl Evaluation {
         if let FindingKind::Directive { reason, .. } = &mut error.kind
             && let Some(cause) = self.failures.iter().find(|it| it.kind != FailureKind::Expected)
         {
-            reason.push_str(&format!("\nBefore that, line {}: {}", cause.number, masked(&cause.reason)));
+            reason.push_str(&format!(
+                "\nBefore that, line {}: {}",
+                cause.number,
+                redact_for_any_tool(&cause.reason)
+            ));
             for hint in self.findings.iter().cloned().chain(activation_hint(&log, self.form)) {
                 if hint.kind.severity() == Severity::Explanation && hint.line <= Some(cause.number) {
                     reason.push_str(&format!("\n{}", hint.message()));

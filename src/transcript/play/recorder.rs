@@ -4,7 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::io::{self, Read, Sink};
 use std::rc::Rc;
 
-use crate::console::{Console, EchoedBy, Input, MissingPassword, NOT_A_PASSWORD, Script, entered, report};
+use crate::console::{
+    Console, EchoedBy, Input, MissingPassword, NOT_A_PASSWORD, Script, redact_complete_line, report,
+};
 use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::Stage;
@@ -52,8 +54,8 @@ impl<'a> Recorder<'a> {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
         let read = Rc::default();
         let reader = LineReader { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
-        let mut script =
-            Script::new(reader, io::sink(), tool.redact(), EchoedBy::Console).skipping(tool.is_answer());
+        let mut script = Script::new(reader, io::sink(), tool.redact(), EchoedBy::Console)
+            .skipping_answers(tool.is_answer());
         script.expect_commands(Rc::new(tool), MissingPassword::Fails);
         Self {
             tool,
@@ -114,7 +116,7 @@ impl<'a> Recorder<'a> {
 /// Redacts an unplayed line, which may be a password unless it names a command.
 fn without_secrets(tool: Tool, line: &str) -> String {
     if tool.command(line).is_some() || tool.accepts(line) {
-        entered(tool.redact(), line)
+        redact_complete_line(tool.redact(), line)
     } else {
         "an answer to a prompt that did not appear".to_owned()
     }

@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::cmu;
-use crate::console::entered;
-use crate::shell::{Tool, masked};
+use crate::console::redact_complete_line;
+use crate::shell::{Tool, redact_for_any_tool};
 use crate::testbed::Directive;
 use crate::transcript::line::{
     LineKind, PROMPTS, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
@@ -205,12 +205,19 @@ fn differing<'l>(line: &'l str, hidden: &str) -> Vec<&'l str> {
 /// Hides whatever stands in the place of a password.
 fn hidden(line: &str) -> String {
     if let Some((before, remark, after)) = split_directive(line) {
-        return format!("{}{}{}", masked(before), hidden_directive(remark), masked(after));
+        return format!(
+            "{}{}{}",
+            redact_for_any_tool(before),
+            hidden_directive(remark),
+            redact_for_any_tool(after)
+        );
     }
     let line = match line.split_at(line.len().saturating_sub(without_margin(line).len())) {
-        _ if answer(line).is_some() => masked(line),
-        (indent, text) if command(text).is_some() => indent.to_owned() + &masked(&redacted(text)),
-        _ => masked(&redacted(line)),
+        _ if answer(line).is_some() => redact_for_any_tool(line),
+        (indent, text) if command(text).is_some() => {
+            indent.to_owned() + &redact_for_any_tool(&redacted(text))
+        }
+        _ => redact_for_any_tool(&redacted(line)),
     };
     // The prompt for a password may be indented, or follow other text.
     let prompt = PROMPTS.into_iter().filter(|prompt| is_password_prompt(prompt)).find_map(|prompt| {
@@ -224,9 +231,11 @@ fn hidden(line: &str) -> String {
 
 fn hidden_directive(remark: &str) -> String {
     match PageDirective::parse(remark) {
-        None => masked(&redacted(remark)),
+        None => redact_for_any_tool(&redacted(remark)),
         Some(PageDirective::Run(typed)) => match Tool::intended(typed) {
-            Some(tool) => format!("#! run {}", masked(&entered(tool.redact(), typed))),
+            Some(tool) => {
+                format!("#! run {}", redact_for_any_tool(&redact_complete_line(tool.redact(), typed)))
+            }
             None if cmu::is_answer(typed) => remark.to_owned(),
             None if typed.contains("cloudhsm") || typed.starts_with(['$', '-']) => {
                 format!("#! run {}", hidden(typed))

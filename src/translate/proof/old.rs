@@ -47,7 +47,7 @@ fn run_session(
     let steps = session.commands.iter().zip(&translated.steps).filter(|(command, _)| is_run(command));
     let input: String = steps.map(|(command, step)| typed(session.tool, command, step, prepared)).collect();
     let console = Script::new(input.as_bytes(), io::sink(), session.tool.redact(), EchoedBy::Console);
-    let mut console = console.skipping(session.tool.is_answer());
+    let mut console = console.skipping_answers(session.tool.is_answer());
     let caution = if session.is_confirmed { Caution::Taken } else { Caution::Asked };
     let work = |mut shell: Option<&mut dyn Shell>| {
         let mut step = || {

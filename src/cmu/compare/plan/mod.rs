@@ -68,7 +68,7 @@ const MAX_USERS: usize = 1024;
 const MAX_KEYS: usize = 16_666;
 
 /// Plans the copies from `source` to `destination`. `login` is this console's user on the destination.
-pub(in crate::cmu) fn plan(
+pub(in crate::cmu) fn plan_copies(
     source: &Inventory,
     destination: &Inventory,
     selection: &Selection,
@@ -308,7 +308,7 @@ impl Items {
             Self::Keys(handles) => {
                 let word = if handles.len() == 1 { "Key" } else { "Keys" };
                 let numbers = handles.iter().filter_map(|handle| usize::try_from(handle.0).ok());
-                format!("{word} {}", super::ranges(numbers))
+                format!("{word} {}", super::format_ranges(numbers))
             }
         }
     }

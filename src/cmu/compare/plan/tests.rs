@@ -1,4 +1,4 @@
-use super::{CopyPlan, Inventory, Items, Name, Selection, SkipReason, Skipped, plan};
+use super::{CopyPlan, Inventory, Items, Name, Selection, SkipReason, Skipped, plan_copies};
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
@@ -40,7 +40,7 @@ fn conflict(handle: u32, reason: &str) -> Skipped {
 }
 
 fn everything(from: &Inventory, to: &Inventory) -> CopyPlan {
-    plan(from, to, &Selection::Everything, None)
+    plan_copies(from, to, &Selection::Everything, None)
 }
 
 #[test]
@@ -73,11 +73,11 @@ fn destructive_copies_are_left_for_manual_repair() {
         ]
     );
     let alone = inventory(1, vec![user(3, "alice", 1)], Vec::new());
-    let plan = super::plan(&from, &alone, &Selection::Keys, None);
+    let plan = plan_copies(&from, &alone, &Selection::Keys, None);
     assert_eq!(plan.skipped, [conflict(8, "its users are missing on the destination: bob(CU)")]);
     assert!(!plan.is_fulfilled());
     let bob = Selection::KeysOf(Name::new(UserType::Cu, "bob"));
-    assert_eq!(super::plan(&from, &to, &bob, None).lines(), ["syncKey 8 1"]);
+    assert_eq!(plan_copies(&from, &to, &bob, None).lines(), ["syncKey 8 1"]);
 }
 
 #[test]
@@ -85,6 +85,6 @@ fn the_logged_in_user_is_not_replaced() {
     let from = inventory(0, vec![user(3, "alice", 1)], vec![]);
     let to = inventory(1, vec![user(3, "alice", 2)], vec![]);
     let alice = Name::new(UserType::Cu, "alice");
-    let plan = plan(&from, &to, &Selection::Everything, Some(&alice));
+    let plan = plan_copies(&from, &to, &Selection::Everything, Some(&alice));
     assert!(plan.is_empty() && !plan.is_fulfilled());
 }
