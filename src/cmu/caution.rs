@@ -1,6 +1,6 @@
 //! The banner and confirmation prompt that AWS's CMU shows before a change.
 
-use super::advice::hint_at_missing_login;
+use super::advice::forgotten_login::hint_at_missing_login;
 use super::prompt::{CONTINUE, Confirmed, PromptError};
 use super::{Caution, Session, Stop};
 

@@ -15,19 +15,6 @@ use protocol::Access;
 use protocol::session::Login;
 use protocol::user::{ListUsers, UserType};
 
-/// With line editing, says before a command's first prompt that the answers would be in vain. This sends no request.
-pub(in crate::cmu) fn hint_at_missing_login(session: &mut Session<'_>) {
-    let Some(running) = &mut session.running else { return };
-    if !std::mem::take(&mut running.is_login_check_due) || session.console.screen().is_none() {
-        return;
-    }
-    let has_any_login =
-        |number| current_user(session, number).is_some() || session.cluster.kept_login(number).is_some();
-    if !session.scope().into_iter().any(has_any_login) {
-        session.console.hint("This command needs a login, and nobody is logged in. Ctrl-C cancels it.");
-    }
-}
-
 /// Returns advice for a command that needs a login on these servers.
 pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, rejecting: &[usize]) -> String {
     // A copy fails at the source first, so check the destination's login as well.
@@ -99,9 +86,9 @@ pub(super) fn log_in_as_another(
         format!(" on {}", format_servers(rejecting))
     };
     let is_own_listing = name == "findAllKeys" && user.user_type == UserType::Cu;
-    let alternative = if is_own_listing { "\nA CU can see their own keys with listKeys." } else { "" };
+    let alternative = if is_own_listing { "A CU can see their own keys with listKeys.\n" } else { "" };
     Some(format!(
-        "{name} is for {}, and {user} is logged in{location}: {steps}{alternative}",
+        "{alternative}{name} is for {}, and {user} is logged in{location}: {steps}",
         permitted_users(failed.command.permission)
     ))
 }

@@ -12,6 +12,7 @@ mod approvals;
 mod comparison;
 mod copying;
 mod failed_command;
+pub(super) mod forgotten_login;
 mod login;
 mod own_cluster;
 mod owner;
@@ -23,7 +24,6 @@ pub(super) mod steps;
 
 pub(super) use self::account::missing_type;
 pub(super) use self::comparison::{Comparison, NO_SOURCE};
-pub(super) use self::login::hint_at_missing_login;
 pub(super) use self::owner::for_limited_server;
 
 use self::failed_command::FailedCommand;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::env;
 
-use crate::cmu::advice::hint_at_missing_login;
+use crate::cmu::advice::forgotten_login::hint_at_missing_login;
 use crate::cmu::{Session, Stop};
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
 use crate::console::{DASHES, Input, ask_password, is_like_prompted};
