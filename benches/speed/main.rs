@@ -60,6 +60,7 @@ const COMPARISONS: &[Named] = &[
     ("objects", objects::compare),
     ("test_suite", test_suite::compare),
     ("transcripts", transcripts::compare),
+    ("long_output", transcripts::compare_with_record),
     ("setup", setup::compare),
 ];
 

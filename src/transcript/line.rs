@@ -123,6 +123,10 @@ pub(super) fn shell_command(line: &str) -> Option<&str> {
     if let Some(command) = line.strip_prefix("$ ") {
         return Some(command);
     }
+    // Every line is asked several times, and the search for one character is much the quickest.
+    if !line.contains('$') && !line.contains('#') {
+        return None;
+    }
     let is_mark = |(at, mark): &(usize, &str)| {
         line.get(at + mark.len()..).is_some_and(|it| it.is_empty() || it.starts_with(' '))
     };

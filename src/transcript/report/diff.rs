@@ -41,6 +41,7 @@ pub fn diff(expected: &str, printed: &str, name: &str) -> String {
 /// Returns the unified diff of known changes, in linear time. `mask` hides what nobody may see of a line.
 pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> String) -> String {
     let lines = lines(changes);
+    let mut masked = HashMap::new();
     let mut text = String::new();
     for hunk in hunks(&lines).into_iter().filter_map(|hunk| lines.get(hunk)) {
         if text.is_empty() {
@@ -56,7 +57,8 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
         };
         text.extend([header(hunk), heading.unwrap_or_default(), legend, "\n".to_owned()]);
         for line in hunk {
-            let shown = mask(line.text.trim_end_matches('\n'));
+            let shown =
+                masked.entry(line.text).or_insert_with(|| mask(line.text.trim_end_matches('\n'))).clone();
             let shown = if whitespace_changes.contains(&words(line.text)) {
                 with_visible_whitespace(&shown)
             } else {

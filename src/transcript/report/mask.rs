@@ -44,6 +44,7 @@ impl Mask {
         let text = self.with_words(text);
         let mut suspects = Vec::new();
         let mut answers_due = 0;
+        let mut searched = HashSet::new();
         // A password may follow its flag in the next line.
         let text = text.replace("\r\n", "\n").replace("\\\n>", " ").replace("\\\n", " ");
         for line in text.lines() {
@@ -58,6 +59,10 @@ impl Mask {
                 Some(_) => 0,
                 None => 0.max(answers_due - 1),
             };
+            // Each server prints the same lines.
+            if !searched.insert(line) {
+                continue;
+            }
             let words = differing(line, &hidden(line));
             if let Some((prompt, typed)) = answer(line)
                 && is_password_prompt(prompt)

@@ -77,8 +77,10 @@ impl Playback {
 
         let has_other_check = if form.counts_setup() { log.has_set_up } else { evaluation.has_whole_banner };
         let text = new_text(&changes);
+        // The search for passwords takes longer than the run, and a clean run quotes no line.
+        let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();
         let mut played = Self {
-            mask: Mask::of(&text),
+            mask: if is_clean { Mask::default() } else { Mask::of(&text) },
             text,
             unplayed,
             failures: mem::take(&mut evaluation.failures),

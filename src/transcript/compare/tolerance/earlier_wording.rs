@@ -1,6 +1,6 @@
 //! The earlier wordings of help pages and messages, which `check` accepts in place of the current ones.
 
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use crate::transcript::compare::part::words;
 use crate::{cmu, kmu};
@@ -20,16 +20,17 @@ const END_OF_SEARCH: &str = "help <command> explains one.";
 
 /// A text that has been reworded.
 struct Rewording {
-    current: String,
+    title: &'static str,
     earlier: &'static str,
-    earlier_words: String,
+    first_word: &'static str,
+    earlier_words: OnceLock<String>,
 }
 
 static REWORDINGS: LazyLock<Vec<Rewording>> = LazyLock::new(|| {
     let parse = |entry: &'static str| {
         let (title, earlier) = entry.split_once('\n')?;
-        let current = current(title)?.trim().to_owned();
-        Some(Rewording { current, earlier: earlier.trim(), earlier_words: words(earlier) })
+        let first_word = earlier.split_whitespace().next()?;
+        Some(Rewording { title, earlier: earlier.trim(), first_word, earlier_words: OnceLock::new() })
     };
     TEXT.trim_start_matches("=== ").split("\n=== ").filter_map(parse).collect()
 });
@@ -45,8 +46,17 @@ pub(crate) fn with_earlier_wording(expected: &str, printed: &str) -> String {
         return expected.to_owned();
     }
     let expected = words(expected);
-    let saved = REWORDINGS.iter().filter(|rewording| expected.contains(&rewording.earlier_words));
-    saved.fold(printed.to_owned(), |text, rewording| text.replace(&rewording.current, rewording.earlier))
+    let mut text = printed.to_owned();
+    for Rewording { title, earlier, first_word, earlier_words } in &*REWORDINGS {
+        // The first word rules out most entries. Rendering all their pages would take longer than a short check.
+        if expected.contains(first_word)
+            && expected.contains(earlier_words.get_or_init(|| words(earlier)))
+            && let Some(current) = current(title)
+        {
+            text = text.replace(current.trim(), earlier);
+        }
+    }
+    text
 }
 
 /// Returns whether the text is a result of `help WORD`, all of whose rows are from an earlier list of commands.

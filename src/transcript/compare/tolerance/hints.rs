@@ -22,18 +22,18 @@ static RETIRED_SENTENCES: LazyLock<Vec<Sentence>> =
 
 /// A line of a hint.
 struct Sentence {
-    /// A word that each copy of it has. Most output lacks that word, and needs no further search.
-    keyword: String,
+    /// The words that each copy of it has. Most output lacks one of them, and needs no further search.
+    keywords: Vec<String>,
     wordings: Vec<String>,
 }
 
 impl Sentence {
     fn given(line: &str) -> Self {
-        Self { keyword: longest_plain_word(line), wordings: vec![wording(line)] }
+        Self { keywords: plain_words(line), wordings: vec![wording(line)] }
     }
 
     fn retired(line: &str) -> Self {
-        Self { keyword: longest_plain_word(line), wordings: in_each_mode(line) }
+        Self { keywords: plain_words(line), wordings: in_each_mode(line) }
     }
 }
 
@@ -47,8 +47,11 @@ pub(crate) fn blanked<'e>(
     hsms: &[String],
 ) -> Cow<'e, str> {
     let given: Vec<Sentence> = hints.iter().flat_map(|hint| hint.lines()).map(Sentence::given).collect();
-    let candidates: Vec<&Sentence> =
-        given.iter().chain(&*RETIRED_SENTENCES).filter(|it| expected.contains(&it.keyword)).collect();
+    let candidates: Vec<&Sentence> = given
+        .iter()
+        .chain(&*RETIRED_SENTENCES)
+        .filter(|it| it.keywords.iter().all(|word| expected.contains(word)))
+        .collect();
     if candidates.is_empty() {
         return expected.into();
     }
@@ -72,11 +75,11 @@ pub(crate) fn blanked<'e>(
     lines.iter().flat_map(|line| [*line, "\n"]).collect::<String>().into()
 }
 
-/// Returns the longest word that is neither a wildcard nor part of an HSM's name, which stands in parentheses.
-fn longest_plain_word(line: &str) -> String {
+/// Returns the words that are neither wildcards nor part of an HSM's address or name, which stands in parentheses.
+fn plain_words(line: &str) -> Vec<String> {
     let text = wording(line.split('(').next().unwrap_or_default());
     let plain = text.split(' ').filter(|word| !word.contains(|it: char| it == '[' || it.is_ascii_digit()));
-    plain.max_by_key(|word| word.len()).unwrap_or_default().to_owned()
+    plain.map(str::to_owned).collect()
 }
 
 /// Returns the wordings of a retired sentence, the longest first.
