@@ -23,7 +23,7 @@ use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, ut
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 22] = [
+const RELEASES: [&str; 24] = [
     "590d861",
     "2e34779",
     "55f2ab8",
@@ -47,6 +47,8 @@ const RELEASES: [&str; 22] = [
     "b0d915c-killed",
     "f065bcb",
     "f065bcb-killed",
+    "5da890c",
+    "5da890c-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
@@ -174,9 +176,21 @@ impl Fixture {
     }
 }
 
+/// Each half is a test of its own, so that none is near its time limit.
+const HALVES: (&[&str], &[&str]) = RELEASES.split_at(RELEASES.len() / 2);
+
 #[test]
-fn stores_of_earlier_releases_open_whole_and_go_on() {
-    for release in RELEASES {
+fn stores_of_older_releases_open_whole_and_go_on() {
+    assert_stores_open(HALVES.0);
+}
+
+#[test]
+fn stores_of_newer_releases_open_whole_and_go_on() {
+    assert_stores_open(HALVES.1);
+}
+
+fn assert_stores_open(releases: &[&str]) {
+    for release in releases {
         let fixture = Fixture::of(release);
         let before = fixture.check_audit_log();
         let daemon = fixture.run("cluster");
@@ -208,8 +222,17 @@ fn stores_of_earlier_releases_open_whole_and_go_on() {
 }
 
 #[test]
-fn backups_of_earlier_releases_are_restored_whole() {
-    for release in RELEASES {
+fn backups_of_older_releases_are_restored_whole() {
+    assert_backups_are_restored(HALVES.0);
+}
+
+#[test]
+fn backups_of_newer_releases_are_restored_whole() {
+    assert_backups_are_restored(HALVES.1);
+}
+
+fn assert_backups_are_restored(releases: &[&str]) {
+    for release in releases {
         let fixture = Fixture::of(release);
         for backup in ["running", "stopped"] {
             let file = fixture.path(&format!("data/{backup}.backup"));

@@ -102,6 +102,11 @@ fn the_manual_of_f065bcb_works() {
 }
 
 #[test]
+fn the_manual_of_5da890c_works() {
+    play_changed("5da890c", 6);
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);

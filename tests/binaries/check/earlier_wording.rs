@@ -31,6 +31,7 @@ fn earlier_wordings_pass_and_no_others() {
 
 #[test]
 fn the_help_of_the_last_release_passes() {
+    // The help of 5da890ca is the same, byte for byte.
     let recording = "tests/earlier/f065bcb2-help.transcript";
     let checked = run(&mut console(&["check", recording]), "");
     assert!(
