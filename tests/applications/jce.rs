@@ -4,18 +4,40 @@ use testutils::needs;
 
 use crate::shell::shell;
 
-/// Builds the jar beside the programs, where `hsmd exec` finds it.
-const BUILD_JAR: &str = r#""$PROJECT/java/build-jar" "$(dirname "$(command -v hsmd)")""#;
+const BUILD_JAR: &str = r#""$PROJECT/tests/applications/jar.sh""#;
+
+/// The classes that run apart from the others, so that no run is near the limit of a wait.
+const ALGORITHMS: &str = ".*(Cipher|Signature)Test";
+const PROVIDER: &str = ".*ProviderTest";
+
+/// Returns the report of the JUnit tests that these arguments select.
+fn run_junit(selection: &str) -> String {
+    let report = shell(&format!(r#"{BUILD_JAR}; "$PROJECT/java/test" {selection} >&2"#)).stderr;
+    assert!(!report.contains("WARNING in native method"), "{report}");
+    report
+}
 
 #[test]
-fn the_junit_tests_pass_and_violations_are_reported() {
+fn the_junit_tests_of_the_algorithms_pass_and_violations_are_reported() {
     needs!("java", "junit", "python");
-    let report = shell(&format!(r#"{BUILD_JAR}; "$PROJECT/java/test" >&2"#)).stderr;
+    let report = run_junit(&format!("--include-classname '{ALGORITHMS}'"));
     // The HSMs detect the first, and the client the second.
     for violation in ["3DES encryption: ", "ECDSA signing with a hash weaker than the curve: "] {
         assert!(report.contains(violation), "{report}");
     }
-    assert!(!report.contains("WARNING in native method"), "{report}");
+}
+
+#[test]
+fn the_junit_tests_of_the_provider_pass() {
+    needs!("java", "junit", "python");
+    run_junit(&format!("--include-classname '{PROVIDER}'"));
+}
+
+#[test]
+fn the_other_junit_tests_and_the_example_pass() {
+    needs!("java", "junit", "python");
+    let report = run_junit(&format!("--exclude-classname '{ALGORITHMS}|{PROVIDER}'"));
+    assert_eq!(report.matches("Test run finished").count(), 2, "{report}");
 }
 
 #[test]

@@ -13,7 +13,7 @@ jar --create --no-compress --file merged.jar -C merged .
 security=$(dirname "$(readlink -f "$(command -v keytool)")")/../conf/security/java.security
 last=$(grep --count '^security\.provider\.' "$security")
 echo "security.provider.$((last + 1))=com.amazonaws.cloudhsm.jce.provider.CloudHsmProvider" >java.security
-hsms=(-J-XX:TieredStopAtLevel=1 -J-Djava.security.properties=java.security -J-classpath -Jmerged.jar
+hsms=(-J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -J-Djava.security.properties=java.security -J-classpath -Jmerged.jar
     -storetype CLOUDHSM -keystore store.p12 -storepass changeit)
 
 keytool "${hsms[@]}" -genkeypair -alias CA -keyalg EC -dname CN=ca -ext bc:c

@@ -1,5 +1,6 @@
 //! Enforces the vocabulary and comment rules of CONTRIBUTING.md in all Rust code.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
@@ -118,7 +119,7 @@ fn private_words(path: &Path, text: &str) -> Vec<String> {
     let is_fixed =
         |name: &str| FIXED_NAMES.iter().any(|(fixed, scope)| *fixed == name && path.starts_with(scope));
     let mut found = Vec::new();
-    for name in names_in(text).iter().filter(|name| !is_fixed(name)) {
+    for name in BTreeSet::from_iter(names_in(text)).iter().filter(|name| !is_fixed(name)) {
         let in_type = replacement(name, &WORDS_IN_TYPES).filter(|_| name.starts_with(char::is_uppercase));
         found.extend(replacement(name, &WORDS).or(in_type).map(|term| format!("`{name}`: use {term}")));
     }

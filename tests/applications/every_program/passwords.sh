@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2016,SC2154
 create_keys
 kmu getCaviumPrivKey -k 8 -out reference.pem >/dev/null
-jar=$("$PROJECT/java/build-jar" "$(dirname "$(command -v hsmd)")" "$PWD")
+jar=$("$PROJECT/tests/applications/jar.sh")
 javac -cp "$jar" -d . "$PROJECT/tests/applications/every_program/Login.java"
 mkdir modules
 ln -s "${LIBRARY%/*}/libcloudhsm_openssl_engine.so" modules/cloudhsm.so

@@ -16,8 +16,8 @@ fn each_failure_names_its_file_line_and_command_in_the_order_of_the_files() {
     let path = |number: usize| home.path().join(format!("{number}.transcript"));
     for number in 0..6 {
         // The first files take longest.
-        let padding = "aws-cloudhsm>\n".repeat(if number < 2 { 20_000 } else { 0 });
-        let text = RUNBOOK.replace("aws-cloudhsm>quit", &format!("{padding}aws-cloudhsm>quit"));
+        let delay = if number < 2 { "#! server 0 is slow by 50 ms" } else { "# No delay." };
+        let text = RUNBOOK.replacen("aws-cloudhsm>", &format!("{delay}\naws-cloudhsm>"), 1);
         fs::write(path(number), if number % 2 == 0 { text.replace("app_user", "app_usr") } else { text })
             .unwrap();
     }
@@ -26,7 +26,7 @@ fn each_failure_names_its_file_line_and_command_in_the_order_of_the_files() {
         check(&["--jobs", jobs, "--junit", utf8(&report), "--dev", "2", utf8(home.path())]).with_code(1)
     });
     assert_eq!((&one.stdout, &one.stderr), (&many.stdout, &many.stderr));
-    let line = RUNBOOK.lines().position(|line| line == "aws-cloudhsm>listUsers").unwrap() + 1;
+    let line = RUNBOOK.lines().position(|line| line == "aws-cloudhsm>listUsers").unwrap() + 2;
     let places = [0, 2, 4].map(|number| format!("{}:{line}", path(number).display()));
     let hunks: Vec<&str> = many.stdout.lines().filter_map(|line| Some(line.split_once(" @@ ")?.1)).collect();
     assert!(
