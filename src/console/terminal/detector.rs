@@ -12,7 +12,7 @@
 
 use std::time::{Duration, Instant};
 
-use rustix::process::{getpgrp, getsid};
+use nix::unistd::{getpgrp, getsid};
 
 /// Guesses from the timing of keystrokes whether a person is typing.
 pub(super) struct HumanDetector {
@@ -68,6 +68,7 @@ impl HumanDetector {
 
 /// Returns whether a shell with job control started this process. Such a shell gives each job its own process group.
 pub(crate) fn is_job_of_a_shell() -> bool {
+    // A group or a session outside a container has the ID 0 there, for which rustix has no value.
     getsid(None).is_ok_and(|session| session != getpgrp())
 }
 

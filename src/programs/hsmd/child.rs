@@ -4,8 +4,9 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
 use std::{io, thread};
 
+use nix::unistd::{self, getpgid, getpgrp};
 use rustix::io::retry_on_intr;
-use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, getpgid, getpgrp, kill_process, waitid};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
@@ -50,7 +51,9 @@ impl Supervisor {
             // A terminal sends these to the whole process group, and test runners skip their cleanup on a
             // second one.
             let is_from_terminal = info.si_code == FROM_KERNEL && [SIGINT, SIGQUIT].contains(&info.si_signo);
-            let is_already_delivered = is_from_terminal && getpgid(Some(pid)) == Ok(getpgrp());
+            // A group outside a container has the ID 0 there, for which rustix has no value.
+            let group = getpgid(Some(unistd::Pid::from_raw(pid.as_raw_pid())));
+            let is_already_delivered = is_from_terminal && group == Ok(getpgrp());
             if let Some(signal) = Signal::from_named_raw(info.si_signo).filter(|_| !is_already_delivered) {
                 // This fails only if the child now runs as another user, as under sudo.
                 let _ = kill_process(pid, signal);
