@@ -8,7 +8,7 @@ use super::LeftOut;
 use super::element::CodeBlock;
 use super::placeholders::accepts_with_samples;
 use super::reader::Reader;
-use super::shell_line::{Invocation, before_operator, tool_of_program};
+use super::shell_line::{Invocation, before_operator, ends_with_grep, tool_of_program};
 use super::stray::{Place, without_markers};
 use crate::cli;
 use crate::shell::Tool;
@@ -101,7 +101,7 @@ pub(super) fn is_command_in_any_form(line: &str, place: Place) -> bool {
         || is_single_command(line)
         // Another program may run the tool, as `sh -c` and `ssh` do, or write its input.
         || line.split(['"', '\'']).any(is_single_command)
-        || line.rsplit_once('|').is_some_and(|(_, last)| Invocation::parse(last).is_some())
+        || line.rsplit_once('|').is_some_and(|(_, last)| Invocation::parse(last).is_some() && !ends_with_grep(line))
 }
 
 /// Returns whether a line that stands among output is a command, or the first line of one. Accepts `key delete \`;

@@ -152,13 +152,29 @@ pub(super) fn before_operator(line: &str) -> &str {
 /// Returns whether a tool reads from a pipe. Accepts `cat script | key_mgmt_util | tee log`; rejects
 /// `ps ax | grep -E 'hsmd|key_mgmt_util'`.
 pub(super) fn pipes_into_tool(line: &str) -> bool {
-    let line = words(line).join(" ");
-    let pipes: Vec<usize> = bare_characters(&line).filter(|(_, it)| *it == '|').map(|(at, _)| at).collect();
-    let ends = pipes.iter().copied().skip(1).chain([line.len()]);
-    let mut parts = pipes.iter().zip(ends).filter_map(|(pipe, end)| line.get(pipe + 1..end));
-    parts.any(|part| {
+    pipeline_parts(line).iter().skip(1).any(|part| {
         Invocation::parse(before_operator(part.trim_start_matches(['&', '(', '{', ' ']))).is_some()
     })
+}
+
+/// Returns whether a line ends with a plain `grep` or one of its kin, in whose pattern `|` is no pipe.
+pub(super) fn ends_with_grep(line: &str) -> bool {
+    pipeline_parts(line).last().is_some_and(|part| {
+        ["grep", "egrep", "pgrep"].contains(&first_word(without_sudo(part)).0) && !needs_shell(part)
+    })
+}
+
+/// Splits a line at each unquoted `|`, up to a comment.
+fn pipeline_parts(line: &str) -> Vec<String> {
+    let line = words(line).join(" ");
+    let pipes = bare_characters(&line).filter(|(_, it)| *it == '|').map(|(at, _)| at);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for end in pipes.chain([line.len()]) {
+        parts.extend(line.get(start..end).map(str::to_owned));
+        start = end + 1;
+    }
+    parts
 }
 
 /// Returns whether a line is one assignment, and nothing else. Accepts `PW=$(cat pw.txt)`; rejects `PW=x ./export.sh`.
