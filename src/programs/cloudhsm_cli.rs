@@ -156,7 +156,7 @@ fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Cons
     }
 }
 
-/// Starts a development cluster, or reads the configuration.
+/// Starts a test cluster, or reads the configuration.
 fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
     if arguments.dev.is_given() {
         console::start_log();

@@ -19,3 +19,11 @@ pub(super) fn for_other_tools(ids: &[&str]) -> impl FnMut(Arg) -> Arg {
 pub(super) fn described(id: &str, text: &'static str) -> impl FnMut(Arg) -> Arg {
     move |option| if option.get_id() == id { option.help(text) } else { option }
 }
+
+/// Puts each option below the heading that lists its ID.
+pub(super) fn grouped(headings: &[(&'static str, &[&str])]) -> impl FnMut(Arg) -> Arg {
+    move |option| match headings.iter().find(|(_, ids)| ids.contains(&option.get_id().as_str())) {
+        Some((heading, _)) => option.help_heading(heading),
+        None => option,
+    }
+}

@@ -20,11 +20,11 @@ use crate::testbed::{ClusterPlan, Preparation, SessionArguments, Testbed, Testbe
 #[group(skip)]
 #[command(mut_args = help::rare(&["hsm_type", "cluster_mode", "faults"]))]
 pub(super) struct DevArguments {
-    /// Run a development cluster of N HSMs (3 by default) inside this program, instead of a configuration
+    /// Run a test cluster of N HSMs (3 by default) inside this program, instead of a configuration
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "")]
     dev: Option<Size>,
 
-    /// Keep the development cluster in this directory across runs; several programs can use it at once
+    /// Keep the test cluster in this directory across runs; several programs can use it at once
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(super) dev_dir: Option<PathBuf>,
 
@@ -55,7 +55,7 @@ pub(super) struct Size(pub(super) Option<u32>);
 const BUILD: &str = "CLOUDHSM_KMU_BUILD";
 
 impl DevArguments {
-    /// Starts or joins the development cluster, and prepares it. Returns `None` if the options ask for none.
+    /// Starts or joins the test cluster, and prepares it. Returns `None` if the options ask for none.
     pub(super) fn start(&self) -> Result<Option<Testbed>, TestbedError> {
         if !self.is_given() {
             return self.preparation.must_be_empty().map(|()| None);

@@ -40,7 +40,8 @@ pub(crate) struct SessionArguments {
     #[arg(short = 'y', long)]
     yes: bool,
 
-    /// Answer the prompt after a server rejects a change: change nothing, or skip the servers that reject it
+    /// Answer the prompt after a server rejects a change: change nothing, or skip the servers that reject it. With
+    /// ignore, creating an existing user, with any password, or deleting a missing one counts as success
     #[arg(long, value_name = "ANSWER", hide_short_help = true)]
     on_refusal: Option<RefusalAnswer>,
 

@@ -45,11 +45,11 @@ pub enum Storage {
 #[derive(Args, Clone, Debug, Default)]
 #[group(skip)]
 pub struct Preparation {
-    /// Prepare the development cluster with the commands in this file, which create users and keys
+    /// Prepare the test cluster with the commands in this file, which create users and keys
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub setup: Option<PathBuf>,
 
-    /// After the set-up, start a clone of the development cluster with N HSMs
+    /// After the setup, start a clone of the test cluster with N HSMs
     #[arg(long, value_name = "N", hide_short_help = true)]
     pub clone: Option<u32>,
 
@@ -94,7 +94,7 @@ impl Preparation {
         self.setup.as_deref().map(Setup::read).transpose()
     }
 
-    /// Rejects the options that only a development cluster supports.
+    /// Rejects the options that only a test cluster supports.
     ///
     /// # Errors
     ///
@@ -111,7 +111,7 @@ impl Preparation {
 }
 
 impl Testbed {
-    /// Starts a cluster, runs its set-up, clones it, and injects the faults, in this order.
+    /// Starts a cluster, runs its setup, clones it, and injects the faults, in this order.
     ///
     /// # Errors
     ///
@@ -120,7 +120,7 @@ impl Testbed {
         Self::start_with(plan, preparation.read_setup()?.as_ref(), preparation)
     }
 
-    /// Starts a cluster as [`start`](Self::start) does, with a set-up that has already been read.
+    /// Starts a cluster as [`start`](Self::start) does, with a setup that has already been read.
     ///
     /// # Errors
     ///

@@ -190,6 +190,9 @@ fn a_manual_page_has_a_section_for_each_subcommand() {
         let own = words.map(|words| format!("\"{name} {}\"", words.join(" ")));
         let mut expected: Vec<String> =
             ["NAME", "SYNOPSIS", "DESCRIPTION", "OPTIONS"].map(str::to_owned).into();
+        if name == "cloudhsm_mgmt_util" {
+            expected.extend(["CONNECTION", "SCRIPTS", "TERMINAL", "\"TEST CLUSTER\""].map(str::to_owned));
+        }
         expected.extend(own);
         expected
             .extend(["cloudhsm_mgmt_util", "key_mgmt_util"].contains(&name).then(|| "COMMANDS".to_owned()));
@@ -208,7 +211,10 @@ fn a_manual_page_has_the_usage_and_the_notes_of_every_help() {
         for words in subcommands {
             let help = run(program(words).arg("--help"), "").with_code(0).stdout;
             let (_, usage) = help.split_once("Usage: ").unwrap();
-            let (_, notes) = help.rsplit_once(" Print ").unwrap();
+            // The notes follow the last option, which in the console is `--fault`.
+            let last =
+                if name == "cloudhsm_mgmt_util" && words.is_empty() { " Inject a fault" } else { " Print " };
+            let (_, notes) = help.rsplit_once(last).unwrap();
             assert!(!words.is_empty() || notes.contains("Exit codes"), "{name}: {help}");
             for line in
                 usage.lines().take_while(|line| !line.is_empty()).map(str::trim).chain(notes.lines().skip(1))

@@ -71,6 +71,27 @@ fn the_options_of_another_tool_are_still_accepted() {
     run(&mut kmu(&options), "exit\n").with_code(0);
 }
 
+#[test]
+fn the_help_has_the_terms_and_defaults_of_the_manual() {
+    for program in PROGRAMS.iter().map(|(program, ..)| *program).chain(["cloudhsm_mgmt_util translate"]) {
+        let help = unwrapped(&output(program, &["--help"]));
+        for term in ["development cluster", "temporary cluster", "set-up", "hidden line"] {
+            assert!(!help.contains(term), "{program}: {term}");
+        }
+    }
+    assert!(
+        unwrapped(&output("cloudhsm_mgmt_util check", &["--help"]))
+            .contains("test cluster; stop on any other]")
+    );
+}
+
+#[test]
+fn each_option_of_a_session_has_a_heading() {
+    let console = cloudhsm::programs::cloudhsm_mgmt_util::command();
+    let others = console.get_arguments().filter(|option| option.get_help_heading().is_none());
+    assert_eq!(others.map(|option| option.get_id().as_str()).collect::<Vec<_>>(), ["config", "generate"]);
+}
+
 fn output(program: &str, arguments: &[&str]) -> String {
     let mut words = program.split(' ');
     run(Command::new(program_path(words.next().unwrap())).args(words).args(arguments), "").with_code(0).stdout

@@ -18,7 +18,7 @@ pub(super) static COMMAND: Command = Command {
 Imports a private key from a PEM file, and copies it to all HSMs under the same handle. The HSM encrypts the key
 with the wrapping key and then unwraps it; with -wk, this tool encrypts it locally. If the wrapping key needs
 approvals, each step consumes an approved token for service 5 (USE_KEY). RSA keys must have 2048 to 4096 bits and an
-odd public exponent of at least 65537. EC keys must be on P-256, P-384, P-521 or secp256k1.",
+odd public exponent of at least 65537. EC keys must be on P-224, P-256, P-384, P-521 or secp256k1.",
     example: "importPrivateKey -f rsa2048.key -l rsa2048-imported -w 6",
     permission: Some(Permission::of::<UnwrapKey>()),
     build: |args| {

@@ -31,8 +31,9 @@ use crate::testbed::{Driver, SessionArguments};
 /// configuration. Diagnostics go to standard error; RUST_LOG=debug shows more.
 #[derive(Parser)]
 #[command(name = "cloudhsm_mgmt_util", version, after_help = with_manual(EXIT_CODES, "commands.md"))]
-#[command(after_long_help = with_manual(&format!("{ENVIRONMENT}\n\n{EXIT_CODES}"), "commands.md"))]
+#[command(after_long_help = with_manual(&format!("{EXAMPLES}\n\n{ENVIRONMENT}\n\n{EXIT_CODES}"), "commands.md"))]
 #[command(mut_args = help::described("on_error", ON_ERROR))]
+#[command(mut_args = help::grouped(HEADINGS))]
 #[command(group = ArgGroup::new("cluster").required(true).multiple(true).args(["dev", "dev_dir"]))]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub(super) struct Arguments {
@@ -42,9 +43,6 @@ pub(super) struct Arguments {
     /// The configuration file, such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg; with several, their servers are numbered in order
     #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone", "faults"])]
     pub(super) config: Vec<PathBuf>,
-
-    #[command(flatten)]
-    pub(super) dev: DevArguments,
 
     /// Also connect to members of the configured clusters that CONFIG does not list
     #[arg(long, requires = "config", hide_short_help = true)]
@@ -73,6 +71,9 @@ pub(super) struct Arguments {
     #[command(flatten)]
     pub(super) terminal: TerminalArguments,
 
+    #[command(flatten)]
+    pub(super) dev: DevArguments,
+
     /// Print a completion script or the manual page, and exit
     #[arg(long, value_name = "KIND", group = "cluster", exclusive = true, hide_short_help = true)]
     pub(super) generate: Option<Artifact>,
@@ -87,6 +88,32 @@ pub(super) enum Subcommands {
     Commands(CommandsArguments),
     Translate(TranslateArguments),
 }
+
+const HEADINGS: &[(&str, &[&str])] = &[
+    ("Connection", &["all_members", "allow_unreachable", "timeout"]),
+    (
+        "Scripts",
+        &[
+            "commands",
+            "file",
+            "on_error",
+            "yes",
+            "on_refusal",
+            "kmu_build",
+            "minimum_nodes",
+            "output",
+            "quiet",
+        ],
+    ),
+    ("Terminal", &["terminal", "no_history"]),
+    ("Test cluster", &["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone", "faults"]),
+];
+
+const EXAMPLES: &str = "\
+Examples:
+  cloudhsm_mgmt_util --dev 3
+  cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c listUsers
+  cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg --yes --quiet -f users.txt";
 
 const ON_ERROR: &str =
     "Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]";

@@ -1,4 +1,4 @@
-//! The console's development cluster, and the banner that says what to type first.
+//! The console's test cluster, and the banner that says what to type first.
 
 use std::io::{self, IsTerminal};
 

@@ -25,7 +25,7 @@ pub(super) struct HsmArguments {
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]
     config: Vec<PathBuf>,
 
-    /// Run on a development cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`
+    /// Run on a test cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`
     /// line
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "")]
     dev: Option<Size>,
@@ -33,7 +33,7 @@ pub(super) struct HsmArguments {
     #[command(flatten)]
     kind: TypeArguments,
 
-    /// Prepare each development cluster with the commands in this file, in place of the file that `#! setup-file` names
+    /// Prepare each test cluster with the commands in this file, in place of the file that `#! setup-file` names
     #[arg(long, value_name = "FILE")]
     pub(super) setup: Option<PathBuf>,
 
@@ -89,7 +89,7 @@ impl Hsms {
         self.kind() == ClusterKind::Other && self.arguments.on_error != Some(OnError::Continue)
     }
 
-    /// Returns the line that states the development cluster of a file with this text.
+    /// Returns the line that states the test cluster of a file with this text.
     pub(super) fn directive(&self, text: &str) -> Option<String> {
         let Source::Development(plan, _) = &self.source else { return None };
         plan.clone().as_stated_in(text).directive()

@@ -19,7 +19,7 @@ use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback,
 /// Run a script of commands and print its session as a transcript, which check can replay
 ///
 /// A script has one command per line; the next line answers a command's prompt. It runs as it would from a pipe, and its
-/// comments are kept. The transcript states the cluster, the set-up file and the options that shape its output. Values that
+/// comments are kept. The transcript states the cluster, the setup file and the options that shape its output. Values that
 /// differ from run to run become wildcards, and failed commands are named on standard error. To keep a password out of
 /// the transcript, write -env NAME in its place, or set CLOUDHSM_PIN for cloudhsm-cli; --config requires that.
 #[derive(Args)]
@@ -32,7 +32,7 @@ pub(super) struct RecordArguments {
     #[command(flatten)]
     hsms: HsmArguments,
 
-    /// After the set-up, start a clone of the development cluster with N HSMs
+    /// After the setup, start a clone of the test cluster with N HSMs
     #[arg(long, value_name = "N", conflicts_with = "config")]
     clone: Option<u32>,
 
@@ -107,7 +107,7 @@ impl RecordArguments {
     }
 }
 
-/// Fails if the transcript would contain a password of a configured cluster, and warns for a development cluster.
+/// Fails if the transcript would contain a password of a configured cluster, and warns for a test cluster.
 pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), Vec<Finding>> {
     let passwords = transcript::typed_passwords(&script.saved.text);
     if passwords.is_empty() {
@@ -168,7 +168,7 @@ impl Recording<'_> {
         Ok(played)
     }
 
-    /// Returns the directive by which the transcript names a set-up file, or `None` for a pipe.
+    /// Returns the directive by which the transcript names a setup file, or `None` for a pipe.
     fn name_setup(&self, path: &Path) -> Option<String> {
         // Only the directory is resolved, so that a link to the file keeps its name.
         let resolved = |directory: &Path| fs::canonicalize(Path::new(".").join(directory)).ok();

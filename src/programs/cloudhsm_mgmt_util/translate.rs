@@ -45,11 +45,11 @@ pub(super) struct TranslateArguments {
     #[arg(short = 'y', long)]
     yes: bool,
 
-    /// Run the old and the new commands on two development clusters, and compare the results
+    /// Run the old and the new commands on two test clusters, and compare the results
     #[arg(long)]
     check: bool,
 
-    /// The number of HSMs in a development cluster
+    /// The number of HSMs in a test cluster
     #[arg(long, value_name = "N", default_value_t = 2)]
     dev: u32,
 }

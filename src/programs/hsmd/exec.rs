@@ -1,4 +1,4 @@
-//! `hsmd exec`: runs a program, such as a test suite, against a temporary cluster.
+//! `hsmd exec`: runs a program, such as a test suite, against a test cluster.
 
 use std::env::consts::DLL_SUFFIX;
 use std::net::Ipv4Addr;
@@ -24,12 +24,12 @@ const LIBRARY_DIRECTORIES: [&str; 3] = ["", "../lib", "deps"];
 
 /// The help text that lists the program's environment variables.
 pub(super) const VARIABLES: &str = "\
-Without --setup, the set-up is: createUser CU app password1
+Without --setup, the setup is: createUser CU app password1
 
 The program's environment:
   PKCS11_MODULE_PATH        the PKCS #11 library
   CLOUDHSM_CONFIG_FILENAME  its configuration
-  CLOUDHSM_PIN              user:password of the first crypto user of the set-up
+  CLOUDHSM_PIN              user:password of the first crypto user of the setup
   CLOUDHSM_ROLE             crypto-user, for cloudhsm-cli
   CLOUDHSM_JCE_JAR          the JCE provider's jar, if it is installed or built
   CLOUDHSM_OPENSSL_DIR      a value for OPENSSL_ENGINES and OPENSSL_MODULES

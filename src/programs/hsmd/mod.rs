@@ -119,7 +119,7 @@ enum Command {
     },
     /// Emulate the CloudHSM API for `aws cloudhsmv2` and the AWS SDKs, until SIGTERM or SIGINT
     Service(service::ServiceArguments),
-    /// Run a program, such as a test suite, against a temporary cluster
+    /// Run a program, such as a test suite, against a test cluster
     #[command(after_help = exec::VARIABLES)]
     Exec(exec::Exec),
     /// Inject a fault into a running HSM, clear it, or check that it has fired

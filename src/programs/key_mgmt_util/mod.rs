@@ -330,7 +330,7 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolE
     Ok(Target { testbed, minimum_nodes, listed })
 }
 
-/// Says how a development cluster that this program has started gets its users.
+/// Says how a test cluster that this program has started gets its users.
 fn announce(testbed: &Testbed, directory: Option<&Path>) {
     if let Some(dev) = testbed.dev().filter(|dev| !dev.is_joined()) {
         let users = match directory {

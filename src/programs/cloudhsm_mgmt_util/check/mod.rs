@@ -30,32 +30,9 @@ use search::Found;
 use verdict::{Mode, Verdict};
 
 /// Replay transcripts and show the lines that differ
-///
-/// A transcript is a session as cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli prints it. The text after a prompt is
-/// typed, and the rest is expected output. Passwords are written out, or read with -env. Lines that begin with # are
-/// comments. In an expected line, [..] matches anything, and [=name] matches the same text everywhere; a line [caution]
-/// matches the banner before a change. Blank lines, tabs and the number of spaces do not matter. The startup banner is
-/// compared only if the transcript has it. Directives such as `#! cluster 2`, `#! setup COMMAND`, `#! clone 2`,
-/// `#! server 1 dies after 2` and `#! file PATH` prepare the cluster, inject faults and compare files;
-/// docs/test-clusters.md lists them. --yes and --on-refusal answer only the prompts that a file does not show.
-///
-/// In a Markdown page, the code blocks that show a prompt run in order, on one cluster; no shell is run. A page may omit
-/// output, whole or with a line `...`, but a command must succeed unless its failure is shown. Any HSM address matches.
-/// Directives can stand in HTML comments: `#! skip` leaves out what follows, `#! run COMMAND` types a hidden line,
-/// `#! run` takes the next block as commands, `#! output` takes it as output, `#! shell WORD...` marks the shell commands
-/// that begin with these words, and `#! var NAME=VALUE` fills the placeholder <NAME>, or declares a spelling such as $NAME
-/// or [NAME]; docs/runbooks.md explains them. On a test cluster, confirmations that the page does not show are answered.
-///
-/// On any other cluster, an invalid file or the first command that differs or fails unexpectedly ends the whole check, and
-/// no deletion runs below a command that did not run or a turn to another cluster, unless you pass --on-error continue.
-/// Whatever else a page leaves out above a deletion gets a warning.
 #[derive(Args)]
-#[expect(
-    rustdoc::broken_intra_doc_links,
-    rustdoc::invalid_html_tags,
-    reason = "it is a help text, in which a backslash would show"
-)]
-#[command(after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
+#[command(long_about = ABOUT, after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
+#[command(mut_args = crate::programs::help::described("on_error", ON_ERROR))]
 pub(super) struct CheckArguments {
     /// Transcripts and Markdown pages of at most 10 MB each, or directories to search for *.transcript and for pages with
     /// a `#! cluster` line
@@ -96,11 +73,28 @@ pub(super) struct CheckArguments {
     jobs: Option<NonZero<usize>>,
 }
 
+const ABOUT: &str = "\
+Replay transcripts and show the lines that differ
+
+A transcript is a saved session of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli, or a Markdown page that shows one. \
+check types the text after each prompt, and compares the rest with the output. Each file gets a new test cluster. On a \
+lasting cluster, check stops at the first difference. It also refuses a deletion there if an earlier command was left \
+out, or if the page has switched clusters.
+
+Examples:
+  cloudhsm_mgmt_util check --strict runbooks
+  cloudhsm_mgmt_util check --update --dev 2 leaver.transcript
+
+docs/transcripts.md explains wildcards and reports, and docs/runbooks.md explains Markdown pages.";
+
+const ON_ERROR: &str = "Stop or continue after a failed command; on a lasting cluster, continue turns off every stop, also \
+    before a deletion [default: continue on a test cluster; stop on any other]";
+
 const EXIT_CODES: &str = "\
 Exit codes:
   0  every transcript passed, or was updated
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
-  2  usage or configuration error, or an invalid transcript or set-up
+  2  usage or configuration error, or an invalid transcript or setup
 With --strict, a warning gives 2 if it is known before the file runs, and otherwise 1.";
 
 /// The result of one file, before anything is printed or written.
