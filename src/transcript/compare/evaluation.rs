@@ -10,7 +10,7 @@ use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
 use super::reason::{reason, remedy, shell_hint};
 use super::tolerance::random::Unrepeatable;
-use super::tolerance::{handles, hints, key_lengths};
+use super::tolerance::{advice, handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
 use crate::outcome::Outcome;
 use crate::transcript::password::login_name;
@@ -214,6 +214,9 @@ impl Evaluation {
         }
         let printed = &match command.and_then(Command::name) {
             Some("findKey" | "findAllKeys") => handles::in_shown_order(expected, &output.printed),
+            Some("shareKey") => {
+                advice::with_typed_ids(expected, &output.printed, command.map_or("", Command::line))
+            }
             Some(_) | None => key_lengths::as_shown(expected, &output.printed),
         };
         let unrepeatable =

@@ -1,11 +1,27 @@
 //! The console's repair advice. Releases may reword it, so only its presence is compared.
 
+use crate::shell::Tool;
 use crate::transcript::line::LineKind;
 
 /// Returns the printed text, with the transcript's wording of each piece of advice that both have.
 pub(crate) fn reworded(expected: &str, printed: &str) -> String {
     let mut old = pieces(expected).filter(|piece| subject(piece).is_some()).peekable();
     pieces(printed).map(|new| old.next_if(|old| subject(old) == subject(new)).unwrap_or(new)).collect()
+}
+
+/// Returns the output of `shareKey` with the typed IDs in its repair line, if a page shows those. An excerpt may have that
+/// line without the rest of the advice.
+pub(crate) fn with_typed_ids(expected: &str, printed: &str, typed: &str) -> String {
+    let arguments: Vec<&str> = typed.split_whitespace().skip(1).collect();
+    let by_id = format!("shareKey {}\n", arguments.join(" "));
+    if !expected.lines().any(|line| line.trim() == by_id.trim()) {
+        return printed.to_owned();
+    }
+    printed.split_inclusive('\n').map(|line| if is_share(line) { &by_id } else { line }).collect()
+}
+
+fn is_share(line: &str) -> bool {
+    Tool::Console.command(line) == Some("shareKey") && Tool::Console.accepts(line.trim_end())
 }
 
 /// Returns whether this line of the text is one of the commands that its advice lists.

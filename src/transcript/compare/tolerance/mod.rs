@@ -25,6 +25,7 @@
 //! | any `key-length-bytes` of a private RSA key | a page | [`key_lengths::as_shown`] |
 //! | any HSM ID | a page on a test cluster | [`random::Unrepeatable`] |
 //! | any order of the handles of `findKey` and `findAllKeys` | a page | [`handles::in_shown_order`] |
+//! | the typed IDs in the repair line of `shareKey` alone | a page | [`advice::with_typed_ids`] |
 //! | any text of help | a page | `Command::is_help` |
 
 mod addresses;
