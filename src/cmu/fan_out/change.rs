@@ -8,6 +8,7 @@ pub(in crate::cmu) use super::change_wording::{AlreadyDone, Change};
 use super::members::warn_of_new_members;
 use super::read::success_formatter;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
+use crate::cmu::advice::forgotten_login::hint_at_missing_login;
 use crate::cmu::advice::refused_login::password_mismatch_note;
 use crate::cmu::advice::repair::{approvals_reminder, hint_at_outage, needs_login, repair_instructions};
 use crate::cmu::advice::show_advice;
@@ -96,6 +97,12 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     fn start(&mut self) -> Vec<usize> {
         let scope = self.session.scope();
         self.session.reconnect(&scope);
+        // With a server down, the rejection is not unanimous, and so gets no advice before its prompt.
+        let has_outage =
+            scope.iter().filter_map(|number| self.session.server(*number)).any(|it| !it.is_connected());
+        if has_outage && self.session.on_refusal == OnRefusal::Ask {
+            hint_at_missing_login(self.session);
+        }
         if let (Some(heading), None) = (&self.change.heading, self.session.pinned) {
             self.session.console.print(&format!("{heading} on {} nodes\n", scope.len()));
         }
