@@ -1,5 +1,6 @@
 //! `check` and `record`, run as programs.
 
+mod alignment;
 mod containers;
 mod deletions;
 mod earlier_wording;

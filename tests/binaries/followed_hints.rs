@@ -12,7 +12,7 @@ const USERS: &str = "#! setup createUser CU alice crypto123\n";
 
 /// Returns the part of a text between two others.
 #[track_caller]
-fn between<'t>(text: &'t str, before: &str, after: &str) -> &'t str {
+pub(crate) fn between<'t>(text: &'t str, before: &str, after: &str) -> &'t str {
     text.split_once(before).and_then(|(_, rest)| rest.split_once(after)).expect(text).0
 }
 
@@ -24,7 +24,7 @@ fn shell(line: &str, directory: &Path) -> Command {
     command
 }
 
-fn play(script: &str) -> Exited {
+pub(crate) fn play(script: &str) -> Exited {
     run(&mut console(&["--dev", "2", "--yes", "--on-refusal", "ignore"]), &format!("{USERS}{script}\n"))
 }
 
@@ -289,4 +289,16 @@ fn sessions_with_the_hints_of_release_1_3_pass() {
     check(&officer).with_code(0);
     let failure = "findAllKeys failed on server 0(127.0.1.1)\n";
     check(&saved.replace("Nobody is logged in", &format!("{failure}Nobody is logged in"))).with_code(1);
+}
+
+#[test]
+fn a_session_with_the_hints_of_release_1_4_passes() {
+    run(&mut console(&["check", "tests/earlier/5da890ca-hints.transcript"]), "").with_code(0);
+}
+
+/// `console::exit` recognizes that error by its sentence.
+#[test]
+fn a_failed_write_is_reported_once() {
+    let ended = run(&mut shell("cloudhsm_mgmt_util commands >/dev/full", Path::new(".")), "").with_code(2);
+    assert_eq!(ended.stderr.lines().count(), 1, "{}", ended.stderr);
 }

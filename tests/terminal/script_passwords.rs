@@ -17,6 +17,7 @@ const LOGIN: &str = "-c 'loginHSM CO admin -hpswd'";
 fn a_person_is_prompted_once_and_without_echo() {
     for (command, prompts, result) in [
         (format!("tool {LOGIN}"), 1, "loginHSM success"),
+        (format!("tool {LOGIN} --quiet"), 1, "loginHSM success"),
         (format!("tool {LOGIN} -c '# Next' -c listUsers | cat"), 1, "app_user"),
         (format!("tool {LOGIN} -c listUsers --output json"), 1, "app_user"),
         (format!("tool {LOGIN} -c 'createUser CU bob -hpswd' -c y"), 3, "createUser success"),
@@ -73,4 +74,14 @@ fn with_redirected_output_a_command_is_no_password_and_the_banner_offers_no_term
     session.wait_for("code 0.");
     let shown = session.everything();
     assert!(shown.contains("the next line is a command") && shown.contains("app_user"), "{shown}");
+}
+
+#[test]
+fn typed_commands_are_never_quiet() {
+    for command in ["tool --quiet", "tool --quiet | cat"] {
+        let mut session = start(command);
+        session.wait_for("aws-cloudhsm>");
+        session.send("quit\r");
+        session.wait_for("disconnecting");
+    }
 }

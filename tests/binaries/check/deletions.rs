@@ -135,6 +135,10 @@ fn nothing_is_deleted_below_a_turn_to_another_cluster() {
         ("cloudhsm-cli interactive --config=west/cloudhsm-cli.cfg", true),
         ("CLOUDHSM_CONFIG_FILENAME=west.cfg cloudhsm-cli interactive", true),
         ("key_mgmt_util west.cfg", true),
+        ("cloudhsm-cli interactive --config east/cloudhsm-pkcs11.cfg", false),
+        ("key_mgmt_util east/cloudhsm_client.cfg", false),
+        ("key_mgmt_util west/cloudhsm_client.cfg", true),
+        ("cloudhsm_mgmt_util east/cloudhsm_client.cfg", true),
         ("cloudhsm_mgmt_util east/cloudhsm_mgmt_util.cfg --timeout 2.5", false),
     ] {
         let page = fenced(&format!("$ cloudhsm_mgmt_util east/cloudhsm_mgmt_util.cfg\n$ {second}"));
@@ -169,4 +173,57 @@ fn a_key_that_lasts_is_exported_where_the_command_says() {
     )
     .with_code(0);
     assert_eq!(fs::read(page.0.path().join("backup.key")).unwrap().len(), 32);
+}
+
+#[test]
+fn a_false_alarm_ends_as_its_refusal_says() {
+    let cluster = Lasting::new();
+    for line in [
+        "cloudhsm_mgmt_util --version",
+        "cloudhsm_mgmt_util.exe C:\\own.cfg",
+        "export CLOUDHSM_CONFIG_FILENAME=own.cfg",
+    ] {
+        let page = |mark| fenced("$ cloudhsm_mgmt_util own.cfg") + mark + &fenced(&format!("$ {line}"));
+        assert_has(
+            &cluster.deletes(&[&page("")], &deletion(), &[]).1,
+            "same cluster, put this line in a block of its own below <!-- #! skip -->",
+        );
+        assert!(cluster.deletes(&[&page("<!-- #! skip -->\n")], &deletion(), &["--strict"]).0, "{line}");
+    }
+}
+
+#[test]
+fn a_later_line_does_not_disarm_the_guard() {
+    let block = format!(
+        "$ key_mgmt_util singlecmd exSymKey -k 6 -w 7 -out backup.key\n{}\n$ export CLOUDHSM_CONFIG_FILENAME=west.cfg",
+        deletion()
+    );
+    let (has_run, report) = Lasting::new().deletes(&[""], &block, &[]);
+    assert!(!has_run && report.contains("0.md:2: nothing was run"), "{report}");
+}
+
+#[test]
+fn a_mark_hides_no_line_that_may_export() {
+    let cluster = Lasting::new();
+    for (line, is_marked) in [
+        ("sudo key_mgmt_util scriptfile export.txt", false),
+        ("cat export.txt | key_mgmt_util | tee log", false),
+        ("cat export.txt|&sudo /opt/cloudhsm/bin/key_mgmt_util>log|cat", false),
+        ("ps ax | grep -E 'hsmd|key_mgmt_util'", true),
+        ("sudo sh -c 'cat export.txt|key_mgmt_util'", false),
+        ("sudo grep -v x export.txt | key_mgmt_util", false),
+        ("ps ax | grep key_mgmt_util | wc", true),
+        ("PW=\"$(cat pw.txt)\"", true),
+        ("$ PW=$(head -n 1 <file> | tr -d x) # Read it.", true),
+        ("PW=x ./export.sh", false),
+        ("PW= ./export.sh", false),
+        ("PW=x;./export.sh", false),
+        ("PW=x CLOUDHSM_PIN=y", false),
+        ("PW=$(key_mgmt_util)", false),
+        ("CLOUDHSM_PIN=x", false),
+    ] {
+        let page = format!("<!-- #! shell sudo cat ps PW= CLOUDHSM_PIN= -->\n{}", fenced(line));
+        let (has_run, report) = cluster.deletes(&[&page], &deletion(), &["--strict"]);
+        assert_eq!(has_run, is_marked, "{line}\n{report}");
+    }
 }

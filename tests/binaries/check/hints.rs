@@ -27,14 +27,17 @@ fn another_handle_or_user_id_is_chosen_by_the_directive_that_the_hint_names() {
 
 #[test]
 fn an_excerpt_that_ends_early_is_told_so_and_loses_no_line() {
-    for shown in
-        ["Users on server 0(10.0.0.1):", "...\n1 CO admin [..]", "...\nUsers on server 1(10.0.0.2):\n"]
-    {
+    // An update adds the missing lines, unless it would also remove a shown one.
+    for (shown, code) in [
+        ("Users on server 0(10.0.0.1):", 0),
+        ("...\n1 CO admin [..]", 1),
+        ("...\nUsers on server 1(10.0.0.2):\n", 0),
+    ] {
         let page = Page::of(&[&format!("aws-cloudhsm>listUsers\n{shown}")]);
         let report = page.report(&[], 1);
         assert_has(&report, "end the excerpt with a line `...`");
         assert!(!report.contains("\n-"), "{report}");
-        page.report(&["--update"], i32::from(shown.starts_with("...")));
+        page.report(&["--update"], code);
         assert_has(&page.text(), shown);
         Page::of(&[&format!("aws-cloudhsm>listUsers\n{shown}\n...")]).report(&[], 0);
     }

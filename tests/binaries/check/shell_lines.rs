@@ -117,3 +117,13 @@ fn a_line_of_several_words_answers_no_prompt_of_an_earlier_block() {
     }
     Page::with(&format!("{login}{}", script("crypto123"))).report(&[], 0);
 }
+
+#[test]
+fn a_variable_works_once_it_is_declared_as_the_error_says() {
+    let block = script(
+        "PW=\"$(cat pw.txt)\"\nexport CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:$PW\ncloudhsm-cli key list",
+    );
+    let page = |above| Page::with(&format!("<!-- #! shell PW= -->\n{above}\n{block}"));
+    assert_has(&page("").report(&[], 2), "<!-- #! var $NAME=VALUE -->");
+    page("<!-- #! var $PW=crypto123 -->").report(&["--strict"], 0);
+}

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtyPair, PtySize, native_pty_system};
 use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::termios::LocalModes;
 use tempfile::TempDir;
 
 use crate::process::{PROMPT, poll_for, program_path, utf8};
@@ -196,6 +197,11 @@ impl Session {
     /// Asserts that the terminal's modes are the same as before the program started.
     pub fn assert_modes_restored(&self) {
         assert_eq!(modes(self.pty.master.as_ref()), self.modes_before);
+    }
+
+    /// Returns whether the terminal would show what is typed now.
+    pub fn echoes(&self) -> bool {
+        self.pty.master.get_termios().unwrap().local_flags.bits() & LocalModes::ECHO.bits() != 0
     }
 
     pub fn screen(&self) -> String {

@@ -1,0 +1,73 @@
+//! During an outage, `shareKey` by ID changes only the shares of the user who was meant.
+
+use testutils::process::{Exited, console, run};
+
+/// ID 4 is bob on both servers. ID 5 is dan on server 0, and eve on server 1, where dan has 6.
+const DIVERGED: &str = "\
+#! setup createUser CU alice crypto123
+#! setup createUser CU bob crypto123
+#! setup loginHSM CU alice crypto123
+#! setup genSymKey -t 31 -s 32 -l key
+#! clone 1
+loginHSM CO admin password1
+server 1
+createUser CU eve crypto123
+exit
+createUser CU dan crypto123
+loginHSM CU alice crypto123
+";
+
+const SHARE_WITH_ALL: &str = "shareKey 6 bob,dan 1\nserver 1\nshareKey 6 eve 1\nexit\n";
+
+/// The lines above the command, its arguments, and each server's shares before it and after its repair.
+const CASES: [(&str, &str, [&str; 2], [&str; 2]); 4] = [
+    ("", "5 1", ["-", "-"], ["dan", "dan"]),
+    ("", "5,bob 1", ["-", "-"], ["bob,dan", "bob,dan"]),
+    (SHARE_WITH_ALL, "4,5 0", ["bob,dan", "bob,dan,eve"], ["-", "eve"]),
+    (SHARE_WITH_ALL, "bob,5 0", ["bob,dan", "bob,dan,eve"], ["-", "eve"]),
+];
+
+/// Returns the run, and the users with whom each server shares the key afterwards.
+fn play(options: &[&str], script: &str) -> (Exited, Vec<String>) {
+    let inspection =
+        "#! server all is back\nloginHSM CU alice crypto123\nserver 0\nlistKeys\nserver 1\nlistKeys\n";
+    let ended =
+        run(console(&["--dev", "1", "--yes"]).args(options), &format!("{DIVERGED}{script}{inspection}"));
+    let rows = ended.stdout.lines().filter(|line| line.starts_with("6 "));
+    let shares = rows.map(|row| row.split_whitespace().nth(3).unwrap().to_owned()).collect();
+    (ended, shares)
+}
+
+#[test]
+fn a_retry_changes_nothing_if_the_id_is_another_users() {
+    for (above, arguments, before, _) in CASES {
+        for down in ["0", "1", "all"] {
+            let script = format!(
+                "{above}#! server {down} is down\nshareKey 6 {arguments}\n#! server all is back\nR\nR\n"
+            );
+            let (ended, shares) = play(&[], &script);
+            assert_eq!(shares, before, "{script}");
+            assert!(ended.with_code(1).stdout.contains("shareKey failed: user 5 is "), "{script}");
+        }
+    }
+}
+
+#[test]
+fn the_repair_lines_reach_the_user_who_was_meant() {
+    for (above, arguments, _, repaired) in CASES {
+        for options in [&[][..], &["--allow-unreachable"]] {
+            let script = format!("{above}#! server 1 is down\nshareKey 6 {arguments}\nI\n");
+            let output = play(options, &script).0.stdout;
+            let repair =
+                output.split_once("one at a time:\n").unwrap().1.split_once("If approvals").unwrap().0;
+            let script = format!("{script}#! server 1 is back\n{}", repair.replace("-hpswd", "crypto123"));
+            assert_eq!(play(options, &script).1, repaired, "{script}");
+        }
+    }
+}
+
+/// The recording has a fault at each request after a retry, and repair lines with IDs.
+#[test]
+fn outages_that_release_1_4_recorded_pass() {
+    run(&mut console(&["check", "--strict", "tests/earlier/5da890ca-outages.transcript"]), "").with_code(0);
+}
