@@ -60,7 +60,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("packaging/build-image", "takes minutes and root; .ci/run runs it"),
     ("docker load --input cloudhsm-mgmt-util-image.tar", "packaging/try-image does this with podman"),
     (
-        "docker run --detach --name account --network host localhost/cloudhsm-mgmt-util:1.4.0",
+        "docker run --detach --name account --network host localhost/cloudhsm-mgmt-util:1.5.0",
         "packaging/try-image does this with podman",
     ),
     ("docker exec account hsmd wait /var/lib/hsmd/account", "packaging/try-image does this with podman"),
@@ -73,7 +73,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "    localhost/cloudhsm-mgmt-util:1.4.0 service --dir /var/lib/hsmd/account \\",
+        "    localhost/cloudhsm-mgmt-util:1.5.0 service --dir /var/lib/hsmd/account \\",
         "packaging/try-image does this with podman",
     ),
     (
