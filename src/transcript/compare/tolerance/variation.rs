@@ -117,14 +117,12 @@ impl<'a> Variations<'a> {
 
 #[cfg(test)]
 mod tests {
-    use proptest::collection::vec;
-    use proptest::sample::select;
-
     use super::{Bindings, Unrepeatable, Variations};
     use crate::transcript::compare::part::{Strictness, printed_parts};
 
     /// Pieces of a shown line, each with a printed one that it may stand for.
-    const PIECES: [(&str, &str); 13] = [
+    const PIECES: [(&str, &str); 15] = [
+        ("", ""),
         ("key", "key"),
         (" ", "\t"),
         (" user ", "  user "),
@@ -135,22 +133,24 @@ mod tests {
         ("[ x ]", "[ x ]"),
         (" 1 PCO ", " 1 CO "),
         ("Node id 3 SUCCESS", "Node id 0 SUCCESS"),
+        ("Node id 27 SUCCESS", "Node id 1 SUCCESS"),
         (" 0(my own hsm)", " 0(127.0.1.1)"),
         ("Firmware Major : 2", "Firmware Major : 1"),
         ("[..] Major : 1", "Firmware Major : 1"),
     ];
 
-    proptest::proptest! {
-        #[test]
-        fn the_word_sets_rule_out_no_line_that_fits(pieces in vec(select(&PIECES), 1..5)) {
+    #[test]
+    fn the_word_sets_rule_out_no_line_that_fits() {
+        let hsms = ["127.0.1.1".to_owned()];
+        let unrepeatable = Unrepeatable::default();
+        let pairs = PIECES.into_iter().flat_map(|a| PIECES.map(|b| (a, b)));
+        for pieces in pairs.flat_map(|(a, b)| PIECES.map(|c| [a, b, c])) {
             let (shown, printed): (String, String) = pieces.into_iter().unzip();
-            let hsms = ["127.0.1.1".to_owned()];
-            let unrepeatable = Unrepeatable::default();
             let variations = Variations::new(&hsms, &unrepeatable, &shown, &printed);
             let [shown, printed] = [&shown, &printed].map(|line| printed_parts(line, Strictness::AsSaved));
             for (shown, printed) in shown.iter().zip(&printed) {
                 let by_text = variations.fit_text(shown, printed, &mut Bindings::default());
-                assert!(variations.fit(shown, printed, &mut Bindings::default()) == by_text);
+                assert!(variations.fit(shown, printed, &mut Bindings::default()) == by_text, "{pieces:?}");
             }
         }
     }
