@@ -1,7 +1,7 @@
 //! Wraps text and tables to the width of the screen.
 //!
-//! Commands print their tables byte for byte as AWS's tools do, and [`fit`] narrows the finished text. A table library
-//! would not help here, because it needs the cells as input.
+//! Commands print their tables byte for byte as AWS's tools do, and [`fit_tables`] narrows the finished text. A table
+//! library would not help here, because it needs the cells as input.
 
 use textwrap::{Options, WordSplitter, fill};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};

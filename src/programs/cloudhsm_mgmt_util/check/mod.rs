@@ -61,6 +61,7 @@ pub(super) struct CheckArguments {
     junit: Option<PathBuf>,
 
     /// Give the placeholder <NAME> of a page its value; can be repeated [default: $CLOUDHSM_VAR_NAME]
+    #[allow(rustdoc::invalid_html_tags, reason = "this is help text")]
     #[arg(long = "var", value_name = "NAME=VALUE")]
     values: Vec<String>,
 
