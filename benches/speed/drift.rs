@@ -118,7 +118,7 @@ impl Bench {
             self.copy_lines(from) / u32::try_from(LINES).unwrap()
         };
         let what = "a key of 16,666 copied by syncHSM to an empty HSM";
-        let peer = "of 500, each by a piped `syncKey`";
+        let peer = "per key, with 500 `syncKey` lines";
         let piped = Comparison { what, peer, budget: Some(0.05), rounds: 3 }.run(copy, lines);
         let restore = Cell::new(0);
         let copy = || {
