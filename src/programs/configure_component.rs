@@ -135,7 +135,7 @@ struct Arguments {
     log_type: Option<String>,
 
     /// Log file; implies --log-type file
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     log_file: Option<String>,
 
     /// Log rotation interval; the date is appended to the file name

@@ -21,11 +21,11 @@ pub(crate) const NAMED: &str = "named";
 pub(crate) struct SignOptions {
     /// The signature file [default: FILE.sig, with --approval FILE.NAME.sig], or the signed copy of a file of
     /// cloudhsm-cli
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     out: Option<String>,
 
     /// Add the signature to this approval file, which is created if it does not exist
-    #[arg(long, value_name = "FILE", requires = NAMED)]
+    #[arg(long, value_name = "FILE", requires = NAMED, value_hint = clap::ValueHint::FilePath)]
     approval: Option<String>,
 
     /// The name of the approving user
@@ -37,11 +37,11 @@ pub(crate) struct SignOptions {
     user_type: UserType,
 
     /// Also write the public key to this file, in PEM
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub(crate) public_key: Option<String>,
 
     /// The file to sign
-    #[arg(value_name = "FILE")]
+    #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub(crate) file: String,
 
     /// The approver, if one is needed and none is named.

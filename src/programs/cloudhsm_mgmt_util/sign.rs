@@ -24,7 +24,7 @@ use crate::signing::request::SignOptions;
 #[command(after_help = EXAMPLES)]
 pub(super) struct SignArguments {
     /// The private key: 2048-bit RSA, in PEM. If it is encrypted, you are prompted for the passphrase
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     key: String,
 
     #[command(flatten)]

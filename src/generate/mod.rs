@@ -1,11 +1,15 @@
 //! Generates shell completions and manual pages from a program's command-line definition.
 
+mod completions;
+
 use std::io;
 
 use clap::{Command, ValueEnum};
 use clap_complete::Shell;
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
+
+use completions::completions;
 
 /// The kinds of output of `--generate`.
 #[derive(Clone, Copy, ValueEnum)]
@@ -46,13 +50,6 @@ pub fn generate(
         Artifact::Fish => Ok(completions(command, Shell::Fish)),
         Artifact::Man => manual_page(command, section, prompt),
     }
-}
-
-fn completions(mut command: Command, shell: Shell) -> Vec<u8> {
-    let name = command.get_name().to_owned();
-    let mut script = Vec::new();
-    clap_complete::generate(shell, &mut command, name, &mut script);
-    script
 }
 
 /// Renders one page for a program, its subcommands and its interactive commands.

@@ -1,0 +1,69 @@
+//! Completion scripts: those of `clap_complete`, with corrections. `tests/terminal/shell_completion.rs` presses Tab.
+
+use clap::builder::Str;
+use clap::{Arg, Command, ValueHint};
+use clap_complete::Shell;
+
+/// What `clap_complete` puts between the words of a subcommand's identifier.
+const SEPARATOR: &str = "__subcmd__";
+
+pub(super) fn completions(command: Command, shell: Shell) -> Vec<u8> {
+    let mut command = with_path_hints(command);
+    let name = command.get_name().to_owned();
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut command, &name, &mut script);
+
+    let mut script = String::from_utf8_lossy(&script).into_owned();
+    match shell {
+        // The script spells a hyphen of the program's name in two ways, which must match (clap-rs/clap#6421).
+        Shell::Bash => script = script.replace(&name.replace('-', SEPARATOR), &name.replace('-', "__")),
+        Shell::Zsh => tell_subcommands_from_paths(&command, &mut script),
+        _ => {}
+    }
+    script.into_bytes()
+}
+
+/// Marks each path as a file or a directory. With clap's default, bash ends a directory's name without a slash.
+fn with_path_hints(command: Command) -> Command {
+    command.mut_args(with_path_hint).mut_subcommands(with_path_hints)
+}
+
+fn with_path_hint(argument: Arg) -> Arg {
+    let value_name = argument.get_value_names().and_then(<[_]>::first).map(Str::as_str);
+    match (argument.get_value_hint(), value_name) {
+        (ValueHint::AnyPath, Some("DIR")) => argument.value_hint(ValueHint::DirPath),
+        (ValueHint::AnyPath, _) => argument.value_hint(ValueHint::FilePath),
+        _ => argument,
+    }
+}
+
+/// Corrects zsh's script for each command that takes either paths or a subcommand.
+///
+/// The script expects a path and then a subcommand. So a subcommand gets a placeholder before it, and after any other
+/// word only paths and options remain.
+fn tell_subcommands_from_paths(command: &Command, script: &mut String) {
+    for subcommand in command.get_subcommands() {
+        tell_subcommands_from_paths(subcommand, script);
+    }
+    if !command.has_subcommands() || command.get_positionals().next().is_none() {
+        return;
+    }
+
+    let identifier = command.get_bin_name().unwrap_or_default().replace(' ', SEPARATOR);
+    let rest = format!("\":: :_{identifier}_commands\" \\\n\"*::: :->{}\"", command.get_name());
+    let Some((before, after)) = script.split_once(&rest) else { return };
+    let Some((before, options)) = before.rsplit_once("_arguments ") else { return };
+
+    let subcommands = command.get_subcommands().map(Command::get_name).collect::<Vec<_>>().join("|");
+    *script = format!(
+        r#"{before}local -a rest
+    rest=({rest})
+    if (( CURRENT > 2 )); then
+        case $words[2] in
+            ({subcommands}) words[2]=(. $words[2]); (( CURRENT += 1 )) ;;
+            (*) rest=('*: :_files') ;;
+        esac
+    fi
+    _arguments {options}"${{rest[@]}}"{after}"#
+    );
+}
