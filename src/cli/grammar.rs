@@ -1,9 +1,10 @@
 //! The grammar of a session's lines. It is built once, because that takes ten times as long as parsing a line.
 
 use std::collections::HashSet;
+use std::iter;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
-use clap::{Command, CommandFactory, FromArgMatches, Subcommand};
+use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Subcommand};
 
 use super::{Line, LineCommand};
 
@@ -12,8 +13,22 @@ static GRAMMAR: LazyLock<Mutex<Command>> = LazyLock::new(|| Mutex::new(Line::com
 
 /// Parses the words of a valid line.
 pub(super) fn parse(words: &[String]) -> Option<Line> {
-    let matches = GRAMMAR.lock().unwrap_or_else(PoisonError::into_inner).try_get_matches_from_mut(words);
-    Line::from_arg_matches_mut(&mut matches.ok()?).ok()
+    Line::from_arg_matches_mut(&mut matches(words)?).ok()
+}
+
+/// Returns the [`command_name`] of a valid line.
+pub(crate) fn command_name_in(line: &str) -> String {
+    command_name(&shlex::split(line).and_then(|words| matches(&words)).unwrap_or_default())
+}
+
+/// Returns the declared name of a parsed command, such as `user list`. It has nothing else that was typed.
+pub(crate) fn command_name(matches: &ArgMatches) -> String {
+    let levels = iter::successors(matches.subcommand(), |(_, matches)| matches.subcommand());
+    levels.map(|(name, _)| name).collect::<Vec<_>>().join(" ")
+}
+
+fn matches(words: &[String]) -> Option<ArgMatches> {
+    GRAMMAR.lock().unwrap_or_else(PoisonError::into_inner).try_get_matches_from_mut(words).ok()
 }
 
 /// Returns whether the line is a command with valid arguments.

@@ -27,7 +27,7 @@ mod user;
 use clap::Subcommand;
 
 pub use crate::deprecated::cli::*;
-pub(crate) use grammar::{accepts, is_command, names_command};
+pub(crate) use grammar::{accepts, command_name, command_name_in, is_command, names_command};
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};
 pub(crate) use line::{LineError, is_login_by_pin, parse};

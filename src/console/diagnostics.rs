@@ -22,7 +22,7 @@ thread_local! {
 
 /// Starts logging to standard error, filtered by `RUST_LOG`.
 pub fn start_log() {
-    install_subscriber(BoxMakeWriter::new(|| Stream::Error), LevelFilter::ERROR);
+    install_subscriber(BoxMakeWriter::new(|| StderrLog), LevelFilter::ERROR);
 }
 
 /// Starts logging to the configured file at the configured level. Without a file, this is [`start_log`].
@@ -43,6 +43,21 @@ fn install_subscriber(writer: BoxMakeWriter, default: LevelFilter) {
         .finish()
         .with(log_filter(default))
         .init();
+}
+
+/// The log on standard error, where a script would take `ChangePassword` for a prompt. Each write is a whole event.
+struct StderrLog;
+
+impl Write for StderrLog {
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let line = split_trigger_words(&String::from_utf8_lossy(event), &[PASSWORD_PROMPT]);
+        Stream::Error.write_all(line.as_bytes())?;
+        Ok(event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Parses `RUST_LOG`, a comma-separated list of levels and `module=level` directives. If it is unset, `default` applies

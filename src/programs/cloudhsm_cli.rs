@@ -1,6 +1,7 @@
 //! The command line of Client SDK 5.
 
 use std::env;
+use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -99,14 +100,15 @@ type Cluster = (Option<String>, Settings);
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments: Arguments = super::usage::parse(Tool::Cli, &with_bare_dev(arguments(password)))
+    let words = with_bare_dev(arguments(password));
+    let arguments: Arguments = super::usage::parse(Tool::Cli, &words)
         .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &crate::cli::with_successor(error)));
     let error_code = if arguments.generate.is_some() { code::FAILED } else { code::WRONG };
     let result = match (arguments.generate, arguments.mode.is_some()) {
         (Some(artifact), _) => print_artifact(artifact).map(|()| 0),
         (None, true) => match env::var_os(SCRATCH) {
-            Some(directory) => files::with_scratch(Path::new(&directory), || run(arguments)),
-            None => run(arguments),
+            Some(directory) => files::with_scratch(Path::new(&directory), || run(arguments, &words)),
+            None => run(arguments, &words),
         },
         (None, false) => Err(ProgramError::NoCommand),
     };
@@ -118,7 +120,7 @@ fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
     Ok(console::write_stdout(&content)?)
 }
 
-fn run(arguments: Arguments) -> Result<u8, ProgramError> {
+fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let mut console = open(&arguments, &interrupt)?;
@@ -141,7 +143,7 @@ fn run(arguments: Arguments) -> Result<u8, ProgramError> {
     };
     let mut mode = arguments.mode;
     let begin = |session: &mut ToolSession<'_>| match (session, mode.take()) {
-        (ToolSession::Cli(session), Some(Mode::Single(command))) => Some(single(session, *command)),
+        (ToolSession::Cli(session), Some(Mode::Single(command))) => Some(single(session, *command, words)),
         _ => None,
     };
     program.run(testbed, begin)
@@ -181,7 +183,11 @@ fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
 }
 
 /// Runs one command, after the login that it needs.
-fn single(session: &mut Session<'_>, command: Command) -> u8 {
+fn single(session: &mut Session<'_>, command: Command, words: &[OsString]) -> u8 {
+    // The words are parsed again only if the span is logged.
+    let matches = || Arguments::command().try_get_matches_from(words).unwrap_or_default();
+    let _span = tracing::debug_span!("command", name = %crate::cli::command_name(&matches())).entered();
+
     session.commence();
     let outcome = match session.log_in_for(&command, None) {
         Ok(()) => session.run_command(None, command),

@@ -2,7 +2,8 @@
 
 use super::{Shell, state};
 use crate::cli::{
-    Command, Failure, Line, LineCommand, LineError, Session, parse, text, without_quoted_secrets,
+    Command, Failure, Line, LineCommand, LineError, Session, command_name_in, parse, text,
+    without_quoted_secrets,
 };
 use crate::console::{Console, Input, redact_every_word};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
@@ -41,6 +42,7 @@ impl Shell for Session<'_> {
         match parse(&line) {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
+                let _span = tracing::debug_span!("command", name = %command_name_in(&line)).entered();
                 if !self.variables.is_empty()
                     && let Err(failure) = self.log_in_for(&command, cluster_id.as_deref())
                 {

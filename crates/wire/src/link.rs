@@ -101,6 +101,28 @@ impl Link {
     ///
     /// Returns the phase that failed, and the cause.
     pub async fn open(address: &Address, tls: Arc<ClientConfig>, limits: &Limits) -> Result<Self, OpenError> {
+        Self::open_and_log(address, tls, limits, "ok").await
+    }
+
+    /// Like [`open`](Self::open), for a `tls` that does not authenticate the HSM. The log calls the connection `limited`.
+    ///
+    /// # Errors
+    ///
+    /// See [`open`](Self::open).
+    pub async fn open_limited(
+        address: &Address,
+        tls: Arc<ClientConfig>,
+        limits: &Limits,
+    ) -> Result<Self, OpenError> {
+        Self::open_and_log(address, tls, limits, "limited").await
+    }
+
+    async fn open_and_log(
+        address: &Address,
+        tls: Arc<ClientConfig>,
+        limits: &Limits,
+        success: &str,
+    ) -> Result<Self, OpenError> {
         let started = Instant::now();
         let opened = match Self::open_as(VERSION, address, Arc::clone(&tls), limits).await {
             Err(OpenError::Version(older @ FIRST..VERSION)) => {
@@ -110,7 +132,7 @@ impl Link {
         };
         debug!(
             address = address.host_and_port(),
-            outcome = %opened.as_ref().map_or_else(OpenError::kind, |_| "ok".to_owned()),
+            outcome = %opened.as_ref().map_or_else(OpenError::kind, |_| success.to_owned()),
             elapsed = ?started.elapsed(),
             "connection"
         );

@@ -11,6 +11,7 @@ mod next;
 mod rejections;
 mod service;
 
+use std::fmt::Display;
 use std::io::{Write, stdin};
 use std::net::SocketAddr;
 use std::panic;
@@ -238,7 +239,7 @@ fn start_log(format: LogFormat, level: LevelFilter) {
         LogFormat::Text => log.finish().with(logged).init(),
         LogFormat::Json => {
             log.json().flatten_event(true).finish().with(logged).init();
-            panic::set_hook(Box::new(|panic| tracing::error!(target: LOG_TARGET, "{panic}")));
+            panic::set_hook(Box::new(|panic| report_as_json(panic)));
         }
     }
 }
@@ -247,8 +248,15 @@ fn start_log(format: LogFormat, level: LevelFilter) {
 fn report(error: &HsmdError, format: LogFormat) {
     match format {
         LogFormat::Text => drop(writeln!(Stream::Error, "hsmd: {error}")),
-        LogFormat::Json => tracing::error!(target: LOG_TARGET, "{error}"),
+        LogFormat::Json => report_as_json(error),
     }
+}
+
+/// Prints an error as a line of the JSON log, whatever `RUST_LOG` filters out.
+fn report_as_json(error: &dyn Display) {
+    let log = tracing_subscriber::fmt().with_writer(|| Stream::Error).log_internal_errors(false);
+    let unfiltered = log.json().flatten_event(true).finish();
+    tracing::subscriber::with_default(unfiltered, || tracing::error!(target: LOG_TARGET, "{error}"));
 }
 
 /// Ignores Ctrl-C and SIGTERM from here on. An interrupted command would leave a temporary directory with

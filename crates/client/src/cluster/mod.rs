@@ -257,7 +257,11 @@ impl Cluster {
         let mut results = Vec::new();
         self.open(
             &lost,
-            |server| debug!(server = server.number(), "reconnecting"),
+            |server| {
+                if server.was_tried() {
+                    debug!(server = server.number(), "reconnecting");
+                }
+            },
             |server, opened| {
                 let outcome = match opened {
                     OpenOutcome::Trusted(_) => ReconnectOutcome::Trusted { was: server.login().cloned() },

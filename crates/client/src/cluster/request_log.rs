@@ -19,7 +19,7 @@ pub(super) struct RequestLog {
 impl RequestLog {
     /// Returns `None` if the sender does not log. That still holds if the response arrives during another command.
     pub(super) fn start(operation: &'static str, round: Option<&'static str>) -> Option<Self> {
-        tracing::enabled!(Level::DEBUG).then(|| Self { operation, round, started: Instant::now() })
+        tracing::event_enabled!(Level::DEBUG).then(|| Self { operation, round, started: Instant::now() })
     }
 
     pub(super) fn finish(self, server: &dyn Debug, result: &ServerResult<Response>) {

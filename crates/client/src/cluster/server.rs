@@ -81,6 +81,7 @@ pub struct Server {
 
 /// The result of the last attempt to connect.
 enum ConnectionState {
+    Untried,
     Trusted(ClusterIdentity),
     Limited(Limitation),
     Down(String),
@@ -119,7 +120,7 @@ impl Dial {
     pub async fn open(&self, limits: &Limits) -> OpenOutcome {
         let limitation = match self.anchor() {
             Err(error) => Limitation::NoAnchor(error),
-            Ok(anchor) => match self.open_link(Trust::Owner(anchor), limits).await {
+            Ok(anchor) => match self.open_trusted(anchor, limits).await {
                 Ok(link) => return OpenOutcome::Trusted(link),
                 Err(OpenError::Distrust(reason)) => Limitation::Distrust(reason),
                 Err(error) => return OpenOutcome::Failed(error.to_string()),
@@ -127,7 +128,7 @@ impl Dial {
         };
         // A handshake that failed on the certificate cannot continue, so limited commands mode needs a second
         // connection.
-        match self.open_link(Trust::Nobody, limits).await {
+        match self.open_limited(limits).await {
             Ok(link) => OpenOutcome::Limited(link, limitation),
             Err(error) => match limitation {
                 Limitation::NoAnchor(_) => OpenOutcome::Failed(error.to_string()),
@@ -159,21 +160,25 @@ impl Dial {
         }
     }
 
-    async fn open_link(&self, trust: Trust, limits: &Limits) -> Result<Link, OpenError> {
-        let tls = client_config(trust, self.identity.as_deref())?;
+    async fn open_trusted(&self, anchor: Anchor, limits: &Limits) -> Result<Link, OpenError> {
+        let tls = client_config(Trust::Owner(anchor), self.identity.as_deref())?;
         Link::open(&self.address, Arc::new(tls), limits).await
+    }
+
+    async fn open_limited(&self, limits: &Limits) -> Result<Link, OpenError> {
+        let tls = client_config(Trust::Nobody, self.identity.as_deref())?;
+        Link::open_limited(&self.address, Arc::new(tls), limits).await
     }
 }
 
 impl Server {
     pub(crate) fn new(number: usize, dial: Arc<Dial>) -> Self {
-        let state = ConnectionState::Down("not connected yet".to_owned());
         Self {
             number,
             dial,
             overdue: None,
             link: None,
-            state,
+            state: ConnectionState::Untried,
             hsm_id: None,
             cluster_type: ClusterType::default(),
             login: None,
@@ -233,7 +238,7 @@ impl Server {
     pub fn limitation(&self) -> Option<&Limitation> {
         match &self.state {
             ConnectionState::Limited(limitation) => Some(limitation),
-            ConnectionState::Trusted(_) | ConnectionState::Down(_) => None,
+            ConnectionState::Untried | ConnectionState::Trusted(_) | ConnectionState::Down(_) => None,
         }
     }
 
@@ -256,6 +261,7 @@ impl Server {
     #[must_use]
     pub fn down_reason(&self) -> &str {
         match &self.state {
+            ConnectionState::Untried => "not connected yet",
             ConnectionState::Down(reason) => reason,
             ConnectionState::Trusted(_) | ConnectionState::Limited(_) => "the connection was lost",
         }
@@ -278,6 +284,11 @@ impl Server {
             self.cluster_type = link.cluster_type();
             self.hsm_id = Some(link.hsm_id().to_owned());
         }
+    }
+
+    /// Returns whether there has been an attempt to connect, successful or not.
+    pub(super) fn was_tried(&self) -> bool {
+        !matches!(self.state, ConnectionState::Untried)
     }
 
     pub(crate) fn is_overdue(&self) -> bool {
