@@ -20,6 +20,9 @@ until hsmd service --check --listen "$service" > /dev/null 2>&1; do
 done
 export AWS_ENDPOINT_URL_CLOUDHSM_V2="http://$service" AWS_DEFAULT_REGION=us-east-1
 export AWS_ACCESS_KEY_ID=any AWS_SECRET_ACCESS_KEY=any AWS_PAGER=
+# A proxy cannot reach the service.
+no_proxy="${no_proxy:-${NO_PROXY:-}}"
+export no_proxy="${no_proxy:+$no_proxy,}${service%:*}"
 
 # Whatever version this is, and whatever it is configured for: no command may reach AWS.
 aws() { command aws --endpoint-url "http://$service" "$@"; }

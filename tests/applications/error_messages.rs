@@ -63,3 +63,13 @@ fn the_tools_name_each_others_commands() {
         ],
     );
 }
+
+#[test]
+fn the_debug_log_of_the_library_has_each_request() {
+    testutils::needs!("jq", "pkcs11-tool");
+    let script = r#"debug=$CLOUDHSM_CLUSTER_DIR/debug.cfg
+        jq '.logging = {log_type: "term", log_level: "debug"}' "$CLOUDHSM_CONFIG_FILENAME" > "$debug"
+        CLOUDHSM_CONFIG_FILENAME=$debug pkcs11-tool --module "$LIBRARY" --login --pin "$CLOUDHSM_PIN" -O"#;
+    let log = exec("--nodes 2", script).stderr;
+    assert!(log.contains("operation=Login outcome=ok") && !log.contains("reconnecting"), "{log}");
+}

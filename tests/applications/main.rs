@@ -24,6 +24,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::environment::clean_command;
 use testutils::process::Process;
 
 /// The PIN that applications log in with.
@@ -57,7 +58,7 @@ fn start_scenario(name: &str, cluster: &Cluster) -> Process {
 
 /// Runs the ignored test with this full name in a child process, with the given configuration.
 fn start_test(name: &str, config: &Path) -> Process {
-    let mut program = Command::new(env::current_exe().unwrap());
+    let mut program = clean_command(env::current_exe().unwrap());
     program.args(["--ignored", "--exact", "--nocapture", name]);
     let mut process = Process::start(program.env("CLOUDHSM_CONFIG_FILENAME", config));
     // For an unknown name, the harness runs nothing and succeeds.

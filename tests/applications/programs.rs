@@ -6,6 +6,7 @@ use std::{env, fs};
 
 use tempfile::TempDir;
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, Process, assert_installed, hsmd, kmu, run, utf8, wait_until};
 
@@ -43,7 +44,7 @@ impl Fixture {
 
     fn command(&self, program: &str, arguments: &[&str]) -> Command {
         assert_installed(program);
-        let mut command = Command::new(program);
+        let mut command = clean_command(program);
         on(&self.cluster, &mut command).args(arguments).current_dir(self.dir.path());
         command.env("PKCS11_MODULE_PATH", &self.module);
         command
@@ -167,7 +168,7 @@ fn a_program_in_c_forks_loses_an_hsm_and_unloads_the_library() {
     let (cluster, daemon) = cluster(2);
     let dir = tempfile::tempdir().unwrap();
     let program = compile("host", dir.path(), &[]);
-    let mut host = Process::start(on(&cluster, Command::new(&program).args([utf8(&library()), PIN])));
+    let mut host = Process::start(on(&cluster, clean_command(&program).args([utf8(&library()), PIN])));
     host.wait_for("begin 0\n");
     host.send("find\n");
     host.wait_for("find\n0\n");
@@ -213,12 +214,12 @@ fn a_program_with_boringssl_keeps_its_own_cryptography() {
     needs!("boringssl");
     let (cluster, _daemon) = cluster(2);
     let dir = tempfile::tempdir().unwrap();
-    let place = "/usr/lib/x86_64-linux-gnu/android";
+    let place = format!("/usr/lib/{}-linux-gnu/android", env::consts::ARCH);
     let search = format!("-L{place}");
     let find = format!("-Wl,-rpath,{place}");
     let boringssl = ["-DBORINGSSL", "-I/usr/include/android", &search, &find, "-lcrypto"];
     let program = compile("host", dir.path(), &boringssl);
-    let mut host = Process::start(on(&cluster, Command::new(&program).args([utf8(&library()), PIN])));
+    let mut host = Process::start(on(&cluster, clean_command(&program).args([utf8(&library()), PIN])));
     host.wait_for("begin 0\n");
     for step in ["sign", "find", "sign", "unload", "sign"] {
         host.send(&format!("{step}\n"));
@@ -253,7 +254,7 @@ fn wrap_and_unwrap_templates_are_enforced() {
     let (cluster, daemon) = cluster(2);
     let dir = tempfile::tempdir().unwrap();
     let program = compile("key_templates", dir.path(), &[]);
-    let output = run(on(&cluster, Command::new(&program).args([utf8(&library()), PIN])), "").with_code(0);
+    let output = run(on(&cluster, clean_command(&program).args([utf8(&library()), PIN])), "").with_code(0);
     let expected = "make 0\nmake 0\nmake 0\nwrap another 0x60\nwrap 0\nunwrap with another value 0xd1\n\
         unwrap 0, read 0: unwrapped, decrypts 1\ntemplate of 2, read 0: 0x104 1, 0x161 32\n";
     assert_eq!(output.stdout, expected, "{}", output.stderr);
@@ -282,7 +283,7 @@ fn wrong_calls_harm_neither_the_program_nor_the_hsms() {
     let program = compile("random_calls", dir.path(), &[]);
     let call = |seed: u32, count: &str, threads: &str| {
         let arguments = [utf8(&library()), PIN, &seed.to_string(), count, threads].map(str::to_owned);
-        let output = run(on(&cluster, Command::new(&program).args(arguments)), "");
+        let output = run(on(&cluster, clean_command(&program).args(arguments)), "");
         assert_eq!(
             output.code,
             Some(0),
@@ -330,6 +331,6 @@ fn compile(name: &str, dir: &Path, more: &[&str]) -> PathBuf {
     let source = format!("{}/tests/applications/{name}.c", env!("CARGO_MANIFEST_DIR"));
     let program = dir.join(name);
     let arguments = ["-pthread", "-Wall", "-Werror", "-o", utf8(&program), &source];
-    run(Command::new("cc").args(arguments).args(more), "").with_code(0);
+    run(clean_command("cc").args(arguments).args(more), "").with_code(0);
     program
 }

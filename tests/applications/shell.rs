@@ -2,8 +2,8 @@
 
 use std::env;
 use std::path::Path;
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::process::{Exited, run};
 
 /// Runs a script in an empty directory, with the programs in `PATH`. Any failed command fails the test, also in a
@@ -25,7 +25,7 @@ fn run_script(wrapper: &str, script: &str) -> Exited {
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let prelude = r#"fails() { if "$@"; then return 1; fi; }; trap 'echo "failed: $BASH_COMMAND" >&2' ERR
         trap 'kill $(jobs -p) 2>/dev/null || :' EXIT"#;
-    let mut bash = Command::new("bash");
+    let mut bash = clean_command("bash");
     bash.args([
         "-c",
         &format!("exec {wrapper} bash -euo pipefail -c \"$0\""),

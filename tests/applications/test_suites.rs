@@ -1,7 +1,6 @@
 //! What users' test suites do: set up a cluster, inject faults, move it, and reach it from another container.
 
-use std::process::Command;
-
+use testutils::environment::clean_command;
 use testutils::needs;
 
 use crate::shell::{exec, shell};
@@ -82,6 +81,7 @@ fn many_processes_log_in_at_once() {
 
 #[test]
 fn a_checkout_uses_its_own_certificate_and_a_copied_file_the_original() {
+    needs!("git");
     let (net, port) = testutils::cluster::unused_net();
     shell(&format!(
         "hsmd cluster init --dir first --nodes 1 --host {net}.1 --port {port}
@@ -103,7 +103,7 @@ fn a_checkout_uses_its_own_certificate_and_a_copied_file_the_original() {
 #[test]
 fn a_client_in_another_network_namespace_needs_only_the_bundle() {
     needs!("ip", "pkcs11-tool");
-    let probe = Command::new("unshare").args(["--map-root-user", "--net", "true"]).status();
+    let probe = clean_command("unshare").args(["--map-root-user", "--net", "true"]).status();
     if !probe.is_ok_and(|status| status.success()) {
         return testutils::tools::skip("network namespaces are not allowed");
     }

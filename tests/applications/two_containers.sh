@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs in a network namespace of its own, and creates a second one for the client.
-trap 'jobs -p | xargs kill' EXIT
+trap 'kill $(jobs -p)' EXIT
 unshare --net sleep 120 &
 peer=$!
 until [ "$(readlink /proc/$peer/ns/net)" != "$(readlink /proc/$$/ns/net)" ]; do sleep 0.05; done

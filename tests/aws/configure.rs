@@ -2,10 +2,10 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::process::Command;
 
 use serde_json::Value;
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::slot::unused_port;
 
 use crate::client::{send, snapshot};
@@ -46,7 +46,7 @@ impl Client {
 
     /// Returns the id and the first address of each cluster in the file, or the error.
     fn configure(&self, words: &[&str], variables: &[(&str, &str)]) -> Result<Vec<(String, String)>, String> {
-        let mut program = Command::new(env!("CARGO_BIN_EXE_configure-pkcs11"));
+        let mut program = clean_command(env!("CARGO_BIN_EXE_configure-pkcs11"));
         program.args(words).arg("--config").arg(self.file()).env_clear().envs(variables.iter().copied());
         program
             .env("AWS_ACCESS_KEY_ID", "any")

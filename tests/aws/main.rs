@@ -16,10 +16,10 @@ mod service;
 use std::collections::BTreeSet;
 use std::env;
 use std::path::Path;
-use std::process::Command;
 
 use owner::Owner;
 use service::Service;
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::slot::unused_port;
 
@@ -30,7 +30,7 @@ fn boto3_drives_every_operation() {
     let account = dir.path().join("account");
     let port = unused_port().to_string();
     let service = Service::start(&account, &port);
-    let output = Command::new("python3")
+    let output = clean_command("python3")
         .arg("tests/aws/boto.py")
         .env("AWS_ENDPOINT_URL_CLOUDHSM_V2", format!("http://{}", service.address))
         .env("ACCOUNT", account)
@@ -54,7 +54,7 @@ fn terraform_finds_the_states_that_it_waits_for() {
     let backup = Owner::new(dir.path()).activated_backup(&service.address, port);
     drop(service);
     let service = Service::start_slow(&account, &port.to_string());
-    let output = Command::new("python3")
+    let output = clean_command("python3")
         .arg("tests/aws/terraform.py")
         .env("AWS_ENDPOINT_URL_CLOUDHSM_V2", format!("http://{}", service.address))
         .env("BACKUP", backup)
@@ -71,7 +71,7 @@ fn the_guides_recovery_runs_with_the_aws_command_line() {
     let dir = tempfile::tempdir().unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap());
-    let output = Command::new("examples/recovery/with-aws.sh")
+    let output = clean_command("examples/recovery/with-aws.sh")
         .arg(dir.path().join("recovery"))
         .env("PATH", path)
         .env("SERVICE", format!("127.0.0.1:{}", unused_port()))

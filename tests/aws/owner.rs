@@ -2,8 +2,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::test_keys::rsa_key;
 
 use crate::client::{clusters, send, snapshot};
@@ -56,7 +56,7 @@ impl Owner {
     }
 
     fn openssl(&self, words: &str) {
-        let output = Command::new("openssl").args(words.split(' ')).current_dir(&self.0).output().unwrap();
+        let output = clean_command("openssl").args(words.split(' ')).current_dir(&self.0).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
 }

@@ -2,8 +2,10 @@
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::thread;
+
+use testutils::environment::clean_command;
 
 /// A running service. Dropping it sends SIGKILL.
 pub(crate) struct Service {
@@ -28,7 +30,7 @@ impl Service {
     }
 
     fn spawn(account: &Path, arguments: &[&str]) -> Self {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+        let mut command = clean_command(env!("CARGO_BIN_EXE_hsmd"));
         command.args(["service", "--listen", "127.0.0.1:0", "--log-format", "json", "--dir"]).arg(account);
         let child = command.args(arguments).stderr(Stdio::piped()).spawn().unwrap();
         Self { child, address: String::new() }

@@ -3,9 +3,9 @@
 use std::fs;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users, unused_net};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Process, console, hsmd, run, utf8};
 
@@ -170,7 +170,7 @@ fn two_regions_in_one_configuration_are_synchronised_as_the_guide_says() {
     back_up(&cluster, &file);
     let (dir, _clone) = run_clone(&cluster, &file, "1");
     cluster.play(&create("late")).with_code(0);
-    let both = Command::new("jq")
+    let both = clean_command("jq")
         .args(["-s", ".[0].servers += .[1].servers | .[0]"])
         .args([cluster.config(), dir.join("cloudhsm_mgmt_util.cfg")])
         .output()

@@ -2,9 +2,10 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use testutils::cluster::{Cluster, listed_users};
+use testutils::environment::clean_command;
 use testutils::openssl::sign_as_version_1;
 use testutils::process::{assert_installed, hsmd, run, utf8};
 use testutils::test_keys::{pem_key, rsa_key};
@@ -14,7 +15,7 @@ const HSM: &str = "/CN=HSM:hsm-test:PARTN:1, for FIPS mode";
 
 /// Runs openssl in a directory, and returns its output.
 pub(crate) fn openssl(dir: &Path, arguments: &[&str]) -> String {
-    let mut command = Command::new("openssl");
+    let mut command = clean_command("openssl");
     let output = command.args(arguments).current_dir(dir).stdin(Stdio::null()).output().unwrap();
     assert!(output.status.success(), "openssl {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).into_owned()

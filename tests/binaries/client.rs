@@ -1,9 +1,9 @@
 //! `cloudhsm_client`, which start scripts wait for.
 
 use std::fs;
-use std::process::Command;
 
 use testutils::cluster::{Cluster, edit_servers};
+use testutils::environment::clean_command;
 use testutils::process::{Process, client, configure, kmu, run, utf8, wait_until};
 
 const READY: &str = "libevmulti_init: Ready !\n";
@@ -25,7 +25,7 @@ fn a_start_script_waits_until_an_hsm_answers() {
         let config = cluster.write_client_config(1, 1);
         let log = cluster.path("log");
         let mut daemon = is_early.then(|| cluster.run());
-        let mut script = Command::new("bash");
+        let mut script = clean_command("bash");
         script.args(["-c", START_SCRIPT, env!("CARGO_BIN_EXE_cloudhsm_client"), utf8(&config), utf8(&log)]);
         let script = Process::start(&mut script);
         if !is_early {

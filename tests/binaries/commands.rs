@@ -1,6 +1,7 @@
 //! `cloudhsm_mgmt_util commands` prints the console's help without starting a session.
 
 use cloudhsm::cmu::COMMANDS;
+use testutils::environment::clean_command;
 use testutils::process::{PROMPT, console, run};
 
 #[test]
@@ -26,7 +27,7 @@ fn the_output_matches_help_at_the_prompt() {
 #[test]
 fn a_closed_pipe_is_not_an_error_but_a_full_disk_is() {
     for (redirected, code) in [("| head -1; exit ${PIPESTATUS[0]}", 0), ("> /dev/full", 2)] {
-        let mut shell = std::process::Command::new("bash");
+        let mut shell = clean_command("bash");
         shell.args([
             "-c",
             &format!("\"$0\" commands {redirected}"),

@@ -2,9 +2,9 @@
 
 use std::io::Read;
 use std::net::TcpStream;
-use std::process::Command;
 
 use testutils::cluster::{Cluster, listed_users};
+use testutils::environment::clean_command;
 use testutils::process::{Exited, Process, hsmd, run, utf8};
 
 #[test]
@@ -120,7 +120,7 @@ fn a_directory_may_have_a_long_path() {
 fn run_with_files(cluster: &Cluster, limit: u32) -> Process {
     let script = format!("ulimit -n {limit} && exec \"$0\" run \"$1\"");
     let dir = cluster.path("");
-    Process::start(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&dir)]))
+    Process::start(clean_command("sh").args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&dir)]))
 }
 
 #[test]

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions, Permissions};
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{Exited, Process, hsmd, run, utf8};
 
 #[test]
@@ -122,7 +122,7 @@ fn a_fifo_as_settings_file_is_refused_without_blocking() {
     let cluster = Cluster::new(1);
     let path = cluster.path("hsm0/hsmd.json");
     fs::remove_file(&path).unwrap();
-    assert!(Command::new("mkfifo").args(["-m", "600", utf8(&path)]).status().unwrap().success());
+    assert!(clean_command("mkfifo").args(["-m", "600", utf8(&path)]).status().unwrap().success());
     let error = failure(&["run", utf8(&cluster.path("hsm0"))]).stderr;
     assert!(error.contains(&format!("{}: ", utf8(&path))) && error.contains("not a file"), "{error}");
 }

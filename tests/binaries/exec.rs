@@ -2,8 +2,8 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Process, hsmd, run, utf8, wait_until};
 
@@ -11,7 +11,7 @@ use testutils::process::{Process, hsmd, run, utf8, wait_until};
 fn start(script: &str) -> (Process, String) {
     let script = script.replace("READY", r#"echo "$CLOUDHSM_CLUSTER_DIR""#);
     // The tests may run under `nohup`, whose ignored signal they would pass on.
-    let mut command = Command::new("env");
+    let mut command = clean_command("env");
     command.args(["--default-signal", env!("CARGO_BIN_EXE_hsmd"), "exec", "--nodes", "1", "--"]);
     let mut exec = Process::start(command.args(["sh", "-c", &script]));
     let directory = exec.wait_for("\n");
@@ -48,7 +48,7 @@ fn a_signal_during_the_set_up_keeps_the_program_from_starting() {
     let home = tempfile::tempdir().unwrap();
     let setup = home.path().join("setup");
     let fifo = home.path().join("password");
-    run(Command::new("mkfifo").arg(&fifo), "").with_code(0);
+    run(clean_command("mkfifo").arg(&fifo), "").with_code(0);
     fs::write(&setup, format!("createUser CU app -file {}\n", utf8(&fifo))).unwrap();
     let mut exec = Process::start(&mut hsmd(&["exec", "--setup", utf8(&setup), "--", "echo", "started"]));
     let catches_sigusr1 = || {
@@ -66,7 +66,7 @@ fn a_signal_during_the_set_up_keeps_the_program_from_starting() {
 
 #[test]
 fn an_ignored_signal_stays_ignored() {
-    let mut nohup = Command::new("nohup");
+    let mut nohup = clean_command("nohup");
     nohup.args([
         env!("CARGO_BIN_EXE_hsmd"),
         "exec",
@@ -107,7 +107,7 @@ print(lines.readline().decode().strip("^C\r\n"), os.waitpid(pid, 0)[1])
 #[test]
 fn ctrl_c_reaches_the_program_once() {
     needs!("python");
-    let output = run(Command::new("python3").args(["-c", CTRL_C, env!("CARGO_BIN_EXE_hsmd")]), "");
+    let output = run(clean_command("python3").args(["-c", CTRL_C, env!("CARGO_BIN_EXE_hsmd")]), "");
     assert_eq!(output.with_code(0).stdout, "once 0\n");
 }
 

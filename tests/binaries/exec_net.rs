@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::net::TcpListener;
-use std::process::Command;
 
 use testutils::cluster::unused_net;
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, hsmd, program_path, run};
 
@@ -73,7 +73,7 @@ fn an_address_that_the_host_lacks_is_an_error() {
         ("255.255.255.255", "--net: 255.255.255.255: not enough IPv4 addresses"),
     ] {
         let script = format!("PATH=$PATH:/usr/sbin; ip link set lo up; \"$0\" exec --net {net} echo started");
-        let mut isolated = Command::new("unshare");
+        let mut isolated = clean_command("unshare");
         isolated.args(["--map-root-user", "--net", "sh", "-ec", &script]).arg(program_path("hsmd"));
         let failed = run(&mut isolated, "").with_code(1);
         assert!(failed.stderr.contains(error) && failed.stdout.is_empty(), "{}", failed.stderr);

@@ -1,9 +1,9 @@
 //! The console's exit codes, which scripts depend on.
 
 use std::fs;
-use std::process::Command;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::environment::clean_command;
 use testutils::process::{console, run, utf8};
 
 const CREATE: &str = "createUser CU alice crypto12";
@@ -64,7 +64,7 @@ fn differences_exit_with_4_and_are_reported() {
 fn unwritable_output_exits_with_1() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
-    let mut shell = Command::new("sh");
+    let mut shell = clean_command("sh");
     shell.args(["-c", "\"$0\" \"$1\" > /dev/full", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")]);
     run(shell.arg(cluster.config()), "listUsers\n").with_code(1);
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
+use testutils::environment::clean_command;
 use testutils::process::{Exited, Process, cli, console, hsmd, kmu, run, utf8, wait_until};
 
 #[test]
@@ -116,7 +117,7 @@ const STARTS: [(&str, &str); 4] = [
 fn run_tool(start: &str, tool: &Command, arguments: &str, input: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("setup.txt"), SETUP).unwrap();
-    let mut shell = Command::new("sh");
+    let mut shell = clean_command("sh");
     shell.args(["-c", &format!("{start}\nstart {arguments}")]).current_dir(home.path());
     run(shell.env("TOOL", tool.get_program()).env("HSMD", hsmd(&[]).get_program()), input)
 }

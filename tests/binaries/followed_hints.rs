@@ -5,6 +5,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use testutils::cluster::{Cluster, edit_servers};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, Process, cli, console, hsmd, kmu, program_path, run, utf8};
 
@@ -19,7 +20,7 @@ pub(crate) fn between<'t>(text: &'t str, before: &str, after: &str) -> &'t str {
 /// Returns a shell that runs a line with the programs in its `PATH`.
 fn shell(line: &str, directory: &Path) -> Command {
     let path = format!("{}:{}", program_path("hsmd").parent().unwrap().display(), env::var("PATH").unwrap());
-    let mut command = Command::new("sh");
+    let mut command = clean_command("sh");
     command.args(["-ec", line]).env("PATH", path).current_dir(directory);
     command
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::process::Command;
 
 use cloudhsm::{cmu, kmu};
+use testutils::environment::clean_command;
 use testutils::process::{cli, client, configure, console, hsmd, kmu, run, utf8};
 
 /// A program's name, its constructor, and its subcommands in the order of its help.
@@ -153,7 +154,7 @@ fn the_bash_completions_are_valid_syntax() {
     for (name, program, _) in PROGRAMS {
         let script = home.path().join(name);
         fs::write(&script, generated(program, "bash")).unwrap();
-        let read = run(Command::new("bash").args(["-n", utf8(&script)]), "").with_code(0);
+        let read = run(clean_command("bash").args(["-n", utf8(&script)]), "").with_code(0);
         assert_eq!(read.stderr, "", "{name}");
     }
 }

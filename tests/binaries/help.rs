@@ -1,7 +1,6 @@
 //! `-h` shows a program's everyday options, and `--help` all that apply to it. The others are still accepted.
 
-use std::process::Command;
-
+use testutils::environment::clean_command;
 use testutils::process::{cli, kmu, program_path, run};
 
 /// A program with its subcommand, an everyday option, and options that only `--help` shows.
@@ -94,7 +93,9 @@ fn each_option_of_a_session_has_a_heading() {
 
 fn output(program: &str, arguments: &[&str]) -> String {
     let mut words = program.split(' ');
-    run(Command::new(program_path(words.next().unwrap())).args(words).args(arguments), "").with_code(0).stdout
+    run(clean_command(program_path(words.next().unwrap())).args(words).args(arguments), "")
+        .with_code(0)
+        .stdout
 }
 
 /// Returns whether the help has an entry for the option, as opposed to a mention.

@@ -1,9 +1,9 @@
 //! Errors on standard error name the next step.
 
 use std::fs;
-use std::process::Command;
 
 use testutils::cluster::{Cluster, unused_net};
+use testutils::environment::clean_command;
 use testutils::process::{console, hsmd, kmu, run, utf8};
 
 #[test]
@@ -89,7 +89,7 @@ fn a_shell_reads_the_paths_in_suggested_commands_as_they_are() {
         let arguments = |stderr: &str, before: &str, after: &str| {
             let (_, rest) = stderr.split_once(before).expect(stderr);
             let script = format!("printf '[%s]' {}", rest.split_once(after).expect(stderr).0);
-            run(Command::new("sh").args(["-c", &script]).current_dir(home.path()), "").stdout
+            run(clean_command("sh").args(["-c", &script]).current_dir(home.path()), "").stdout
         };
         let login = format!("loginHSM PRECO admin password -2fa {name}\n\n");
         let stderr = run(console(&["--dev", "1"]).current_dir(home.path()), &login).stderr;

@@ -2,13 +2,13 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use serde_json::Value;
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
+use testutils::environment::clean_command;
 use testutils::process::{PROMPT, Process, console, hsmd, kmu, utf8, wait_until};
 
 /// A TCP proxy in front of a server, which can drop the console's requests.
@@ -300,7 +300,7 @@ fn a_signal_at_a_prompt_ends_the_console_immediately() {
 fn ctrl_c_ends_a_script_that_waits_for_its_next_line() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
-    let mut command = Command::new("env");
+    let mut command = clean_command("env");
     command.args(["--default-signal=INT", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")]);
     let mut console = Process::start(command.arg(cluster.config()));
     console.wait_for(PROMPT);
@@ -315,7 +315,7 @@ fn a_signal_that_is_ignored_from_the_start_stays_ignored() {
     let _daemon = cluster.run();
     let config = cluster.config();
     let ignoring = ["-c", "trap '' INT; exec \"$@\"", "-", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")];
-    let mut console = Process::start(Command::new("sh").args(ignoring).arg(&config));
+    let mut console = Process::start(clean_command("sh").args(ignoring).arg(&config));
     console.wait_for(PROMPT);
     console.signal("-INT");
     assert!(console.command("listUsers").contains("admin"));

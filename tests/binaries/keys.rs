@@ -3,12 +3,12 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 use testutils::cluster::{CO_PASSWORD, Cluster, use_fast_password_hash};
-use testutils::process::{Exited, PROMPT, Process, assert_installed, console, kmu, run, utf8};
+use testutils::environment::{clean_command, without_installation};
+use testutils::process::{Exited, PROMPT, Process, assert_installed, console, kmu, program_path, run, utf8};
 
 use crate::certificates::openssl;
 
@@ -145,7 +145,8 @@ fn a_cavium_program_name_may_precede_singlecmd() {
         let command = ["--dev-dir", &dir, name, "singlecmd"];
         let found = run(&mut kmu(&[&command[..], &LOGIN, &["findKey"]].concat()), "").with_code(0);
         assert!(found.stdout.contains("Cfm3FindKey returned: 0x00"), "{}", found.stdout);
-        let unreadable = run(&mut kmu(&[name, "singlecmd", "findKey"]), "").with_code(2);
+        let Some(mut tool) = without_installation(program_path("key_mgmt_util")) else { return };
+        let unreadable = run(tool.args([name, "singlecmd", "findKey"]), "").with_code(2);
         assert!(
             unreadable.stderr.contains("/opt/cloudhsm/etc/cloudhsm_client.cfg: No such file"),
             "{}",
@@ -327,7 +328,7 @@ fn an_interrupt_during_copy_retries_deletes_the_key() {
     let second = cluster.run_hsm(1);
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
     // Restore the default handler, because the test runner may ignore SIGINT and its children would inherit that.
-    let mut command = Command::new("env");
+    let mut command = clean_command("env");
     command.args(["--default-signal=INT", env!("CARGO_BIN_EXE_key_mgmt_util")]);
     let mut tool = Process::start(command.arg(cluster.config()));
     tool.send("loginHSM -u CU -s alice -p crypto12\n");

@@ -3,9 +3,9 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
 
 use testutils::cluster::{Cluster, listed_users, unused_net};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Process, console, hsmd, run, utf8};
 
@@ -121,7 +121,7 @@ fn a_config_that_jq_rewrote_still_works() {
     let _daemon = cluster.run();
     for arguments in [&["."][..], &["-c", "."], &["-S", "--tab", ".comment = \"ours\" | .servers[].zone = 1"]]
     {
-        let rewritten = Command::new("jq").args(arguments).arg(cluster.config()).output().unwrap();
+        let rewritten = clean_command("jq").args(arguments).arg(cluster.config()).output().unwrap();
         assert!(rewritten.status.success());
         fs::write(cluster.config(), rewritten.stdout).unwrap();
         let output = cluster.play("listUsers\n").with_code(0);

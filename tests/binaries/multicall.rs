@@ -3,16 +3,16 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::process::run;
 
 #[test]
 fn hsmd_is_each_program_under_its_name_and_through_a_link_to_that() {
     let hsmd = Path::new(env!("CARGO_BIN_EXE_hsmd"));
     let home = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
-    let help = |program: &Path| run(Command::new(program).arg("--help"), "").with_code(0).stdout;
-    let version = |program: &Path| run(Command::new(program).arg("--version"), "").with_code(0).stdout;
+    let help = |program: &Path| run(clean_command(program).arg("--help"), "").with_code(0).stdout;
+    let version = |program: &Path| run(clean_command(program).arg("--version"), "").with_code(0).stdout;
     for source in fs::read_dir("src/bin").unwrap() {
         let name = source.unwrap().path().file_stem().unwrap().to_owned();
         let installed = home.path().join(&name);
@@ -38,9 +38,9 @@ fn any_other_name_is_hsmd_whose_usage_error_says_so() {
     let home = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let renamed = home.path().join("real_cloudhsm_mgmt_util");
     fs::hard_link(hsmd, &renamed).unwrap();
-    assert!(run(Command::new(&renamed).arg("--version"), "").with_code(0).stdout.starts_with("hsmd "));
+    assert!(run(clean_command(&renamed).arg("--version"), "").with_code(0).stdout.starts_with("hsmd "));
     for arguments in [&[][..], &["console.cfg"], &["--dev", "2"]] {
-        let error = |program: &Path| run(Command::new(program).args(arguments), "").with_code(2).stderr;
+        let error = |program: &Path| run(clean_command(program).args(arguments), "").with_code(2).stderr;
         assert!(error(&renamed).contains("real_cloudhsm_mgmt_util runs as hsmd"), "{arguments:?}");
         assert!(!error(hsmd).contains("runs as hsmd"), "{arguments:?}");
     }

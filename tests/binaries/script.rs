@@ -1,10 +1,10 @@
 //! The console in scripts: commands from options and files, error locations, hidden passwords, and JSON output.
 
 use std::fs;
-use std::process::Command;
 
 use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, Process, console, run, utf8};
 
@@ -70,7 +70,7 @@ fn passwords_can_come_from_variables_files_and_descriptors() {
         "loginHSM CU alice -fd 7",
     ];
     for source in sources {
-        let mut shell = Command::new("bash");
+        let mut shell = clean_command("bash");
         shell.args(["-c", "\"$0\" \"$1\" -c \"$2\" 7< <(echo \"$CANARY\")"]).env("CANARY", CANARY);
         shell
             .args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&cluster.config()), source])
@@ -108,7 +108,7 @@ fn an_open_file_gives_one_password_after_the_other() {
     fs::write(&passwords, format!("{CO_PASSWORD}\r\n{CANARY}\n{CANARY}")).unwrap();
     let lines = ["loginHSM CO admin -fd N", "createUser CU alice -fd N", "loginHSM CU alice -fd N"];
     for (number, open) in [("7", "7< \"$0\""), ("7", "7< <(cat \"$0\")"), ("0", "< \"$0\"")] {
-        let mut shell = Command::new("bash");
+        let mut shell = clean_command("bash");
         shell.args(["-c", &format!("exec \"$@\" {open}"), utf8(&passwords)]);
         shell.args([env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&config), "--yes"]);
         let lines = lines.map(|line| line.replace('N', number));
@@ -141,7 +141,7 @@ fn waiting_for_a_password_can_be_interrupted() {
     let _daemon = cluster.run();
     let pipe = cluster.path("pipe");
     let config = cluster.config();
-    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    assert!(clean_command("mkfifo").arg(&pipe).status().unwrap().success());
     let login = format!("loginHSM PRECO admin -file {}", utf8(&pipe));
     let mut console = Process::start(&mut console(&[utf8(&config), "-c", &login]));
     console.wait_for(&format!("{login}\n"));
@@ -365,7 +365,7 @@ fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> Exited {
 
 /// Parses the output's lines, and validates each against the schema.
 fn objects(exited: &Exited) -> Vec<Value> {
-    let mut validator = Command::new("python3");
+    let mut validator = clean_command("python3");
     let wrong = run(validator.args(["-c", VALIDATE, "schema/output.schema.json"]), &exited.stdout);
     assert_eq!((wrong.stdout.as_str(), wrong.stderr.as_str()), ("", ""), "{}", exited.stdout);
     exited.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect()

@@ -10,6 +10,7 @@ use std::thread;
 
 use tempfile::TempDir;
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::environment::clean_command;
 use testutils::process::{Exited, cli, console, kmu, run, utf8};
 use testutils::servers::REQUEST_FAULTS;
 
@@ -138,7 +139,7 @@ fn check(tool: fn(&[&str]) -> Command, arguments: &[&str], script: &str, promise
 
 fn copy_of(directory: &Path) -> TempDir {
     let copy = tempfile::tempdir().unwrap();
-    run(Command::new("cp").arg("-a").arg(directory.join(".")).arg(copy.path()), "").with_code(0);
+    run(clean_command("cp").arg("-a").arg(directory.join(".")).arg(copy.path()), "").with_code(0);
     copy
 }
 

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
+use testutils::environment::clean_command;
 use testutils::process::{Process, hsmd, kmu, program_path, run, utf8, wait_until};
 use testutils::tools::skip;
 
@@ -21,7 +22,7 @@ pub(crate) fn limit_file_size(daemon: &Process, size: Option<u64>) {
 /// Starts an `hsmd` that survives exceeding a file size limit.
 pub(crate) fn start_ignoring_sigxfsz(arguments: &[&str]) -> Process {
     let ignoring = ["-c", "trap '' XFSZ; exec \"$@\"", "-", env!("CARGO_BIN_EXE_hsmd")];
-    let daemon = Process::start(Command::new("sh").args(ignoring).args(arguments));
+    let daemon = Process::start(clean_command("sh").args(ignoring).args(arguments));
     daemon.wait_for_log("ready");
     daemon
 }
@@ -75,8 +76,11 @@ fn no_change_is_acknowledged_that_is_only_in_the_page_cache() {
         let [shim, failing, store, disk] =
             ["disk.so", "failing", "hsm0/hsm.redb", "disk"].map(|name| cluster.path(name));
         let source = "tests/binaries/failing_disk.c";
-        run(Command::new("cc").args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-o", utf8(&shim)]), "")
-            .with_code(0);
+        run(
+            clean_command("cc").args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-o", utf8(&shim)]),
+            "",
+        )
+        .with_code(0);
         fs::copy(&store, &disk).unwrap();
         let start = || {
             let mut command = hsmd(&["run", utf8(&cluster.path(""))]);
@@ -161,12 +165,12 @@ fn requests_to_a_suspended_hsmd_time_out() {
 fn an_hsm_on_a_read_only_file_system_can_be_read_but_not_run() {
     let cluster = Cluster::activated(1);
     cluster.run().kill();
-    if run(Command::new("unshare").args(["--map-root-user", "--mount", "true"]), "").code != Some(0) {
+    if run(clean_command("unshare").args(["--map-root-user", "--mount", "true"]), "").code != Some(0) {
         return skip("mount namespaces are not allowed");
     }
     let script = r#"mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@""#;
     let with_read_only_mount = |arguments: &[&str]| {
-        let mut command = Command::new("unshare");
+        let mut command = clean_command("unshare");
         command.args(["--map-root-user", "--mount", "sh", "-c", script]);
         command.arg(cluster.path("hsm0")).arg(program_path("hsmd")).args(arguments);
         command
@@ -187,7 +191,7 @@ fn unprivileged(arguments: &[&str]) -> Command {
     if !rustix::process::getuid().is_root() {
         return hsmd(arguments);
     }
-    let mut command = Command::new("setpriv");
+    let mut command = clean_command("setpriv");
     command.args(["--bounding-set=-dac_override", env!("CARGO_BIN_EXE_hsmd")]).args(arguments);
     command
 }

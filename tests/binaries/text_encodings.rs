@@ -2,9 +2,9 @@
 
 use std::fs::{self, File};
 use std::path::Path;
-use std::process::Command;
 
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{Exited, console, run, utf8};
 
 /// A command that reads a file.
@@ -93,7 +93,7 @@ pub(crate) fn encodings(content: &str) -> Vec<(&'static str, Vec<u8>)> {
 /// Calls `test` for each reader, with its content and a function that runs it on the file `input`.
 fn for_each_reader(test: impl Fn(&Reader, &str, &Path, &dyn Fn() -> Exited)) {
     let cluster = Cluster::activated(1);
-    run(Command::new("cp").args(["-a", "hsm0", "copy"]).current_dir(cluster.path("")), "").with_code(0);
+    run(clean_command("cp").args(["-a", "hsm0", "copy"]).current_dir(cluster.path("")), "").with_code(0);
     let _daemon = cluster.run();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let path = format!("{}:{}", utf8(programs), std::env::var("PATH").unwrap());
@@ -103,9 +103,9 @@ fn for_each_reader(test: impl Fn(&Reader, &str, &Path, &dyn Fn() -> Exited)) {
             Kind::Config | Kind::Pem => fs::read_to_string(cluster.path(reader.content)).unwrap(),
         };
         let read = || {
-            let mut shell = Command::new("sh");
+            let mut shell = clean_command("sh");
             shell.args(["-c", reader.command]).current_dir(cluster.path(""));
-            run(shell.env("PATH", &path).env("FILE", "input").env_remove("RUST_LOG"), "")
+            run(shell.env("PATH", &path).env("FILE", "input"), "")
         };
         test(reader, &content, &cluster.path("input"), &read);
     }

@@ -13,6 +13,7 @@ use std::{env, fs};
 
 use cloudhsm::{cmu, kmu};
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::process::{Exited, console, hsmd, run};
 
 /// The scripts, which together contain every old command.
@@ -119,12 +120,12 @@ fn the_example_is_a_script_that_runs() {
     let new =
         run(&mut console(&["translate", "examples/from_old_to_new/runbook.txt"]), "").with_code(0).stdout;
     assert_eq!(new, fs::read_to_string("examples/from_old_to_new/runbook.sh").unwrap());
-    let error = run(Command::new("sh").args(["-c", &new]), "");
+    let error = run(clean_command("sh").args(["-c", &new]), "");
     assert!(error.code != Some(0) && error.stderr.contains("must be the password of CO admin"));
     let case =
         Case::new("").with(&[("CO_ADMIN_PASSWORD", "officer $1"), ("CU_ALICE_PASSWORD", "cry\"p'to\\123")]);
     let on_new_cluster = new.replace("cloudhsm-cli ", "cloudhsm-cli --dev-dir cluster ");
-    case.run(Command::new("sh").args(["-c", &on_new_cluster])).with_code(0);
+    case.run(clean_command("sh").args(["-c", &on_new_cluster])).with_code(0);
     let case = case.with(&[("CLOUDHSM_ROLE", "crypto-user"), ("CLOUDHSM_PIN", "alice:cry\"p'to\\123")]);
     case.run(&mut testutils::process::cli(&["--dev-dir", "cluster", "key", "list"])).with_code(0);
 }

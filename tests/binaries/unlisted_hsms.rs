@@ -1,10 +1,10 @@
 //! The consoles warn about members that their configuration file lacks.
 
 use std::fs;
-use std::process::Command;
 
 use testutils::cluster::{Cluster, edit_servers};
-use testutils::process::{PROMPT, Process, configure, console, hsmd, kmu, run, utf8};
+use testutils::environment::clean_command;
+use testutils::process::{PROMPT, Process, configure, console, hsmd, kmu, quoted, run, utf8};
 
 #[test]
 fn unlisted_hsms_are_reported_on_standard_error_with_the_remedy() {
@@ -105,9 +105,9 @@ fn the_warning_precedes_the_first_prompt() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
     edit_servers(&cluster, |servers| servers.truncate(1));
-    let mut console = Process::start(Command::new("sh").args([
+    let mut console = Process::start(clean_command("sh").args([
         "-c",
-        &format!("{} {} 2>&1", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), utf8(&cluster.config())),
+        &format!("{} {} 2>&1", quoted(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")), utf8(&cluster.config())),
     ]));
     let banner = console.wait_for(PROMPT);
     assert!(banner.ends_with("` adds them\n"), "{banner}");

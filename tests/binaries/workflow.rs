@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, program_path, run, utf8};
 
@@ -24,6 +25,7 @@ const SECRET: &str = "from-the-vault";
 
 #[test]
 fn the_first_workflow_checks_runbooks_with_their_own_values_or_a_secret() {
+    needs!("git");
     let mut job = Job::new("github.yml");
     job.copy("examples/runbook.transcript", "runbooks/runbook.transcript");
     fs::write(job.path("work/runbooks/joiner.md"), PAGE).unwrap();
@@ -45,7 +47,7 @@ fn the_first_workflow_checks_runbooks_with_their_own_values_or_a_secret() {
 
 #[test]
 fn the_second_workflow_runs_pytest() {
-    needs!("pytest");
+    needs!("git", "pytest");
     let job = Job::new("github-pytest.yml");
     job.copy("examples/pytest/test_cluster.py", "tests/test_cluster.py");
     job.copy("examples/pytest/setup.txt", "tests/setup.txt");
@@ -56,7 +58,7 @@ fn the_second_workflow_runs_pytest() {
 
 #[test]
 fn the_third_workflow_runs_an_old_script() {
-    needs!("ip", "jq", "unshare");
+    needs!("git", "ip", "jq", "unshare");
     let mut job = Job::new("github-script.yml");
     job.copy("examples/old_script/script.sh", "script.sh");
     job.copy("examples/old_script/setup.txt", "setup.txt");
@@ -102,7 +104,7 @@ fn the_manual_has_the_recipe_of_the_third_workflow() {
 
 #[test]
 fn the_recipe_of_the_manual_runs_twice_in_a_container_with_or_without_service() {
-    needs!("ip", "jq", "unshare");
+    needs!("git", "ip", "jq", "unshare");
     let [own_directories, install, replace_systemd, write_setup, run_script] = recipe();
     let service = Path::new("/usr/sbin/service");
     for has_service in [false, service.exists()] {
@@ -155,6 +157,7 @@ fn a_build_is_saved_before_a_later_step_can_fail() {
 
 #[test]
 fn a_missing_git_address_is_named() {
+    needs!("git");
     for workflow in WORKFLOWS {
         let unset = [("vars.CLOUDHSM_GIT_URL", ""), ("vars.CLOUDHSM_GIT_REF", "")];
         let failed = Job::new(workflow).step(FETCH, &unset).with_code(1);
@@ -243,7 +246,7 @@ impl Job {
             git -c user.name=test -c user.email=test@example.com commit --quiet --no-gpg-sign -m Tools && git tag v1 &&
             git rev-parse HEAD";
         let commit =
-            run(Command::new("sh").args(["-c", publish, "sh", utf8(&origin)]), "").with_code(0).stdout;
+            run(clean_command("sh").args(["-c", publish, "sh", utf8(&origin)]), "").with_code(0).stdout;
         let url = format!("file://{}", origin.display());
         self.step(FETCH, &[("vars.CLOUDHSM_GIT_URL", &url), ("vars.CLOUDHSM_GIT_REF", revision)])
             .with_code(0);
@@ -313,7 +316,7 @@ impl Job {
 
     /// Returns the command that runs a script in the user's checkout, with the runner's variables.
     fn command(&self, script: &str) -> Command {
-        let mut shell = Command::new(self.shell[0]);
+        let mut shell = clean_command(self.shell[0]);
         shell.args(&self.shell[1..]).arg(script).current_dir(self.path("work"));
         let added = fs::read_to_string(self.path("path")).unwrap().replace('\n', ":");
         shell.env("PATH", added + &std::env::var("PATH").unwrap()).env("RUNNER_TEMP", self.path("temp"));

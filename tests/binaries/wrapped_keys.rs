@@ -2,8 +2,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{assert_installed, kmu, run};
 use testutils::test_keys::rsa_key;
@@ -108,7 +108,7 @@ gcm, data, iv = AESGCM(open('key', 'rb').read()), open(source, 'rb').read(), ope
 call = gcm.encrypt if way == 'encrypt' else gcm.decrypt
 open(target, 'wb').write(call(iv, data, aad.encode()))
 ";
-    let output = Command::new("python3")
+    let output = clean_command("python3")
         .args(["-c", SCRIPT, direction, files[0], files[1], aad])
         .current_dir(dir)
         .output()

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::process::Command;
 use std::sync::Mutex;
 
 use data_encoding::HEXLOWER;
 use protocol::key::KeyType;
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::test_keys::nth_pem_key;
 
 pub(crate) struct Openssl {
@@ -23,7 +23,7 @@ impl Openssl {
 
     /// Runs openssl with whitespace-separated arguments, and returns its output.
     pub(crate) fn run(&self, words: &str) -> Vec<u8> {
-        let mut command = Command::new("openssl");
+        let mut command = clean_command("openssl");
         let done = command.args(words.split_whitespace()).current_dir(self.dir.path()).output().unwrap();
         assert!(done.status.success(), "openssl {words}: {}", String::from_utf8_lossy(&done.stderr));
         done.stdout

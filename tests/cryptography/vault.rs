@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::sync::{LazyLock, Mutex};
 
 use data_encoding::HEXLOWER;
@@ -12,6 +11,7 @@ use protocol::Refusal;
 use protocol::key::{Curve, Hash, KeyClass, KeyHandle, KeySpec, KeyType, SignMechanism, SignScheme};
 use protocol::user::UserType;
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use zeroize::Zeroizing;
 
 const SECRETS: [(KeySpec, &str); 4] = [
@@ -237,7 +237,7 @@ fn copied(key: &NewKey) -> CopiedObject {
 }
 
 fn run(dir: &TempDir, arguments: &[&str]) -> Vec<u8> {
-    let done = Command::new("openssl").args(arguments).current_dir(dir.path()).output().unwrap();
+    let done = clean_command("openssl").args(arguments).current_dir(dir.path()).output().unwrap();
     assert!(done.status.success(), "{arguments:?}: {done:?}");
     done.stdout
 }

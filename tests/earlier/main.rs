@@ -14,16 +14,17 @@ use std::env;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use testutils::cluster::{listed_users, unused_net};
+use testutils::environment::clean_command;
 use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, utf8};
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 24] = [
+const RELEASES: [&str; 26] = [
+    // 0.1.0, at successive commits
     "590d861",
     "2e34779",
     "55f2ab8",
@@ -38,17 +39,24 @@ const RELEASES: [&str; 24] = [
     "680d9d7-killed",
     "70765bf",
     "70765bf-killed",
+    // 1.0.0
     "c224223",
     "c224223-killed",
+    // 1.1.0
     "9bece5c",
     "9bece5c-killed",
-    // The certificates of this release have P-384 keys.
+    // 1.2.0, whose certificates have P-384 keys.
     "b0d915c",
     "b0d915c-killed",
+    // 1.3.0
     "f065bcb",
     "f065bcb-killed",
+    // 1.4.0
     "5da890c",
     "5da890c-killed",
+    // 1.5.0
+    "4185990",
+    "4185990-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
@@ -71,7 +79,7 @@ impl Fixture {
     fn of(release: &str) -> Self {
         let home = tempfile::tempdir().unwrap();
         let archive = format!("tests/earlier/{release}.tar.gz");
-        let unpacked = Command::new("tar").args(["-xzpf", &archive, "-C", utf8(home.path())]).status();
+        let unpacked = clean_command("tar").args(["-xzpf", &archive, "-C", utf8(home.path())]).status();
         assert!(unpacked.unwrap().success(), "{archive}");
         Self { home, address: format!("{}.1", unused_net().0) }
     }
@@ -159,7 +167,7 @@ impl Fixture {
         let config = json!({ "clusters": [{ "type": "hsm1", "cluster": cluster }] });
         fs::write(self.path("pkcs11.cfg"), config.to_string()).unwrap();
         let library = env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so");
-        let mut tool = Command::new("pkcs11-tool");
+        let mut tool = clean_command("pkcs11-tool");
         tool.args(["--module", utf8(&library), "--read-object", "--type", "cert", "--label", "kept"]);
         tool.env("CLOUDHSM_CONFIG_FILENAME", self.path("pkcs11.cfg")).arg("--output-file");
         run(tool.arg(self.path("read")), "").with_code(0);

@@ -12,13 +12,13 @@ mod play;
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::sync::Mutex;
 use std::thread;
 
 use page::Page;
 use play::Sandbox;
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::process::utf8;
 
 /// The beginnings of lines that build, install or change the machine.
@@ -40,6 +40,8 @@ const NOT_RUN: [&str; 11] = [
 const ADAPTATIONS: &[(&str, &str)] = &[
     // The library under test.
     ("target/release/lib", "target/debug/lib"),
+    // The path of the checkout may contain spaces.
+    (" $examples/", " \"$examples\"/"),
     // A bundle has gained files.
     ("cloudhsm-cli.cfg\ncloudhsm-pkcs11.cfg\n", "cloudhsm-cli.cfg\n…\ncloudhsm-pkcs11.cfg\n"),
     // The reports of `check` have gained hints and warnings.
@@ -107,6 +109,11 @@ fn the_manual_of_5da890c_works() {
 }
 
 #[test]
+fn the_manual_of_4185990_works() {
+    play_changed("4185990", 7);
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);
@@ -124,7 +131,7 @@ fn play_changed(release: &str, test: usize) {
 fn unpack(release: &str) -> TempDir {
     let root = tempfile::tempdir().unwrap();
     let archive = format!("tests/earlier/{release}-manual.tar.gz");
-    let unpacked = Command::new("tar").args(["-xzf", &archive, "-C", utf8(root.path())]).status();
+    let unpacked = clean_command("tar").args(["-xzf", &archive, "-C", utf8(root.path())]).status();
     assert!(unpacked.unwrap().success(), "{archive}");
     root
 }

@@ -1,7 +1,6 @@
 //! A server that is unreachable or fails authentication does not affect the others.
 
 use std::io::ErrorKind;
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -11,6 +10,7 @@ use client::interrupt::Interrupt;
 use hsmd::faults::{ConnectionFault, Relay};
 use hsmd::serving::run::RunningHsm;
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::servers::SHORT_TIMEOUTS;
 use tokio::net::TcpStream;
 use wire::Limits;
@@ -51,7 +51,7 @@ async fn a_relay_stops_and_resumes_listening_while_processes_are_spawned() {
         let is_finished = Arc::clone(&is_finished);
         move || {
             while !is_finished.load(Ordering::Relaxed) {
-                Command::new("true").status().unwrap();
+                clean_command("true").status().unwrap();
             }
         }
     });

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Output, Stdio};
 
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 
 use crate::client::{get, round_trip};
 use crate::json::request;
@@ -53,7 +54,7 @@ impl Drop for Program {
 }
 
 fn hsmd(arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+    let mut command = clean_command(env!("CARGO_BIN_EXE_hsmd"));
     command.args(arguments);
     command
 }

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Stdio};
 
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{PROMPT, console, kmu, utf8};
 
 /// Closes the pipe after the list of users, and then sends the rest of the script. Returns the exit code.
@@ -45,7 +46,7 @@ fn grep_passes_under_pipefail_but_a_full_disk_fails() {
     let mut tool = console(&[utf8(&cluster.config()), "-c", "listUsers"]);
     let script =
         r#"set -eo pipefail; for _ in {1..20}; do "$@" | grep -q admin; "$@" -c quit | grep -q admin; done"#;
-    let mut shell = Command::new("bash");
+    let mut shell = clean_command("bash");
     shell.args(["-c", script, "bash"]).arg(tool.get_program()).args(tool.get_args());
     assert!(shell.status().unwrap().success());
     assert_eq!(tool.stdout(File::create("/dev/full").unwrap()).output().unwrap().status.code(), Some(1));

@@ -1,8 +1,8 @@
 //! The process list shows the commands of `-c`, but not their passwords.
 
 use std::fs;
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::process::{Process, console, utf8};
 
 /// Arguments, and what the process list shows of them. `|` separates them.
@@ -44,7 +44,7 @@ const ARGUMENTS: [(&str, &str); 15] = [
 fn only_passwords_are_hidden_and_they_still_reach_their_commands() {
     let home = tempfile::tempdir().unwrap();
     let [pipe, setup] = ["pipe", "setup.txt"].map(|name| home.path().join(name));
-    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    assert!(clean_command("mkfifo").arg(&pipe).status().unwrap().success());
     fs::write(&setup, "listUsers\n").unwrap();
     // The first command keeps the program running until the pipe is written.
     let wait = format!("loginHSM CO admin -file {}", utf8(&pipe));

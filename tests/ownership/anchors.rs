@@ -1,9 +1,9 @@
 //! The trust anchors that AWS's guide allows: every key and signature, and chains through intermediate CAs.
 
 use std::path::Path;
-use std::process::Command;
 use std::{env, fs};
 
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::openssl::{expired_dates, sign_as_version_1};
 use testutils::process::run;
@@ -154,7 +154,7 @@ fn the_pkcs11_library_signs_on_a_cluster_below_an_intermediate_ca() {
     fixture.console(CONFIG, &format!("{ACTIVATE}createUser CU app password1\ny\n"));
     fixture.write("data", "to be signed");
     let pkcs11_tool = |words: &str| {
-        let mut command = Command::new("pkcs11-tool");
+        let mut command = clean_command("pkcs11-tool");
         command.arg("--module").arg(env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so"));
         command.args(["--login", "--pin", "app:password1", "--id", "01"]).args(words.split(' '));
         command

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Output, Stdio};
 use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::slot::unused_port;
 
 pub(crate) struct Fixture {
@@ -54,18 +55,18 @@ impl Fixture {
 
     /// Runs openssl with whitespace-separated arguments.
     pub(crate) fn openssl(&self, words: &str) -> String {
-        let mut command = Command::new("openssl");
+        let mut command = clean_command("openssl");
         succeeded(&command.args(words.split_whitespace()).current_dir(self.dir.path()).output().unwrap())
     }
 
     pub(crate) fn hsmd(&self, arguments: &[&str]) -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+        let mut command = clean_command(env!("CARGO_BIN_EXE_hsmd"));
         command.args(arguments).current_dir(self.dir.path()).output().unwrap()
     }
 
     /// Runs a program that must succeed, and returns its output.
     pub(crate) fn program(&self, path: &str, words: &str) -> String {
-        succeeded(&Command::new(path).args(words.split(' ')).current_dir(self.dir.path()).output().unwrap())
+        succeeded(&clean_command(path).args(words.split(' ')).current_dir(self.dir.path()).output().unwrap())
     }
 
     /// Runs `hsmd cluster initialize`, and returns its error message on failure.
@@ -82,7 +83,7 @@ impl Fixture {
 
     /// Starts the cluster, and waits until it is ready.
     pub(crate) fn run(&self, dir: &str) -> Daemon {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_hsmd"));
+        let mut command = clean_command(env!("CARGO_BIN_EXE_hsmd"));
         command.args(["run", dir]).current_dir(self.dir.path()).stderr(Stdio::piped());
         let mut child = command.spawn().unwrap();
         let mut log = BufReader::new(child.stderr.take().unwrap());
@@ -100,7 +101,7 @@ impl Fixture {
 
     /// Runs the console, and returns its output after and before the first prompt.
     pub(crate) fn console(&self, config: &str, lines: &str) -> (String, String) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
+        let mut command = clean_command(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
         command.arg(config).current_dir(self.dir.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().unwrap();
         child.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();

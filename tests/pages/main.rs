@@ -22,11 +22,11 @@ mod play;
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Command;
 
 use libtest_mimic::{Arguments, Trial};
 use page::Page;
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 
 /// The lines that are not run, each with the reason.
 const NOT_RUN: &[(&str, &str)] = &[
@@ -220,7 +220,7 @@ fn exit_codes_are_those_of_the_help(pages: &[Page]) {
         ("cloudhsm_mgmt_util", 6, &["docs/scripts.md"][..]),
         ("key_mgmt_util", 4, &["docs/key_mgmt_util.md"]),
     ] {
-        let help = String::from_utf8(Command::output(play::program(program).arg("--help")).unwrap().stdout);
+        let help = String::from_utf8(play::program(program).arg("--help").output().unwrap().stdout);
         let help = help.unwrap();
         let codes: Vec<_> = help.lines().filter_map(|line| line.trim().split_once("  ")).collect();
         let codes: Vec<_> = codes.into_iter().filter(|(code, _)| code.parse::<u8>().is_ok()).collect();
@@ -240,7 +240,7 @@ fn exit_codes_are_those_of_the_help(pages: &[Page]) {
 /// Checks that the messages in docs/troubleshooting.md occur in the source.
 fn messages_are_those_of_the_programs(pages: &[Page]) {
     let found =
-        Command::new("grep").args(["-rh", "--include=*.rs", "", "src", "crates"]).output().unwrap().stdout;
+        clean_command("grep").args(["-rh", "--include=*.rs", "", "src", "crates"]).output().unwrap().stdout;
     let source = String::from_utf8(found).unwrap();
     let page = pages.iter().find(|page| page.path == "docs/troubleshooting.md").unwrap();
     let first_cells = page.text.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` |"));

@@ -7,6 +7,7 @@ use std::process::Command;
 use cloudhsm::transcript::diff;
 use cloudhsm::transcript::markdown::as_shown;
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 
 use super::console::FUNCTIONS;
 use super::page::Page;
@@ -24,7 +25,7 @@ pub(crate) const PROGRAMS: [&str; 7] = [
 
 /// Returns a command for one of [`PROGRAMS`].
 pub(crate) fn program(name: &str) -> Command {
-    Command::new(program_directory().join(name))
+    clean_command(program_directory().join(name))
 }
 
 /// AWS's configuration directory. Each page gets its own substitute.
@@ -100,7 +101,7 @@ impl Sandbox {
     /// Returns a copy of a checkout's examples and console configuration, which names this sandbox's addresses.
     pub(crate) fn checkout(&self, original: &Path) -> TempDir {
         let root = tempfile::tempdir().unwrap();
-        let copied = Command::new("cp")
+        let copied = clean_command("cp")
             .args(["-r", "config", "examples"])
             .arg(root.path())
             .current_dir(original)
@@ -193,7 +194,7 @@ fn run(script: &str, root: &Path) -> String {
     // A leftover daemon would hold the output open and hang the test. `kill %1` needs job control.
     let script =
         format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\nbegan_in=$PWD\n{FUNCTIONS}{script}");
-    let ran = Command::new("bash")
+    let ran = clean_command("bash")
         .args(["-emc", &script])
         .env("PATH", path)
         // Not part of the script, where the sandbox would rewrite a checkout under /tmp.

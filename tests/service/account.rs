@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use client::cluster::{Cluster, Dial, PreparedRequest, ServerError};
@@ -20,6 +19,7 @@ use service::error::ApiError;
 use service::model::decode::DecodeError;
 use service::model::names::{AvailabilityZone, Region, SubnetId};
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::slot::unused_port;
 use testutils::test_keys::rsa_key;
 use wire::Limits;
@@ -199,7 +199,7 @@ pub(crate) async fn send<O: HsmOperation>(
 }
 
 pub(crate) fn openssl(dir: &Path, words: &str) -> Vec<u8> {
-    let output = Command::new("openssl").args(words.split_whitespace()).current_dir(dir).output().unwrap();
+    let output = clean_command("openssl").args(words.split_whitespace()).current_dir(dir).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     output.stdout
 }

@@ -37,11 +37,11 @@ mod worker;
 
 use std::env;
 use std::os::unix::process::CommandExt;
-use std::process::Command;
 use std::time::Duration;
 
 use clap::Parser;
 use libtest_mimic::Trial;
+use testutils::environment::clean_command;
 
 use context::Scale;
 
@@ -80,11 +80,11 @@ const INSIDE: &str = "SOAK_NAMESPACE";
 /// is not allowed, as in some containers, it continues without.
 fn enter_namespace() {
     let namespace = ["--user", "--map-root-user", "--mount"];
-    if env::var_os(INSIDE).is_some() || !nodes::run(Command::new("unshare").args(namespace).arg("true")) {
+    if env::var_os(INSIDE).is_some() || !nodes::run(clean_command("unshare").args(namespace).arg("true")) {
         return;
     }
     let program = env::current_exe().unwrap();
-    let error = Command::new("unshare")
+    let error = clean_command("unshare")
         .args(namespace)
         .arg(program)
         .args(env::args_os().skip(1))

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{Process, utf8};
 
 /// One HSM and its process.
@@ -121,9 +122,9 @@ pub(crate) fn on_small_disk(directory: &Path, mebibytes: usize) -> Option<PathBu
     fs::rename(directory, &kept).unwrap();
     fs::create_dir(directory).unwrap();
     let options = format!("size={mebibytes}m,mode=700");
-    let mounted = run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs", utf8(directory)]));
+    let mounted = run(clean_command("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs", utf8(directory)]));
     if mounted {
-        assert!(run(Command::new("cp").args(["-a", utf8(&kept.join(".")), utf8(directory)])));
+        assert!(run(clean_command("cp").args(["-a", utf8(&kept.join(".")), utf8(directory)])));
         return Some(directory.to_owned());
     }
     fs::remove_dir(directory).unwrap();

@@ -4,8 +4,8 @@ use std::fs;
 use std::net::TcpListener;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{PROMPT, assert_installed, poll, program_path, utf8};
-use testutils::terminal::Session;
+use testutils::process::{PROMPT, assert_installed, poll, program_path, quoted, utf8};
+use testutils::terminal::{Session, console_line};
 
 /// Returns shell commands that contact the cluster, and need no input.
 fn commands(cluster: &Cluster) -> Vec<String> {
@@ -23,7 +23,7 @@ fn commands(cluster: &Cluster) -> Vec<String> {
         ("cloudhsm_mgmt_util", format!("record --config {config} {script}")),
         ("cloudhsm-cli", format!("--config {applications} user list")),
     ];
-    commands.map(|(program, arguments)| format!("{} {arguments}", utf8(&program_path(program)))).into()
+    commands.map(|(program, arguments)| format!("{} {arguments}", quoted(program_path(program)))).into()
 }
 
 /// Runs a script in a shell with job control.
@@ -88,7 +88,7 @@ fn a_single_command_takes_the_terminal_for_its_prompt() {
 
 #[test]
 fn a_session_in_the_background_stops_at_its_first_prompt_and_can_be_continued_or_ended() {
-    let console = testutils::terminal::console().join(" ");
+    let console = console_line();
     let mut session = shell(&format!("{console} & wait $!; echo waited; fg"));
     session.wait_for("E2E enabled");
     session.wait_for("waited");

@@ -7,7 +7,8 @@ use std::thread;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use testutils::process::hsmd;
+use testutils::environment::clean_command;
+use testutils::process::{hsmd, send_signal};
 use testutils::terminal::wait_for_text;
 
 use super::operator::PASSWORD;
@@ -72,12 +73,12 @@ impl Cluster {
     pub(crate) fn play(&self, lines: &[impl AsRef<str>]) {
         let [program, config] = <[String; 2]>::try_from(self.console()).unwrap();
         let lines = lines.iter().flat_map(|line| ["-c", line.as_ref()]);
-        succeed(Command::new(program).args([&config, "--yes"]).args(lines));
+        succeed(clean_command(program).args([&config, "--yes"]).args(lines));
     }
 
     /// Generates an AES key on every HSM.
     pub(crate) fn generate_key(&self, owner: &str, label: &str) {
-        let mut tool = Command::new(env!("CARGO_BIN_EXE_key_mgmt_util"));
+        let mut tool = clean_command(env!("CARGO_BIN_EXE_key_mgmt_util"));
         tool.args([&self.console()[1], "singlecmd", "loginHSM", "-u", "CU", "-s", owner, "-p", PASSWORD]);
         succeed(tool.args(["genSymKey", "-t", "31", "-s", "32", "-l", label]));
     }
@@ -118,11 +119,12 @@ impl Cluster {
     }
 
     pub(crate) fn signal(&self, node: usize, name: &str) {
-        let process = self.daemons[node].id().to_string();
-        assert!(Command::new("kill").args([name, &process]).status().unwrap().success());
+        send_signal(self.daemons[node].id(), name);
         // Signals are asynchronous, so wait until the process has stopped.
         while name == "-STOP"
-            && !fs::read_to_string(format!("/proc/{process}/stat")).unwrap().contains(") T ")
+            && !fs::read_to_string(format!("/proc/{}/stat", self.daemons[node].id()))
+                .unwrap()
+                .contains(") T ")
         {
             thread::sleep(Duration::from_millis(1));
         }

@@ -1,8 +1,9 @@
 //! `compareHSM` with many differences, for a person and for a script.
 
 use std::fmt::Write;
-use std::process::{Command, Output};
+use std::process::Output;
 
+use testutils::environment::clean_command;
 use testutils::process::PROMPT;
 
 use crate::cluster::Cluster;
@@ -15,7 +16,7 @@ fn play(cluster: &Cluster, script: &str) -> Output {
     let file = dir.path().join("script");
     std::fs::write(&file, script).unwrap();
     let [program, config] = <[String; 2]>::try_from(cluster.console()).unwrap();
-    Command::new(program).args([&config, "--yes", "-f"]).arg(file).output().unwrap()
+    clean_command(program).args([&config, "--yes", "-f"]).arg(file).output().unwrap()
 }
 
 #[test]

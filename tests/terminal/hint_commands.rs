@@ -1,8 +1,7 @@
 //! Every hint that names a command leads to success, in global mode and in server mode.
 
-use std::process::Command;
-
 use testutils::bulk_keys::generate_keys;
+use testutils::environment::clean_command;
 
 use crate::cluster::{Cluster, succeed};
 use crate::operator::{Operator, PASSWORD, has_failed, suggested_commands};
@@ -294,14 +293,14 @@ fn approvals_are_collected_for_the_server_that_needs_them() {
     let cluster = Cluster::populated(2);
     let sign = |officer: &str, arguments: &[&str]| {
         let key = cluster.path(&format!("{officer}.key"));
-        succeed(Command::new(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));
+        succeed(clean_command(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));
     };
     let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
     ["server 0", "createUser CU dave -hpswd", "exit"].iter().for_each(|line| drop(operator.run(line)));
     for officer in ["carol", "admin"] {
         let [key, token, public] =
             ["key", "token", "pub"].map(|kind| cluster.path(&format!("{officer}.{kind}")));
-        succeed(Command::new("openssl").args(["genrsa", "-out", &key, "2048"]));
+        succeed(clean_command("openssl").args(["genrsa", "-out", &key, "2048"]));
         std::fs::write(&token, officer).unwrap();
         sign(officer, &["--public-key", &public, &token]);
         operator.run(&format!("loginHSM CO {officer} -hpswd"));

@@ -1,10 +1,9 @@
 //! A password prompt across Ctrl-Z, and signals to a container's first process.
 
 use std::fs;
-use std::process::Command;
 
 use testutils::needs;
-use testutils::process::{PROMPT, program_path, utf8, wait_until};
+use testutils::process::{PROMPT, program_path, quoted, send_signal, utf8, wait_until};
 use testutils::terminal::Session;
 
 const PROMPTING: [(&str, &str); 2] =
@@ -16,7 +15,7 @@ fn stopped_at_prompt(program: &str, arguments: &str) -> Session {
         &["env", "--default-signal", "bash", "--norc", "--noediting", "-bi"].map(str::to_owned),
         "xterm",
     );
-    session.send(&format!("{} --dev 1 {arguments}\r", utf8(&program_path(program))));
+    session.send(&format!("{} --dev 1 {arguments}\r", quoted(program_path(program))));
     session.wait_for("Enter password:");
     session.send("\x1a");
     session.wait_for("Stopped");
@@ -66,7 +65,7 @@ fn the_first_process_of_a_container_exits_with_the_signal_in_its_code() {
             );
             let parent = session.wait_for(".");
             session.wait_for(PROMPT);
-            assert!(Command::new("kill").args([signal, &child_of(&parent)]).status().unwrap().success());
+            send_signal(child_of(&parent).parse().unwrap(), signal);
             assert_eq!(session.wait_for_end().exit_code(), code, "{}", session.everything());
             session.assert_modes_restored();
         }

@@ -1,6 +1,6 @@
 //! Hints about keys that send the operator to another user or another tool.
 
-use std::process::Command;
+use testutils::environment::clean_command;
 
 use crate::cluster::{Cluster, succeed};
 use crate::operator::{Operator, PASSWORD, suggested_commands};
@@ -24,7 +24,7 @@ fn a_user_is_deleted_after_its_keys() {
             "closeSessions CU alice",
             "changePswd CU alice takenover1",
         ]);
-        let mut tool = Command::new(env!("CARGO_BIN_EXE_key_mgmt_util"));
+        let mut tool = clean_command(env!("CARGO_BIN_EXE_key_mgmt_util"));
         tool.args([&cluster.console()[1], "singlecmd"]);
         succeed(tool.args("loginHSM -u CU -s alice -p takenover1 deleteKey -k 6".split(' ')));
         // The HSMs may not have noticed yet that the tool has exited.

@@ -1,10 +1,10 @@
 //! `listKeys`, and Tab for key handles and user IDs.
 
-use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use testutils::bulk_keys::generate_keys;
+use testutils::environment::clean_command;
 use testutils::process::PROMPT;
 use testutils::terminal::Session;
 
@@ -48,7 +48,7 @@ Handle       Type  Owner  Shared with  Missing on  Label
     assert!(!operator.session.everything().contains('\x1b'));
 
     let [program, config] = <[String; 2]>::try_from(cluster.console()).unwrap();
-    let output = Command::new(program)
+    let output = clean_command(program)
         .args([&config, "--output", "json", "-c", &bob, "-c", "listKeys"])
         .output()
         .unwrap();

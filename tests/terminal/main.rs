@@ -42,6 +42,7 @@ mod screens;
 mod script_passwords;
 mod second_factor;
 mod secrets;
+mod shell_completion;
 mod state;
 mod tools;
 mod trigger_words;
@@ -49,13 +50,13 @@ mod typing_detection;
 mod waiting_paste;
 
 use std::fs;
-use std::process::Command;
 use std::time::Duration;
 
 use cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{PROMPT, assert_installed};
-use testutils::terminal::{Session, console, without_status};
+use testutils::terminal::{Session, console, console_line, without_status};
 
 const UP: &str = "\x1b[A";
 const LEFT: &str = "\x1b[D";
@@ -312,7 +313,7 @@ fn ctrl_c_ends_the_waiting_for_a_server_that_does_not_answer() {
 fn waiting_for_a_password_file_can_be_interrupted() {
     let dir = tempfile::tempdir().unwrap();
     let pipe = dir.path().join("pipe");
-    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    assert!(clean_command("mkfifo").arg(&pipe).status().unwrap().success());
     let mut session = Session::at_prompt();
     session.send(&format!("x\x7floginHSM PRECO admin -file {}\r", pipe.display()));
     session.wait_for("Waiting 1 s for ");
@@ -339,7 +340,7 @@ fn ctrl_z_gives_the_terminal_to_the_shell_and_fg_takes_it_back() {
     assert_installed("bash");
     let mut session = Session::start(&["bash", "--norc", "-i"].map(str::to_owned), "xterm");
     session.wait_for("shell$ ");
-    session.send(&format!("{}\r", console().join(" ")));
+    session.send(&format!("{}\r", console_line()));
     session.wait_for(PROMPT);
     for typed in ["listU", &format!("listU{LEFT}")] {
         session.send(typed);
@@ -367,7 +368,7 @@ fn a_real_expect_script_runs_at_any_typing_speed() {
     needs!("expect");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/expect/session.exp");
     for speed in ["at once", "steadily", "like a person"] {
-        let mut command = Command::new("expect");
+        let mut command = clean_command("expect");
         let state = tempfile::tempdir().unwrap();
         command.args(["-f", script, speed]).args(console()).env("TERM", "xterm");
         let output = command.env("XDG_STATE_HOME", state.path()).output().unwrap();
@@ -383,7 +384,7 @@ fn a_real_pexpect_script_runs() {
     needs!("python");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/expect/session.py");
     let state = tempfile::tempdir().unwrap();
-    let mut command = Command::new("python3");
+    let mut command = clean_command("python3");
     command.arg(script).args(console()).env("TERM", "xterm").env("XDG_STATE_HOME", state.path());
     let output = command.output().unwrap();
     assert!(output.status.success(), "{output:?}");

@@ -1,9 +1,7 @@
 //! In a job of a shell, an interactive session asks the terminal to mark pastes, so that even the first one is safe.
 
-use std::process::Command;
-
-use testutils::process::{PROMPT, assert_installed};
-use testutils::terminal::{Session, console, without_wait_hint};
+use testutils::process::{PROMPT, assert_installed, send_signal};
+use testutils::terminal::{Session, console_line, without_wait_hint};
 
 use crate::paste::assert_stops;
 use crate::tools::{KEYS, TOOLS, Tool};
@@ -60,7 +58,7 @@ fn a_failed_start_and_a_signal_withdraw_the_request() {
             let id = session.wait_for(".");
             session.wait_for(prompt);
             assert!(session.has_bracketed_paste());
-            assert!(Command::new("kill").args(["-s", signal, &id]).status().unwrap().success());
+            send_signal(id.parse().unwrap(), signal);
             session.wait_for(MARKS_OFF);
         }
     }
@@ -70,7 +68,7 @@ fn a_failed_start_and_a_signal_withdraw_the_request() {
 fn the_shell_gets_no_marks_while_the_session_is_stopped_or_in_the_background() {
     assert_installed("bash");
     for (start, keys) in [("", "\x1a"), (" & wait $!", "")] {
-        let script = format!("{}{start}; echo stopped; read line; fg", console().join(" "));
+        let script = format!("{}{start}; echo stopped; read line; fg", console_line());
         let shell = ["env", "--default-signal", "bash", "-m", "-c", &script];
         let mut session = Session::start(&shell.map(str::to_owned), "xterm");
         session.wait_for("E2E enabled");

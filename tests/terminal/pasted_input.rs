@@ -1,7 +1,6 @@
 //! Hints for someone who only pastes, which an expect script must be able to ignore.
 
-use std::process::Command;
-
+use testutils::environment::clean_command;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console, without_wait_hint};
 
@@ -37,13 +36,13 @@ fn ctrl_c_ends_the_prompt_of_zeroize() {
     let hsmd = env!("CARGO_BIN_EXE_hsmd");
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("hsm").display().to_string();
-    assert!(Command::new(hsmd).args(["init", &dir]).output().unwrap().status.success());
+    assert!(clean_command(hsmd).args(["init", &dir]).output().unwrap().status.success());
     let mut session = Session::start(&[hsmd, "zeroize", &dir].map(str::to_owned), "xterm");
     session.wait_for("Type its ID");
     session.send("\x03");
     assert!(!session.wait_for_end().success());
     assert!(
-        Command::new(hsmd)
+        clean_command(hsmd)
             .args(["backup", &dir, "--out", &format!("{dir}.backup")])
             .output()
             .unwrap()

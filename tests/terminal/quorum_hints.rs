@@ -1,7 +1,8 @@
 //! The hints that lead from an officer's key to an approved change.
 
 use std::fs;
-use std::process::Command;
+
+use testutils::environment::clean_command;
 
 use crate::cluster::{Cluster, succeed};
 use crate::operator::{Operator, suggested_commands};
@@ -13,7 +14,7 @@ fn hints_about_keys_and_tokens_lead_to_an_approved_change() {
         let path = |name: &str| cluster.path(name);
         let sign = |officer: &str, arguments: &[&str]| {
             let key = path(&format!("{officer}.key"));
-            succeed(Command::new(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));
+            succeed(clean_command(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));
         };
         let token = path("token");
         let public = path("public");
@@ -23,7 +24,7 @@ fn hints_about_keys_and_tokens_lead_to_an_approved_change() {
             sign(officer, &["--public-key", &public, &token]);
         };
         let generate_key = |officer: &str| {
-            succeed(Command::new("openssl").args([
+            succeed(clean_command("openssl").args([
                 "genrsa",
                 "-out",
                 &path(&format!("{officer}.key")),

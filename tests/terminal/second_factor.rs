@@ -1,8 +1,8 @@
 //! The prompts for a second factor and for a key's passphrase.
 
 use std::path::Path;
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::process::{PROMPT, assert_installed};
 use testutils::terminal::{Session, console};
 
@@ -39,7 +39,7 @@ fn a_pass_phrase_is_not_shown_and_ctrl_c_signs_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let path = |name: &str| text(&dir.path().join(name));
     let key = ["genrsa", "-aes256", "-passout", "pass:not to be seen", "-out", &path("officer.key"), "2048"];
-    assert!(Command::new("openssl").args(key).output().unwrap().status.success());
+    assert!(clean_command("openssl").args(key).output().unwrap().status.success());
     std::fs::write(path("token"), "anything").unwrap();
     let program = &console()[0];
     let arguments = [program, "sign", "--key", &path("officer.key"), &path("token")].map(str::to_owned);

@@ -1,10 +1,9 @@
 //! Passwords stay hidden, whether they are typed in a line or at a prompt, edited or not.
 
-use std::process::Command;
-
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::PROMPT;
-use testutils::terminal::{Session, console, wait_for_text};
+use testutils::terminal::{Session, console, console_line, wait_for_text};
 
 use crate::tools::{CONSOLE, TOOLS};
 use crate::{LEFT, LOGGED_IN, LOGIN, UP, assert_echoed_once};
@@ -112,9 +111,9 @@ fn a_closed_terminal_ends_the_program_at_a_password_prompt() {
     needs!("expect");
     let script = format!(
         "spawn -ignore HUP {} --terminal full --no-history; expect {PROMPT}; send \"{LOGIN}\\r\"; expect password:; close; wait",
-        console().join(" ")
+        console().iter().map(|word| format!("{{{word}}}")).collect::<Vec<_>>().join(" ")
     );
-    let mut command = Command::new("timeout");
+    let mut command = clean_command("timeout");
     let output = command.args(["60", "expect", "-c", &script]).env("TERM", "xterm").output().unwrap();
     assert!(output.status.success() && output.stdout.ends_with(b"Enter password: "), "{output:?}");
 }
@@ -164,7 +163,7 @@ fn a_hidden_password_can_be_corrected() {
 fn a_password_stays_hidden_when_the_output_goes_elsewhere() {
     let dir = tempfile::tempdir().unwrap();
     let output = dir.path().join("log");
-    let redirected = format!("{} > {} 2>&1", console().join(" "), output.display());
+    let redirected = format!("{} > {} 2>&1", console_line(), output.display());
     let mut session = Session::start(&["sh", "-c", &redirected].map(str::to_owned), "xterm");
     wait_for_text(&output, PROMPT);
     session.send(&format!("{LOGIN}\r"));

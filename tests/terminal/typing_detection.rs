@@ -1,10 +1,9 @@
 //! Typing by hand identifies a person from the first line on. A program is never mistaken for one.
 
-use std::process::Command;
-
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::PROMPT;
-use testutils::terminal::{Session, console};
+use testutils::terminal::{Session, console, console_line};
 
 use crate::paste_marks::{MARKS_OFF, MARKS_ON};
 
@@ -19,7 +18,7 @@ const FITTED_HEADER: &str = "User Id  User Type  User Name  MofnPubKey  LoginFai
 fn in_a_shell() -> Session {
     let mut session = Session::start(&["sh", "-i"].map(str::to_owned), "xterm");
     session.wait_for("shell$ ");
-    session.send(&format!("{}\r", console().join(" ")));
+    session.send(&format!("{}\r", console_line()));
     session.wait_for(PROMPT);
     session
 }
@@ -64,7 +63,7 @@ fn a_real_expect_script_in_a_shell_is_a_program_at_any_typing_speed() {
     needs!("expect");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/expect/shell.exp");
     for speed in ["at once", "steadily", "like a person"] {
-        let mut command = Command::new("expect");
+        let mut command = clean_command("expect");
         let output =
             command.args(["-f", script, speed]).args(console()).env("TERM", "xterm").output().unwrap();
         let transcript = String::from_utf8_lossy(&output.stdout);

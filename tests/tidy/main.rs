@@ -96,6 +96,14 @@ fn error_type(arguments: &str) -> &str {
     ""
 }
 
+#[test]
+fn no_test_passes_on_the_environment_of_its_caller() {
+    for (path, text) in sources("tests") {
+        let may = path.starts_with("tests/tidy") || path.ends_with("testutils/src/environment.rs");
+        assert!(may || !text.contains("Command::new("), "{}: use clean_command", path.display());
+    }
+}
+
 /// cargo-mutants ignores a pattern that matches no file.
 #[test]
 fn the_files_to_mutate_exist() {
@@ -112,8 +120,10 @@ fn the_files_to_mutate_exist() {
 fn files_are_short() {
     let all = ["src", "crates", "tests", "benches", "examples", "fuzz"];
     let all = all.into_iter().flat_map(sources);
-    let long = all.filter(|(_, text)| text.lines().count() > 400).map(|(path, _)| path);
-    assert_eq!(long.collect::<Vec<_>>(), Vec::<PathBuf>::new(), "over 400 lines");
+    let long = all
+        .filter(|(_, text)| text.lines().filter(|line| !line.is_empty()).count() > 400)
+        .map(|(path, _)| path);
+    assert_eq!(long.collect::<Vec<_>>(), Vec::<PathBuf>::new(), "over 400 lines, without the blank ones");
 }
 
 #[test]

@@ -20,6 +20,8 @@ use stage::Stage;
 const NEVER_FIRES: &str = "# This fault must not fire";
 
 fn main() {
+    testutils::environment::restart_clean();
+
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/transcripts");
     let mut trials = Vec::new();
     for console in ["console", "key_tool"] {

@@ -19,13 +19,13 @@
 
 use std::cell::{Cell, RefCell};
 use std::fs;
-use std::process::Command;
 
 use client::cluster::{Dial, Owner};
 use cloudhsm::shell::Tool;
 use cloudhsm::testbed::{ClusterPlan, Preparation, Setup, Site, Storage, Testbed};
 use hsmd::storage::directory::CA;
 use tempfile::TempDir;
+use testutils::environment::clean_command;
 use testutils::process::{kmu, run, utf8};
 use testutils::servers::Servers;
 
@@ -125,7 +125,7 @@ impl cloudhsm::transcript::Stage for &Stage {
             }
             ["compare", one, other] => assert!(read(one) == read(other), "{one} differs from {other}"),
             ["openssl", ref arguments @ ..] => {
-                drop(run(Command::new("openssl").args(arguments), "").with_code(0));
+                drop(run(clean_command("openssl").args(arguments), "").with_code(0));
             }
             ["options", ..] => return self.testbed().direct(&directive),
             _ => return (&self.cluster).direct(&directive),

@@ -5,6 +5,7 @@ use std::process::Command;
 use protocol::Request;
 use protocol::device::DescribeHsm;
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{Process, run, utf8};
 use testutils::raw_client::{
     LONG_TIMEOUTS, connect, connect_as_co, dial, raise_file_limit, send, socket_address, tcp,
@@ -59,7 +60,7 @@ fn a_low_hard_limit_reduces_the_connection_limit() {
 /// Returns `hsmd run` for the cluster, under a `ulimit`.
 fn hsmd_with_ulimit(cluster: &Cluster, limit: &str) -> Command {
     let script = format!("ulimit {limit} && exec \"$0\" run \"$1\"");
-    let mut command = Command::new("bash");
+    let mut command = clean_command("bash");
     command.args(["-c", &script, env!("CARGO_BIN_EXE_hsmd"), utf8(&cluster.path(""))]);
     command
 }

@@ -1,8 +1,8 @@
 //! The hints of a report name the edit that makes the page pass.
 
 use std::fs;
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::process::{run, utf8};
 
 use super::check;
@@ -92,7 +92,7 @@ fn a_strict_search_passes_over_side_files_and_pages_without_a_cluster() {
 #[test]
 fn a_low_soft_limit_on_open_files_is_raised() {
     let page = Page::with(&fenced("Command: listUsers"));
-    let mut shell = Command::new("sh");
+    let mut shell = clean_command("sh");
     shell.args(["-c", "ulimit -Sn 24 && exec \"$0\" check --jobs 4 page.md page.md page.md page.md"]);
     run(shell.arg(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")).current_dir(page.0.path()), "").with_code(0);
 }

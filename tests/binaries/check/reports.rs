@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use testutils::process::{console, run, utf8};
+use testutils::process::{console, run, send_signal, utf8};
 
 use super::{Kept, RUNBOOK, check};
 
@@ -108,7 +108,7 @@ fn cancelled(command: &mut Command, before: impl Fn()) -> String {
         sleep(Duration::from_millis(20));
     }
     before();
-    assert!(Command::new("kill").arg(child.id().to_string()).status().unwrap().success());
+    send_signal(child.id(), "TERM");
     let ended = child.wait_with_output().unwrap();
     assert_eq!((ended.status.signal(), entries(temporary.path()).count()), (Some(15), 0));
     String::from_utf8(ended.stdout).unwrap()

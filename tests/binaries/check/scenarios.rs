@@ -1,8 +1,8 @@
 //! Transcripts with a set-up, several tools and a clone; directories of them, and JUnit reports.
 
 use std::fs;
-use std::process::Command;
 
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{console, hsmd, kmu, run, utf8};
 
@@ -92,7 +92,7 @@ fn a_directory_is_searched_and_the_report_is_junit_xml() {
     let arguments = ["--dev", "2", "--junit", utf8(&report), utf8(home.path())];
     let read = "import sys, xml.etree.ElementTree as x\ns = x.parse(sys.argv[1]).getroot()\n\
         print(s.get('tests'), s.get('failures'), s.get('errors'), *[p.tag + ':' + p.text for c in s for p in c])";
-    let parsed = || run(Command::new("python3").args(["-c", read, utf8(&report)]), "").with_code(0).stdout;
+    let parsed = || run(clean_command("python3").args(["-c", read, utf8(&report)]), "").with_code(0).stdout;
     assert!(check(&arguments).with_code(2).stderr.contains("no *.transcript file"));
     assert!(parsed().starts_with("1 0 1 error:"), "{}", parsed());
     fs::create_dir(&inner).unwrap();

@@ -8,6 +8,7 @@ use proptest::collection::vec;
 use proptest::sample::{select, subsequence};
 use proptest::test_runner::Config;
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{Exited, console, kmu, run, utf8};
 
 use super::{Kept, check};
@@ -108,7 +109,7 @@ fn piped(program: &str, options: &[&str]) -> Command {
         "cloudhsm_mgmt_util" => console(options),
         "key_mgmt_util" => kmu(options),
         _ => {
-            let mut cli = Command::new(env!("CARGO_BIN_EXE_cloudhsm-cli"));
+            let mut cli = clean_command(env!("CARGO_BIN_EXE_cloudhsm-cli"));
             cli.args(options).arg("interactive");
             cli
         }

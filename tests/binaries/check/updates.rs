@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::io::Write;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use proptest::collection::vec;
 use proptest::sample::select;
 use proptest::test_runner::Config;
+use testutils::environment::clean_command;
 use testutils::process::{console, run};
 
 use super::page::{HEAD, Page, assert_has, fenced};
@@ -151,7 +152,7 @@ fn a_line_of_a_file_is_compared_even_if_it_looks_like_a_shell_command() {
 fn a_file_that_has_changed_on_disk_is_left_alone() {
     let page = Page::of(&["aws-cloudhsm>loginHSM CO admin -file pipe\nstale"]);
     let pipe = page.0.path().join("pipe");
-    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    assert!(clean_command("mkfifo").arg(&pipe).status().unwrap().success());
     let child = page.command().arg("--update").stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     // This returns once the command opens the pipe, which is after the page was read.
     let mut password = fs::File::create(pipe).unwrap();

@@ -9,6 +9,7 @@ use proptest::sample::select;
 use proptest::test_runner::Config;
 use tempfile::TempDir;
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::environment::clean_command;
 use testutils::process::{Exited, console, hsmd, kmu, run, utf8};
 
 /// Each file of the world, with its content and another one.
@@ -108,7 +109,7 @@ impl World {
 
     /// Runs a line of Bash in which `$CONSOLE` is the program.
     fn shell(&self, line: &str, input: &str) -> Exited {
-        let mut bash = Command::new("bash");
+        let mut bash = clean_command("bash");
         bash.args(["-c", line]).env("CONSOLE", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"));
         self.run(bash, input)
     }

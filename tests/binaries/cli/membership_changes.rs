@@ -1,9 +1,9 @@
 //! `hsmd cluster add-member` and `remove-member`, while clients use the cluster.
 
 use std::fs;
-use std::process::Command;
 
 use testutils::cluster::{Cluster, listed_users};
+use testutils::environment::clean_command;
 use testutils::process::{Exited, Process, hsmd, run, utf8, wait_until};
 
 use super::{ADMIN, ALICE, Fixture};
@@ -73,7 +73,7 @@ fn a_removed_hsm_that_comes_back_is_no_member() {
     let old_config = fs::read(cluster.path("cloudhsm-pkcs11.cfg")).unwrap();
     others.pop();
     // The copy stands for an HSM on another host, which the removal does not reach.
-    run(Command::new("cp").arg("-a").args([cluster.path("hsm2"), cluster.path("elsewhere")]), "")
+    run(clean_command("cp").arg("-a").args([cluster.path("hsm2"), cluster.path("elsewhere")]), "")
         .with_code(0);
     let removed = change(cluster, "remove-member hsm2").with_code(0).stdout;
     assert!(removed.contains("hsm2.removed"), "{removed}");

@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{console, kmu, run, utf8};
 use testutils::test_keys::rsa_key;
@@ -165,7 +165,7 @@ fn client_certificates_of_version_1_work_in_all_front_ends() {
     let library = std::env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so");
     for (name, is_accepted) in [("direct", true), ("chained", true), ("forged", false), ("rogue", false)] {
         present(name);
-        let mut tool = Command::new("pkcs11-tool");
+        let mut tool = clean_command("pkcs11-tool");
         tool.args(["--module", utf8(&library), "--list-slots"])
             .env("CLOUDHSM_CONFIG_FILENAME", fixture.cluster.path("cloudhsm-pkcs11.cfg"));
         let config = fixture.cluster.config();

@@ -1,9 +1,9 @@
 //! The scripts of `examples/cloudhsm_cli`, which are modelled on those that users have for AWS's CLI.
 
 use std::path::Path;
-use std::process::Command;
 
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, cli, run};
 
@@ -13,7 +13,7 @@ use super::{ALICE, Fixture};
 fn script(cluster: &Cluster, name: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Exited {
     let program = cli(&[]);
     let programs = Path::new(program.get_program()).parent().unwrap();
-    let mut script = Command::new(format!("examples/cloudhsm_cli/{name}"));
+    let mut script = clean_command(format!("examples/cloudhsm_cli/{name}"));
     script.args(arguments).envs(variables.iter().copied());
     script.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
     run(script.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "")

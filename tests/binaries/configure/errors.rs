@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{assert_installed, configure, run, utf8};
 
 use super::Files;
@@ -104,9 +105,9 @@ fn unprivileged(dir: &Path) -> Command {
     fs::set_permissions(dir, fs::Permissions::from_mode(0o755)).unwrap();
     let program = dir.join("configure");
     // Copy in another process, because a file that this process has open for writing cannot be executed.
-    let copied = Command::new("cp").args([env!("CARGO_BIN_EXE_configure"), utf8(&program)]).status();
+    let copied = clean_command("cp").args([env!("CARGO_BIN_EXE_configure"), utf8(&program)]).status();
     assert!(copied.unwrap().success());
-    let mut command = Command::new("setpriv");
+    let mut command = clean_command("setpriv");
     command.args(["--reuid=65534", "--clear-groups", utf8(&program)]);
     command
 }

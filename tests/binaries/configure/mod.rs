@@ -8,11 +8,11 @@ mod temporary;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
 
 use crate::certificates::openssl;
 use files::Files;
 use testutils::cluster::{Cluster, listed_users};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{assert_installed, configure, console, hsmd, kmu, run, utf8};
 
@@ -282,7 +282,7 @@ fn sorted(path: &Path) -> String {
 }
 
 fn jq(filter: &str, path: &Path) -> String {
-    let output = Command::new("jq").args(["-S", filter, utf8(path)]).output().unwrap();
+    let output = clean_command("jq").args(["-S", filter, utf8(path)]).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }

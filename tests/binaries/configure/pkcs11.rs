@@ -2,15 +2,15 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
+use testutils::environment::clean_command;
 use testutils::process::{Exited, run, utf8};
 
 const TEMPLATE: &str = include_str!("../../../config/cloudhsm-pkcs11.cfg");
 
 fn configure(file: &Path, arguments: &[&str]) -> Exited {
-    let mut program = Command::new(env!("CARGO_BIN_EXE_configure-pkcs11"));
+    let mut program = clean_command(env!("CARGO_BIN_EXE_configure-pkcs11"));
     run(program.args(arguments).args(["--config", utf8(file)]), "")
 }
 
@@ -161,7 +161,7 @@ fn each_component_has_a_tool_with_its_own_file_and_options() {
         (env!("CARGO_BIN_EXE_configure-dyn"), "dyn"),
         (env!("CARGO_BIN_EXE_configure-openssl-provider"), "openssl-provider"),
     ] {
-        let help = String::from_utf8(Command::new(program).arg("--help").output().unwrap().stdout).unwrap();
+        let help = String::from_utf8(clean_command(program).arg("--help").output().unwrap().stdout).unwrap();
         assert!(help.contains(&format!("[default: /opt/cloudhsm/etc/cloudhsm-{name}.cfg]")), "{help}");
         assert_eq!(help.contains("--enable-clear-key-extraction-in-software"), name == "jce", "{help}");
         assert_eq!(help.contains("--enable-certificate-storage"), name == "pkcs11", "{help}");
@@ -169,7 +169,7 @@ fn each_component_has_a_tool_with_its_own_file_and_options() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("component.cfg");
         fs::write(&file, TEMPLATE).unwrap();
-        run(Command::new(program).args(["-a", "10.0.2.9", "--config", utf8(&file)]), "").with_code(0);
+        run(clean_command(program).args(["-a", "10.0.2.9", "--config", utf8(&file)]), "").with_code(0);
         assert!(fs::read_to_string(&file).unwrap().contains("10.0.2.9"), "{name}");
     }
 }

@@ -6,9 +6,9 @@ mod notes;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::process::Command;
 
 use serde_json::{Deserializer, Value};
+use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, cli, console, hsmd, run};
 
@@ -19,7 +19,7 @@ const ALICE: &str = include_str!("../../../examples/listings/alice.json");
 /// Runs the script on files with these contents, which are named `0.json`, `1.json` and so on.
 fn stand_in(contents: &[impl AsRef<[u8]>]) -> Exited {
     let home = tempfile::tempdir().unwrap();
-    let mut script = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/stand_in.py"));
+    let mut script = clean_command(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/stand_in.py"));
     for (number, content) in contents.iter().enumerate() {
         fs::write(home.path().join(format!("{number}.json")), content).unwrap();
         script.arg(format!("{number}.json"));

@@ -1,6 +1,6 @@
 //! A line that cannot be translated exactly is reported by number, is not copied, and stops the new script.
 
-use std::process::Command;
+use testutils::environment::clean_command;
 
 use super::Case;
 
@@ -88,14 +88,14 @@ fn the_new_script_stops_before_its_first_command() {
         assert!(output.code == Some(4) && output.stderr.lines().any(is_named), "{all}");
         assert!(output.stdout.contains(&format!("# TODO line {line}: ")), "{all}");
         assert!(!output.stdout.contains("hunter2") && !output.stderr.contains("hunter2"), "{all}");
-        let ran = case.run(Command::new("sh").args(["-xc", &output.stdout])).with_code(4);
+        let ran = case.run(clean_command("sh").args(["-xc", &output.stdout])).with_code(4);
         assert_eq!(ran.stderr.lines().filter(|line| line.starts_with('+')).count(), 2, "{}", ran.stderr);
     }
 }
 
 fn public_key() -> String {
     let script = "openssl ecparam -genkey -name prime256v1 | openssl pkey -pubout";
-    testutils::process::run(Command::new("sh").args(["-c", script]), "").with_code(0).stdout
+    testutils::process::run(clean_command("sh").args(["-c", script]), "").with_code(0).stdout
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! Histories that are too rare to leave to chance.
 
-use std::process::Command;
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
@@ -15,6 +14,7 @@ use protocol::message::LEASE;
 use protocol::session::Login;
 use protocol::user::{CreateUser, UserType};
 use testutils::cluster::CO_PASSWORD;
+use testutils::environment::clean_command;
 use testutils::process::{self, kmu, utf8, wait_until};
 use testutils::random::SeededRandom;
 use testutils::raw_client::socket_address;
@@ -187,7 +187,7 @@ fn old_copy(testbed: &Testbed) {
     let store = node.directory().join("hsm.redb");
     let copy = testbed.cluster.path("old.redb");
     node.end("-TERM");
-    assert!(run(Command::new("cp").args([&store, &copy])));
+    assert!(run(clean_command("cp").args([&store, &copy])));
     node.start_again();
     wait_until(|| {
         alice
@@ -199,7 +199,7 @@ fn old_copy(testbed: &Testbed) {
     // Rounds of replication, after which the deletion's version is dropped; a restart empties the memory, too.
     sleep(Duration::from_secs(5));
     testbed.nodes.iter().for_each(|node| node.end("-KILL"));
-    assert!(run(Command::new("cp").args([&copy, &store])));
+    assert!(run(clean_command("cp").args([&copy, &store])));
     testbed.nodes.iter().for_each(crate::nodes::Node::start_again);
     testbed.converge();
     let count = |name| retry(&alice, async |cluster| find(cluster, name).await).len();

@@ -1,7 +1,6 @@
 //! Arguments of `openssl` that differ between its releases.
 
-use std::process::Command;
-
+use crate::environment::clean_command;
 use crate::process::run;
 
 /// Returns the command that signs a request as X.509 version 1, which `x509 -req` no longer does since OpenSSL 3.2.
@@ -22,6 +21,6 @@ pub fn expired_dates() -> &'static str {
 }
 
 fn has_option(command: &str, option: &str) -> bool {
-    let help = run(Command::new("openssl").args([command, "-help"]), "");
+    let help = run(clean_command("openssl").args([command, "-help"]), "");
     (help.stdout + &help.stderr).contains(option)
 }

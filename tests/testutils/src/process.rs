@@ -9,6 +9,9 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::environment::clean_command;
 use crate::tools::skip;
 use crate::wait::wait_for;
 pub use crate::wait::{poll, poll_for, wait_until};
@@ -52,11 +55,11 @@ pub fn inspectable_hsmd(arguments: &[&str]) -> Option<Command> {
     if rustix::process::geteuid().is_root() {
         return Some(hsmd(arguments));
     }
-    if run(Command::new("unshare").args(["--map-root-user", "true"]), "").code != Some(0) {
+    if run(clean_command("unshare").args(["--map-root-user", "true"]), "").code != Some(0) {
         skip("user namespaces are not allowed");
         return None;
     }
-    let mut command = Command::new("unshare");
+    let mut command = clean_command("unshare");
     command.arg("--map-root-user").arg(program_path("hsmd")).args(arguments);
     Some(command)
 }
@@ -90,7 +93,7 @@ pub fn run(command: &mut Command, input: &str) -> Exited {
 
 /// Fails the test unless the program is in `PATH`.
 pub fn assert_installed(program: &str) {
-    let found = Command::new("sh").args(["-c", &format!("command -v {program}")]).output().unwrap();
+    let found = clean_command("sh").args(["-c", &format!("command -v {program}")]).output().unwrap();
     assert!(found.status.success(), "{program} is not installed; tests/run installs what the tests need");
 }
 
@@ -104,6 +107,27 @@ pub fn program_path(name: &str) -> PathBuf {
 
 pub fn utf8(path: &Path) -> &str {
     path.to_str().unwrap()
+}
+
+/// Quotes a word for a shell. The path of the checkout may contain spaces.
+pub fn quoted(word: impl AsRef<Path>) -> String {
+    shlex::try_quote(utf8(word.as_ref())).unwrap().into_owned()
+}
+
+/// Sends a signal, such as `TERM` or `-TERM`. A minimal system has no program `kill`.
+pub fn send_signal(process: u32, name: &str) {
+    let signal = match name.trim_start_matches('-') {
+        "CONT" => Signal::CONT,
+        "HUP" => Signal::HUP,
+        "INT" => Signal::INT,
+        "KILL" => Signal::KILL,
+        "QUIT" => Signal::QUIT,
+        "STOP" => Signal::STOP,
+        "TERM" => Signal::TERM,
+        "USR1" => Signal::USR1,
+        other => panic!("unknown signal {other}"),
+    };
+    kill_process(Pid::from_raw(process.cast_signed()).unwrap(), signal).unwrap();
 }
 
 impl Process {
@@ -175,8 +199,7 @@ impl Process {
 
     /// Sends a signal, such as `-TERM` or `-INT`.
     pub fn signal(&self, name: &str) {
-        let status = Command::new("kill").args([name, &self.child.id().to_string()]).status().unwrap();
-        assert!(status.success());
+        send_signal(self.id(), name);
     }
 
     /// Sends SIGKILL, and waits for the program to exit.
@@ -247,7 +270,7 @@ impl Capture {
 }
 
 fn program(name: &str, arguments: &[&str]) -> Command {
-    let mut command = Command::new(program_path(name));
-    command.args(arguments).env_remove("RUST_LOG");
+    let mut command = clean_command(program_path(name));
+    command.args(arguments);
     command
 }

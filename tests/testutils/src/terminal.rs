@@ -4,7 +4,6 @@ use std::fs;
 use std::io::{Read, Write};
 use std::num::NonZero;
 use std::path::Path;
-use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
@@ -14,7 +13,8 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use rustix::termios::LocalModes;
 use tempfile::TempDir;
 
-use crate::process::{PROMPT, poll_for, program_path, utf8};
+use crate::environment::clean_variables;
+use crate::process::{PROMPT, poll_for, program_path, quoted, send_signal, utf8};
 use crate::wait::wait_for;
 
 const ROWS: NonZero<u16> = NonZero::new(24).unwrap();
@@ -52,10 +52,9 @@ impl Session {
         let modes_before = modes(pty.master.as_ref());
         let mut command = CommandBuilder::from_argv(arguments.iter().map(Into::into).collect());
         let state = tempfile::tempdir().unwrap();
+        command.env_clear();
+        clean_variables().for_each(|(name, value)| command.env(name, value));
         command.env("XDG_STATE_HOME", state.path());
-        ["NO_COLOR", "PAGER", "LESS", "CLOUDHSM_TERMINAL", "CLOUDHSM_HINTS"]
-            .iter()
-            .for_each(|name| command.env_remove(name));
         command.env("PS1", "shell$ ");
         variables.iter().for_each(|(name, value)| command.env(name, value));
         let child = pty.slave.spawn_command(command).unwrap();
@@ -184,8 +183,7 @@ impl Session {
     }
 
     pub fn signal(&self, name: &str) {
-        let process = self.child.process_id().unwrap().to_string();
-        assert!(Command::new("kill").args([name, &process]).status().unwrap().success());
+        send_signal(self.child.process_id().unwrap(), name);
     }
 
     #[track_caller]
@@ -255,6 +253,11 @@ impl Drop for Session {
 /// Returns the command line of a console with an embedded cluster of one HSM.
 pub fn console() -> Vec<String> {
     [utf8(&program_path("cloudhsm_mgmt_util")), "--dev", "1"].map(str::to_owned).to_vec()
+}
+
+/// Returns [`console`] as a line for a shell.
+pub fn console_line() -> String {
+    console().iter().map(quoted).collect::<Vec<_>>().join(" ")
 }
 
 /// Waits until a file contains the text.

@@ -1,8 +1,9 @@
 //! Skips tests whose tools are missing, except in CI.
 
 use std::io::Write;
-use std::process::Command;
 use std::{env, fs, io, thread};
+
+use crate::environment::clean_command;
 
 /// Returns from the test, and reports it as skipped, unless all these tools of `tests/tools.txt` are installed.
 #[macro_export]
@@ -17,10 +18,10 @@ macro_rules! needs {
 /// Returns whether a tool of `tests/tools.txt` is installed. If not, the calling test is reported as skipped.
 pub fn is_installed(tool: &str) -> bool {
     let row = include_str!("../../tools.txt").lines().find(|row| row.split(' ').next() == Some(tool));
-    let probe = row.unwrap().splitn(3, '|').nth(2).unwrap();
-    let is_installed = Command::new("sh").args(["-c", probe]).output().unwrap().status.success();
+    let probe = row.unwrap().splitn(3, '|').nth(2).unwrap().trim();
+    let is_installed = clean_command("sh").args(["-c", probe]).output().unwrap().status.success();
     if !is_installed {
-        skip(&format!("{tool} is missing (tests/run installs it)"));
+        skip(&format!("{tool} of tests/tools.txt is not available: `{probe}` fails"));
     }
     is_installed
 }
