@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::cmu::advice::{Comparison, NO_SOURCE};
 use crate::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
-use crate::cmu::compare::others::{self, OtherDifference};
+use crate::cmu::compare::others::{self, SettingDifferences};
 use crate::cmu::compare::{
     self, CopyPlan, Difference, Inventories, Items, Labels, Name, Selection, Skipped, fetch_inventories,
     find_differences, format_differences, format_for_screen, format_servers, plan_copies,
@@ -32,6 +32,9 @@ sharing, attributes and quorum. Stored certificates, trust anchors and user IDs 
 values that are not shown. If the differences do not fit the screen, they are summarized; add full to list them all.
 Scripts always get the full list.
 
+A CO also compares the M values of services 3 and 4, and the cluster quorum. Counts of failed logins, the cluster
+type and audit logs are not compared.
+
 With a source server, the command also prints the commands that make the other servers match it, and lists what
 needs manual repair. These commands delete nothing. With an output file, they are written to that file. Run them
 after loginHSM and with --yes, because syncUser and syncKey prompt before they replace anything.
@@ -55,6 +58,10 @@ The exit code is 4 if anything other than a user ID differs.",
 
 const FULL: Argument = Argument::switch("full");
 
+/// This names no command, because an early `setMValue` would block the rest of the repair.
+const QUORUM_ORDER: &str = "A quorum cannot be turned off. Repair in the order of the manual's quorum.md: users and \
+    their registered keys first, service 4 last.";
+
 struct CompareHsm {
     /// Whether to list all differences even if they do not fit the screen. Scripts always get all of them.
     is_full: bool,
@@ -73,7 +80,7 @@ impl Action for CompareHsm {
         }
         let scope = session.scope();
         let mut inventories = fetch_inventories(session, &scope, source)?;
-        let certificates = others::compare_certificates(session, &mut inventories)?;
+        let settings = others::compare_settings(session, &mut inventories)?;
         let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
             // Leave the rest of the screen for the plan, or for the other messages.
             rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
@@ -83,7 +90,7 @@ impl Action for CompareHsm {
         let labels =
             Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
         print_differences(session, &differences, &labels, screen);
-        let result = print_conclusion(session, &inventories, &differences, &certificates);
+        let result = print_conclusion(session, &inventories, &differences, &settings);
         let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
@@ -102,7 +109,7 @@ impl Action for CompareHsm {
                 source,
                 inventories: &inventories,
                 plans: &plans,
-                others: &certificates,
+                others: &settings.certificates,
                 labels: &labels,
                 is_brief: screen.is_some(),
                 is_plan_condensed,
@@ -111,17 +118,27 @@ impl Action for CompareHsm {
         } else if matches!(result, Err(Stop::Different)) {
             hints.push(NO_SOURCE.to_owned());
         }
-        if !differences.is_empty() || !certificates.is_empty() {
+        if !differences.is_empty() || !settings.certificates.is_empty() {
             session.hint_at_clusters();
         }
         hints.iter().for_each(|hint| session.console.hint(hint));
         warn_of_unlisted(session, "Not compared");
-        if certificates.is_empty() {
-            return result;
-        }
-        session.console.print("compareHSM: certificates or mTLS settings differ\n");
-        result.and(Err(Stop::Different))
+        result.and(conclude_settings(session, &settings))
     }
+}
+
+/// Prints a closing line for each kind of setting that differs.
+fn conclude_settings(session: &mut Session<'_>, settings: &SettingDifferences) -> Result<(), Stop> {
+    let SettingDifferences { certificates, quorums } = settings;
+    if !certificates.is_empty() {
+        session.console.print("compareHSM: certificates or mTLS settings differ\n");
+    }
+    if !quorums.is_empty() {
+        session.console.print("compareHSM: quorum values differ\n");
+        session.console.hint(QUORUM_ORDER);
+    }
+
+    if certificates.is_empty() && quorums.is_empty() { Ok(()) } else { Err(Stop::Different) }
 }
 
 /// Prints the differences of users and keys, summarized if `screen` is too small for them.
@@ -145,10 +162,10 @@ fn print_conclusion(
     session: &mut Session<'_>,
     inventories: &Inventories,
     differences: &[Difference],
-    certificates: &[OtherDifference],
+    settings: &SettingDifferences,
 ) -> Result<(), Stop> {
     let ids = others::user_ids(inventories);
-    let others: Vec<_> = certificates.iter().chain(&ids).collect();
+    let others: Vec<_> = settings.certificates.iter().chain(&settings.quorums).chain(&ids).collect();
     if !others.is_empty() {
         session.console.list(&others.iter().map(|other| other.line()).collect::<String>());
         session.tally.report("other_differences", || others.iter().map(|other| other.row()).collect());

@@ -1,4 +1,4 @@
-//! Finds the differences that `syncHSM` does not repair: certificates, mutual TLS settings, and user IDs.
+//! Finds the differences that `syncHSM` does not repair: certificates, mutual TLS settings, quorums, and user IDs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,9 +8,10 @@ use super::{Inventories, format_servers};
 use crate::cmu::session::Session;
 use crate::cmu::stop::Stop;
 use crate::sanitize::shown;
-use client::cluster::ServerError;
+use client::cluster::{ServerError, ServerResult};
 use client::dispatch::send_to_each;
-use protocol::mutual_tls::DescribeMutualTls;
+use protocol::mutual_tls::{DescribeMutualTls, MutualTls};
+use protocol::quorum::{GetMValue, Service};
 use protocol::stored_certificate::{ListCertificates, ReadCertificate};
 use protocol::{Operation, Refusal};
 
@@ -22,6 +23,16 @@ pub(in crate::cmu) struct OtherDifference {
     /// How to remove the object from a cluster. `None` for a setting.
     removal: Option<String>,
 }
+
+/// The differences besides users and keys that fail a comparison.
+pub(in crate::cmu) struct SettingDifferences {
+    /// Stored certificates, trust anchors, and whether clients need a certificate.
+    pub(in crate::cmu) certificates: Vec<OtherDifference>,
+    pub(in crate::cmu) quorums: Vec<OtherDifference>,
+}
+
+/// Each server's reply, or `None` where the object does not exist.
+type Replies<R> = BTreeMap<usize, Option<R>>;
 
 const MISSING: &str = "missing";
 
@@ -95,8 +106,52 @@ pub(in crate::cmu) fn user_ids(inventories: &Inventories) -> Vec<OtherDifference
         .collect()
 }
 
-/// Compares stored certificates, trust anchors, and whether clients need a certificate.
-pub(in crate::cmu) fn compare_certificates(
+/// Compares certificates and mutual TLS, and for a CO also the quorums.
+pub(in crate::cmu) fn compare_settings(
+    session: &mut Session<'_>,
+    inventories: &mut Inventories,
+) -> Result<SettingDifferences, Stop> {
+    let is_officer = inventories.only.is_none();
+    let mut quorums = if is_officer { compare_m_values(session, inventories)? } else { Vec::new() };
+    let mut certificates = compare_certificates(session, inventories)?;
+
+    let mutual_tls: Vec<_> = read_from_each(session, inventories, DescribeMutualTls)?
+        .into_iter()
+        .map(|(number, tls)| (number, tls.unwrap_or_default()))
+        .collect();
+    certificates.extend(compare_mutual_tls(&mutual_tls));
+    if is_officer {
+        let values = mutual_tls.iter().map(|(number, tls)| (*number, tls.m_value));
+        quorums.extend(quorum_difference("Cluster quorum".to_owned(), values));
+    }
+
+    Ok(SettingDifferences { certificates, quorums })
+}
+
+/// These requests are uncounted, because recordings of faults number the later ones without them.
+fn compare_m_values(
+    session: &mut Session<'_>,
+    inventories: &mut Inventories,
+) -> Result<Vec<OtherDifference>, Stop> {
+    let mut found = Vec::new();
+    for service in [Service::UserManagement, Service::MiscCo] {
+        let scope = compared_servers(inventories);
+        let responses =
+            session.uncounted(async |cluster| send_to_each(cluster, &scope, GetMValue { service }).await)?;
+
+        let replies = exclude_failed(session, inventories, responses);
+        let values = replies.into_iter().map(|(number, m)| (number, m.unwrap_or_default()));
+        found.extend(quorum_difference(format!("M value of service {}", service.number()), values));
+    }
+    Ok(found)
+}
+
+/// Both 0 and 1 mean that no approval is needed.
+fn quorum_difference(subject: String, values: impl Iterator<Item = (usize, u8)>) -> Option<OtherDifference> {
+    OtherDifference::of(subject, values.map(|(number, m)| (number, m.max(1))), |m, _| m.to_string())
+}
+
+fn compare_certificates(
     session: &mut Session<'_>,
     inventories: &mut Inventories,
 ) -> Result<Vec<OtherDifference>, Stop> {
@@ -110,10 +165,11 @@ pub(in crate::cmu) fn compare_certificates(
         let removal = "a CU destroys it on that cluster, through PKCS #11";
         found.extend(difference.map(|difference| difference.removed_by(removal.to_owned())));
     }
-    let all: Vec<_> = read_from_each(session, inventories, DescribeMutualTls)?
-        .into_iter()
-        .map(|(number, tls)| (number, tls.unwrap_or_default()))
-        .collect();
+    Ok(found)
+}
+
+fn compare_mutual_tls(all: &[(usize, MutualTls)]) -> Vec<OtherDifference> {
+    let mut found = Vec::new();
     for reference in all
         .iter()
         .flat_map(|(_, tls)| &tls.trust_anchors)
@@ -132,25 +188,35 @@ pub(in crate::cmu) fn compare_certificates(
     }
     let levels = all.iter().map(|(number, tls)| (*number, if tls.is_enforced { "cluster" } else { "none" }));
     found.extend(OtherDifference::of("mTLS enforcement".to_owned(), levels, |level, _| level.to_owned()));
-    Ok(found)
+    found
 }
 
 fn format_version_letter<T>(value: Option<T>, letter: char) -> String {
     value.map_or_else(|| MISSING.to_owned(), |_| format!("content {letter}"))
 }
 
-/// Reads one object from each server, with `None` where it does not exist. A server that fails is excluded from the
-/// comparison.
 fn read_from_each<O: Operation>(
     session: &mut Session<'_>,
     inventories: &mut Inventories,
     operation: O,
-) -> Result<BTreeMap<usize, Option<O::Reply>>, Stop> {
-    let scope: Vec<_> = inventories.compared.iter().map(|inventory| inventory.number).collect();
+) -> Result<Replies<O::Reply>, Stop> {
+    let scope = compared_servers(inventories);
+    let responses = session.watched(async |cluster| send_to_each(cluster, &scope, operation).await)?;
+    Ok(exclude_failed(session, inventories, responses))
+}
+
+fn compared_servers(inventories: &Inventories) -> Vec<usize> {
+    inventories.compared.iter().map(|inventory| inventory.number).collect()
+}
+
+/// Takes the servers that have failed out of the comparison, and returns the replies of the others.
+fn exclude_failed<R>(
+    session: &mut Session<'_>,
+    inventories: &mut Inventories,
+    responses: Vec<(usize, ServerResult<R>)>,
+) -> Replies<R> {
     let mut read = BTreeMap::new();
-    for (number, response) in
-        session.watched(async |cluster| send_to_each(cluster, &scope, operation).await)?
-    {
+    for (number, response) in responses {
         match response {
             Ok(_) | Err(ServerError::Refused(Refusal::InvalidHandle | Refusal::OlderRelease)) => {
                 read.insert(number, response.ok());
@@ -162,5 +228,5 @@ fn read_from_each<O: Operation>(
             }
         }
     }
-    Ok(read)
+    read
 }
