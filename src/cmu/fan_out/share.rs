@@ -57,12 +57,14 @@ impl Share {
 }
 
 impl CheckedShare {
-    /// Returns whether it is unknown whom the IDs mean on a server.
+    /// Returns whether it is unknown whom the IDs mean on a server. An ID that it lacks may yet go to anybody.
     pub(super) fn is_unchecked_on(&self, number: usize) -> bool {
-        self.share.ids().next().is_some() && self.lists.0.iter().all(|(read, _)| *read != number)
+        let latest = self.lists.0.iter().rfind(|(read, _)| *read == number);
+        let users = latest.map(|(_, users)| users.as_slice()).unwrap_or_default();
+        self.share.ids().any(|id| UserRef::Id(id).find(users).is_none())
     }
 
-    /// Extends the check to a server that has come back. Recordings of outages number their requests without this one.
+    /// Extends the check to a server that was unchecked. Recordings of outages number their requests without this one.
     pub(super) fn check_on(&mut self, session: &mut Session<'_>, number: usize) -> Result<(), Stop> {
         let Some(users) = session.uncounted_reply(number, ListUsers) else {
             return Err(Stop::failed(format!(
