@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::{CLIENT_FILE, CONSOLE_FILE};
 use crate::sanitize::shell_argument;
 use client::cluster::{Clusters, UnlistedMembers};
-use files::config::ConfigError;
+use files::config::{Config, ConfigError, KeyConfig, ServerConfig};
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG};
 use protocol::message::PORT;
 
@@ -88,4 +88,24 @@ fn under_other_name(missing: &Path) -> Option<PathBuf> {
 pub(crate) fn exec_advice() -> Option<&'static str> {
     env::var_os("CLOUDHSM_CONSOLE_CONFIG")
         .map(|_| "Under `hsmd exec`, pass its configuration file as the first argument: \"$CLOUDHSM_CONSOLE_CONFIG\"")
+}
+
+/// Returns a warning if this program runs under `hsmd exec`, but the installed configuration is another cluster's.
+pub(crate) fn other_cluster_warning(installed: &KeyConfig) -> Option<String> {
+    let under_test = Config::load(Path::new(&env::var_os("CLOUDHSM_CONSOLE_CONFIG")?)).ok()?;
+    let is_under_test = |server: &ServerConfig| {
+        under_test.servers().any(|other| other.hostname == server.hostname && other.port == server.port)
+    };
+    let shares_address = match installed {
+        KeyConfig::Client(client) => client.servers().iter().any(is_under_test),
+        KeyConfig::Console(console) => console.servers().any(is_under_test),
+    };
+    if shares_address {
+        return None;
+    }
+
+    Some(format!(
+        "warning: commands go to the cluster of {CLIENT_FILE}, not to the test cluster\n{}",
+        exec_advice()?
+    ))
 }

@@ -21,7 +21,7 @@ use super::sessions::{NOT_STARTED, Program};
 use super::usage;
 use crate::arguments::arguments;
 use crate::command::CompletionData;
-use crate::configure::advice;
+use crate::configure::{advice, other_cluster_warning};
 use crate::console::{self, Language, Lines, Output, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
@@ -307,11 +307,15 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolE
         announce(&testbed, arguments.dev.dev_dir.as_deref());
         return Ok(Target { testbed, minimum_nodes: 1, listed: None });
     }
+    let is_default = config.is_none();
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
     let config =
         KeyConfig::load(path).map_err(|cause| KeyToolError::Config { path: path.to_owned(), cause })?;
     tracing::debug!(?path, "configuration");
     console::warn(PROGRAM, config.warnings());
+    if is_default {
+        console::warn(PROGRAM, other_cluster_warning(&config).as_slice());
+    }
     let dials: Vec<Dial> = match &config {
         KeyConfig::Client(client) => {
             let runtime = Builder::new_current_thread().enable_all().build()?;
