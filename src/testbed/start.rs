@@ -227,9 +227,11 @@ impl Testbed {
         let mut testbed = Self::existing(dev.dials.clone());
         testbed.environment.sets_e2e = dev.config.sets_e2e();
         testbed.injectors = dev.injectors().into();
-        // The cluster's directory is the only entry of its home, which so dates the start, also for child processes.
-        let protection = home.as_ref().map(|home| Protection::keeping_keys_as_old_as(home.path()));
-        testbed.protection = protection.unwrap_or_default();
+        testbed.protection = match &home {
+            // Nothing else is created in `home`, so its timestamp is the cluster's start, also for child processes.
+            Some(home) => Protection::keeping_keys_as_old_as(home.path()),
+            None => keeping_existing_keys(),
+        };
         match storage {
             Storage::None => {
                 testbed.template = Some(dev.backup(&directory)?).into();
@@ -248,4 +250,10 @@ impl Testbed {
         testbed.dev = Some(dev);
         Ok(testbed)
     }
+}
+
+/// Protects the key files that exist now. A kept cluster's own timestamp would leave out all that are newer than it.
+fn keeping_existing_keys() -> Protection {
+    tempfile::tempdir()
+        .map_or_else(|_| Protection::keeping_keys(), |now| Protection::keeping_keys_as_old_as(now.path()))
 }

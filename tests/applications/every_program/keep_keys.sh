@@ -1,12 +1,14 @@
 # shellcheck shell=bash disable=SC2016,SC2154
 create_keys
 printf '%s\n' 'createUser CU app password1' 'loginHSM CU app password1' 'genSymKey -t 31 -s 32 -l aes' 'genSymKey -t 31 -s 32 -l other' >setup
+key_mgmt_util --dev 1 --dev-dir kept --setup setup </dev/null
 dev() { printf '%s\n' "${@:2}" | "$1" --dev 2 --setup ../setup; }
 
 # Whether the new content is secret, and a command line that writes key.pem.
 table=(
     no 'dev cloudhsm_mgmt_util "loginHSM CO admin password1" "findAllKeys 3 0 key.pem"'
     yes 'dev key_mgmt_util "loginHSM -u CU -s app -p password1" "exSymKey -k 7 -w 6 -out key.pem"'
+    yes 'key_mgmt_util --dev-dir ../kept singlecmd loginHSM -u CU -s app -p password1 exSymKey -k 7 -w 6 -out key.pem'
     no 'cmu "getAttribute 6 512 key.pem"'
     no 'kmu exportPubKey -k 7 -out key.pem'
     yes 'kmu exportPrivateKey -k 8 -w 6 -out key.pem'
