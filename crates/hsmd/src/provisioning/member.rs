@@ -7,7 +7,8 @@ use super::clone::fill_member;
 use super::init::{InitError, Names, NewCluster, NewHsm, fill, listen_address, make_pki, new_family};
 use super::pki::CaChoice;
 use crate::storage::directory::{CLUSTER_NAME, DirectoryError, SETTINGS, read_settings};
-use crate::storage::private_files::{WriteError, create_directory, replace, replace_json};
+use crate::storage::ownership::HsmOwner;
+use crate::storage::private_files::{WriteError, create_directory, replace_json};
 use crate::storage::settings::{HashCost, Settings};
 use hsm::Identity;
 use protocol::device::Member;
@@ -83,7 +84,11 @@ pub fn set_members(directory: &Path, members: &[Member]) -> Result<(), MembersEr
 pub fn set_cluster_name(directory: &Path, name: &[u8]) -> Result<(), WriteError> {
     let path = directory.join(CLUSTER_NAME);
     let existing = files::read_regular(&path, files::limit::CONFIG);
-    if existing.is_ok_and(|existing| existing == name) { Ok(()) } else { replace(&path, name) }
+    if existing.is_ok_and(|existing| existing == name) {
+        Ok(())
+    } else {
+        HsmOwner::of(directory).replace(&path, name)
+    }
 }
 
 /// An error from updating the list of members. The settings are unchanged.

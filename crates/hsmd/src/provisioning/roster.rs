@@ -20,6 +20,7 @@ use crate::storage::directory::{
     DirectoryError, SETTINGS, hsm_directories, numbered_directories, read_cluster_name, read_removed,
     read_settings,
 };
+use crate::storage::ownership::HsmOwner;
 use crate::storage::private_files::{WriteError, create_directory};
 use crate::storage::removed::{MemberEntry, Removed};
 use crate::storage::settings::Settings;
@@ -235,7 +236,8 @@ impl Roster {
         }
         let entry = self.entries.remove(position);
         self.removed.0.push(entry.clone());
-        self.removed.write(&self.cluster)?;
+        let sibling = self.directories().find(|other| other.is_dir()).unwrap_or(directory);
+        self.removed.write(&self.cluster, HsmOwner::of(&sibling))?;
         Ok(entry.member)
     }
 
@@ -275,7 +277,9 @@ fn create(
     let name = read_cluster_name(sibling)?;
     create_directory(directory, |staging, _| {
         fill_member(staging, &identity, &settings, donor)?;
-        Ok(set_cluster_name(staging, &name)?)
+        set_cluster_name(staging, &name)?;
+        HsmOwner::of(sibling).give(staging);
+        Ok(())
     })
 }
 

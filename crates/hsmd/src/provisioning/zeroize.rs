@@ -15,6 +15,7 @@ use crate::storage::directory::{
     CA, CERTIFICATE, CSR, DirectoryError, HARDWARE_SIGNED, HsmDirectory, KEY, MASTER, STORE, ZEROIZED,
 };
 use crate::storage::next_store::{NextStoreError, create_next_store};
+use crate::storage::ownership::HsmOwner;
 use crate::storage::private_files::{WriteError, remove, replace};
 use crate::storage::store::StoreError;
 use crate::storage::vault::{CryptoError, random_key};
@@ -87,9 +88,12 @@ impl ZeroizeTarget {
         let first = first_history(hsm.identity().clone(), &vault)?;
         let (hsm, record) = hsm.zeroized(&first, Clock::default().now());
         let new = create_next_store(&path, &store, &hsm, &record)?;
-        replace(&file(ZEROIZED), &[])?;
+        let owner = HsmOwner::of(&path);
+        owner.give(&new);
+
+        owner.replace(&file(ZEROIZED), &[])?;
         // From here on the HSM counts as uninitialized and serves no client, whatever files remain.
-        replace(&file(CSR), csr.as_bytes())?;
+        owner.replace(&file(CSR), csr.as_bytes())?;
         // Without the old key, whatever the file system retains of the old store cannot be decrypted.
         overwrite(&file(MASTER)).map_err(unreadable(&file(MASTER)))?;
         replace(&file(MASTER), random_key()?.as_slice())?;

@@ -6,6 +6,7 @@
 pub mod directory;
 pub mod disk;
 pub mod next_store;
+pub(crate) mod ownership;
 pub mod password;
 pub mod private_files;
 pub(crate) mod removed;

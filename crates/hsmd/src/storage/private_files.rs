@@ -101,7 +101,7 @@ pub fn replace_json(path: &Path, value: &impl Serialize) -> Result<(), WriteErro
     replace(path, &json(value).map_err(unwritable(path))?)
 }
 
-fn json(value: &impl Serialize) -> io::Result<Vec<u8>> {
+pub(super) fn json(value: &impl Serialize) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
     let indent = serde_json::ser::PrettyFormatter::with_indent(b"    ");
     let mut serializer = serde_json::Serializer::with_formatter(&mut text, indent);

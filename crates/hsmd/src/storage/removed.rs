@@ -7,7 +7,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::private_files::{WriteError, replace_json};
+use super::ownership::HsmOwner;
+use super::private_files::{WriteError, json};
 use protocol::device::Member;
 
 pub(super) const REMOVED: &str = "removed.json";
@@ -24,8 +25,10 @@ pub(crate) struct MemberEntry {
 }
 
 impl Removed {
-    pub(crate) fn write(&self, cluster: &Path) -> Result<(), WriteError> {
-        replace_json(&cluster.join(REMOVED), self)
+    pub(crate) fn write(&self, cluster: &Path, owner: HsmOwner) -> Result<(), WriteError> {
+        let path = cluster.join(REMOVED);
+        let text = json(self).map_err(|error| WriteError::Unwritable(path.clone(), error))?;
+        owner.replace(&path, &text)
     }
 
     pub(crate) fn find(&self, directory: &str) -> Option<&MemberEntry> {

@@ -15,7 +15,8 @@ use super::rejoin::{RejoinError, rejoin};
 use crate::storage::directory::{
     CA, CERTIFICATE, CSR, DirectoryError, HsmDirectory, ZEROIZED, hsm_directories,
 };
-use crate::storage::private_files::{WriteError, remove, replace, replace_shared};
+use crate::storage::ownership::HsmOwner;
+use crate::storage::private_files::{WriteError, remove, replace_shared};
 use crate::storage::store::StoreError;
 use signed::{MAX_ANCHOR, anchor_pem};
 use wire::anchor::{Anchor, AnchorError};
@@ -92,8 +93,8 @@ pub fn initialize(dir: &Path, signed: &SignedCertificates) -> Result<(), Initial
     let uninitialized: Vec<StoppedHsm> = hsms.into_iter().filter(is_uninitialized).collect();
     for hsm in &uninitialized {
         rejoin(&hsm.path, &hsm.directory, signed.member())?;
-        replace(&hsm.path.join(CA), anchor_pem(&anchor).as_bytes())?;
-        replace(&hsm.path.join(CERTIFICATE), owner.cluster.pem().as_bytes())?;
+        HsmOwner::of(&hsm.path).replace(&hsm.path.join(CA), anchor_pem(&anchor).as_bytes())?;
+        HsmOwner::of(&hsm.path).replace(&hsm.path.join(CERTIFICATE), owner.cluster.pem().as_bytes())?;
     }
     if let Some(directory) = ca_directory {
         replace_shared(&directory.join(CA), anchor_pem(&anchor).as_bytes())?;
