@@ -118,7 +118,7 @@ impl CheckArguments {
         }
         // Each job has a cluster, with both ends of its connections.
         hsmd::process::allow_all_files();
-        let found: Arc<[Found]> = self.transcripts.iter().flat_map(|path| search::find(path)).collect();
+        let found: Arc<[Found]> = search::find(&self.transcripts).into();
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
         let junit = self.junit.clone();
         // A report on standard output must be all that is there, or nothing could parse it.

@@ -1,5 +1,6 @@
 //! Finds the tests in a directory.
 
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -16,13 +17,49 @@ pub(super) struct Found {
     pub(super) verdict: Option<(Verdict, Finding)>,
 }
 
-/// Returns a file, or what a directory has, in the order of the paths.
-pub(super) fn find(path: &Path) -> Vec<Found> {
-    if !path.is_dir() {
-        return vec![Found { path: path.to_owned(), verdict: None }];
+/// Returns the named files, and those of the named directories. A file that is both named and found is listed once, at
+/// its first position. Only naming it or its directory again repeats it.
+pub(super) fn find(paths: &[PathBuf]) -> Vec<Found> {
+    let named = paths.iter().filter(|path| !path.is_dir()).map(|path| location(path)).collect();
+    let mut counts = HashMap::<PathBuf, (usize, usize)>::new();
+    let mut all = Vec::new();
+
+    for path in paths {
+        let is_directory = path.is_dir();
+        let files = if is_directory {
+            in_directory(path, &named)
+        } else {
+            vec![Found { path: path.clone(), verdict: None }]
+        };
+        for file in files {
+            let (times_named, times_found) = counts.entry(location(&file.path)).or_default();
+            let (this_way, other_way) =
+                if is_directory { (times_found, times_named) } else { (times_named, times_found) };
+            *this_way += 1;
+            if this_way > other_way {
+                all.push(file);
+            }
+        }
     }
+    all
+}
+
+/// Returns one path for all spellings of a file's directory. A link to a file stays a test of its own.
+fn location(path: &Path) -> PathBuf {
+    match (path.with_file_name(".").canonicalize(), path.file_name()) {
+        (Ok(directory), Some(name)) => directory.join(name),
+        _ => path.to_owned(),
+    }
+}
+
+/// Returns what a directory has, in the order of the paths. A page that is also `named` is never skipped.
+fn in_directory(path: &Path, named: &HashSet<PathBuf>) -> Vec<Found> {
     let mut found = Vec::new();
     search(path, &mut found);
+    for file in found.iter_mut().filter(|file| named.contains(&location(&file.path))) {
+        file.verdict = None;
+    }
+
     found.sort_by(|one, other| one.path.cmp(&other.path));
     if found.iter().all(|it| matches!(it.verdict, Some((Verdict::Skipped, _)))) {
         let verdict = Some((Verdict::Invalid, FindingKind::NoTestInDirectory.into()));
