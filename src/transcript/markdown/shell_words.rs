@@ -42,13 +42,26 @@ impl Page {
             let (word, _) = first_word(line);
             [word, before_operator(word)].into_iter().any(|word| is_declared(word) && !word.ends_with('='))
         };
+
         // A word such as `PW=` marks the assignments to that variable.
         let target = line.trim_start().split_inclusive('=').next().unwrap_or_default();
         let is_assignment = is_declared(target)
             && !target.contains("CLOUDHSM_")
             && !names_tool(line)
             && is_one_assignment(line);
-        (begins(line) || begins(without_sudo(line)) || is_assignment) && !concerns_tools(line)
+
+        // Declared empty assignments may precede a command, as in `IFS= read` and `AWS_PAGER= aws`.
+        let mut command = None;
+        while let (word, rest) = first_word(command.unwrap_or(line))
+            && word.ends_with('=')
+            && is_declared(word)
+            && !word.contains("CLOUDHSM_")
+        {
+            command = Some(rest);
+        }
+        let is_prefixed = command.is_some_and(|command| first_word(command).0 == "read" || begins(command));
+
+        (begins(line) || begins(without_sudo(line)) || is_assignment || is_prefixed) && !concerns_tools(line)
     }
 }
 
