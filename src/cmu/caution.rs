@@ -37,19 +37,26 @@ pub(super) fn confirm_without_banner(session: &mut Session<'_>) -> Result<(), St
         Caution::Taken => Ok(CONTINUE.answer_with(Confirmed::Yes, console, verbosity, tally)),
         Caution::Asked => CONTINUE.ask(console, verbosity, tally),
     };
+
     match confirmed {
-        Ok(Confirmed::Yes) => {
-            session.log.note("Do you want to continue(y/n)?y");
-            Ok(())
+        Ok(Confirmed::Yes) => session.log.note("Do you want to continue(y/n)?y"),
+        Ok(Confirmed::No) => session.log.note("Do you want to continue(y/n)?n"),
+        // A terminating signal also ends the input.
+        Err(PromptError::Ended) if session.interrupt.is_raised() => {
+            return Err(Stop::not_confirmed("interrupted"));
         }
-        Ok(Confirmed::No) => {
-            session.log.note("Do you want to continue(y/n)?n");
-            Err(Stop::Declined)
-        }
+        Err(_) => {}
+    }
+    proceed_after(confirmed)
+}
+
+/// Stops a command unless its prompt was answered with yes.
+pub(super) fn proceed_after(answer: Result<Confirmed, PromptError>) -> Result<(), Stop> {
+    match answer {
+        Ok(Confirmed::Yes) => Ok(()),
+        Ok(Confirmed::No) => Err(Stop::Declined),
         Err(PromptError::NotExpected) => Err(Stop::NotExpected),
         Err(PromptError::Interrupted) => Err(Stop::Interrupted),
-        // A terminating signal also ends the input.
-        Err(PromptError::Ended) if session.interrupt.is_raised() => Err(Stop::not_confirmed("interrupted")),
         Err(PromptError::Ended) => Err(Stop::not_confirmed("the input has ended")),
     }
 }

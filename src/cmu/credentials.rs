@@ -3,6 +3,7 @@
 use super::arguments::password::{PASSWORD, Password};
 use super::arguments::{USER_NAME, USER_TYPE};
 use super::second_factor::{AUTH_FILE, AuthFile};
+use super::{Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 
 pub(super) const ARGUMENTS: &[Argument] = &[USER_TYPE, USER_NAME, PASSWORD, AUTH_FILE];
@@ -29,5 +30,9 @@ impl Credentials {
             password: Password::parse(args)?,
             second_factor: args.optional_value(&AUTH_FILE, AuthFile::parse)?,
         })
+    }
+
+    pub(super) fn check_second_factor(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        self.second_factor.as_ref().map_or(Ok(()), |file| file.check(check))
     }
 }

@@ -31,6 +31,7 @@ mod run;
 mod second_factor;
 mod session;
 mod stop;
+mod syntax_check;
 mod tally;
 mod transfer;
 
@@ -42,6 +43,7 @@ pub use commands::help::{help, page, permission_lines, successor_line};
 pub use prompt::is_answer;
 pub use session::{Caution, OnRefusal, Session};
 pub use stop::{CommandError, Stop};
+pub(crate) use syntax_check::{Mode, SyntaxCheck};
 pub use tally::{Retention, Row, Tally, Unreachable};
 
 pub use crate::deprecated::cmu::*;

@@ -65,7 +65,7 @@ impl Session<'_> {
     fn report_usage(&mut self, command: &Command, arguments: &str, usage: &UsageError) -> Outcome {
         let name = command.name;
         let advice = missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
-        let cause = if advice.is_some() { &UsageError::Missing(USER_TYPE.what) } else { usage };
+        let cause = usage_cause(command, arguments, usage);
         // Transcripts and expect scripts rely on the error that names the last argument.
         let shown = if self.console.has_person() { cause } else { usage };
         self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
@@ -90,4 +90,11 @@ impl Session<'_> {
         }
         outcome
     }
+}
+
+/// Returns the error to report. Without the user type, the parser misses the last argument instead.
+pub(super) fn usage_cause<'u>(command: &Command, arguments: &str, usage: &'u UsageError) -> &'u UsageError {
+    static MISSING_TYPE: UsageError = UsageError::Missing(USER_TYPE.what);
+    let lacks_type = matches!(usage, UsageError::Missing(_)) && missing_type(command, arguments).is_some();
+    if lacks_type { &MISSING_TYPE } else { usage }
 }

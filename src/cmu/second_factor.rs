@@ -4,9 +4,9 @@ use std::fmt::Display;
 
 use super::failure::print_failure;
 use super::fan_out::change::Change;
-use super::{COMMANDS, Session, Stop};
+use super::{COMMANDS, Session, Stop, SyntaxCheck, is_answer};
 use crate::command::{Argument, Kind, ParsedArgs, UsageError, split};
-use crate::console::Input;
+use crate::console::{Console, Input};
 use crate::sanitize::shell_argument;
 use crate::signing::authdata::{AuthData, AuthDataError, must_be_free};
 use client::cluster::PreparedRequest;
@@ -37,6 +37,8 @@ Leave this field blank to use the path initially provided.
 ";
 
 const FILE_PROMPT: &str = "Enter filename:";
+const NOT_SIGNED: &str = "nothing was signed";
+const NO_FILE_NAME: &str = "nothing was signed, the next line is a command";
 
 impl AuthFile {
     /// Parses the [`AUTH_FILE`] option.
@@ -88,16 +90,30 @@ impl AuthFile {
             .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {file}"));
         let answer = match session.console.choose(FILE_PROMPT, &is_path) {
             Some(Input::Given(answer)) => answer,
-            Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed("nothing was signed")),
+            Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed(NOT_SIGNED)),
             None => {
                 session.print_unless_quiet("\n");
-                return Err(Stop::failed("nothing was signed, the next line is a command"));
+                return Err(Stop::failed(NO_FILE_NAME));
             }
         };
         let path = if answer.trim().is_empty() { path } else { answer.trim() };
         // The answer may be a misspelled command that contains a password.
         let failed = |error| Stop::failed(format!("{}: {error}", COMMANDS.redact(path)));
         AuthData::load(path).and_then(|data| read(&data)).map_err(failed)
+    }
+
+    /// Takes the line that names the signed file, without opening that.
+    pub(super) fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        let is_taken = |line: &str| is_answer(line) || !is_command(line) || line.trim() == self.path;
+        loop {
+            match check.script.choose(FILE_PROMPT, &is_taken) {
+                // The dry run may prompt first.
+                Some(Input::Given(line)) if is_answer(&line) && line.trim() != self.path => {}
+                Some(Input::Given(_)) => return Ok(()),
+                Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed(NOT_SIGNED)),
+                None => return Err(Stop::failed(NO_FILE_NAME)),
+            }
+        }
     }
 
     /// Rejects a path that cannot be written, or that holds another kind of file.
@@ -108,7 +124,11 @@ impl AuthFile {
 
 /// Returns whether a line is empty or a path, and not a command.
 fn is_path(line: &str) -> bool {
-    split(line).is_none_or(|(word, _)| COMMANDS.find(word).is_err()) || AuthData::load(line.trim()).is_ok()
+    !is_command(line) || AuthData::load(line.trim()).is_ok()
+}
+
+fn is_command(line: &str) -> bool {
+    split(line).is_some_and(|(word, _)| COMMANDS.find(word).is_ok())
 }
 
 fn cannot_write(path: &str, reason: &impl Display) -> Stop {

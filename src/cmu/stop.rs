@@ -67,6 +67,10 @@ impl Stop {
         Self::failed(refusal.text()).with_hint(rule)
     }
 
+    pub(super) fn not_in_server_mode() -> Self {
+        Self::failed("not in server mode; use server <server-number> to enter it")
+    }
+
     /// Creates the failure for a new password that was not repeated correctly.
     pub(super) fn unequal_passwords() -> Self {
         CommandErrorKind::PasswordMismatch.into()

@@ -32,6 +32,17 @@ impl Lines {
         files::reserve_for_script(path);
         Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
     }
+
+    /// Returns a script of these lines that has no standard output yet.
+    pub(crate) fn into_script(self, language: &Language) -> Script<Box<dyn Read>, io::Sink> {
+        let (input, origin): (Box<dyn Read>, Origin) = match self {
+            Self::Stdin => (Box::new(io::stdin()), Origin::StandardInput),
+            Self::Named { name, lines } => (lines, Origin::Named(name)),
+        };
+        Script::new(input, io::sink(), language.redact, EchoedBy::Console)
+            .named(origin)
+            .skipping_answers(language.is_answer)
+    }
 }
 
 /// The format of standard output: the session's text, or one JSON line for each command.
@@ -83,12 +94,7 @@ fn open_script(
     language: &Language,
     interrupt: &Interrupt,
 ) -> io::Result<Box<dyn Console>> {
-    let (input, origin): (Box<dyn Read>, Origin) = match lines {
-        Lines::Stdin => (Box::new(io::stdin()), Origin::StandardInput),
-        Lines::Named { name, lines } => (lines, Origin::Named(name)),
-    };
-    let script = Script::new(input, io::sink(), language.redact, EchoedBy::Console).named(origin);
-    on_standard_output(script.skipping_answers(language.is_answer), format, interrupt)
+    on_standard_output(lines.into_script(language), format, interrupt)
 }
 
 /// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if

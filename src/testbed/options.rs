@@ -81,7 +81,7 @@ impl SessionArguments {
     }
 
     /// Returns these arguments, and the others where these give none.
-    pub(super) fn or(self, others: Self) -> Self {
+    pub(crate) fn or(self, others: Self) -> Self {
         Self {
             allow_unreachable: self.allow_unreachable || others.allow_unreachable,
             timeout: self.timeout.or(others.timeout),

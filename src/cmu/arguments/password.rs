@@ -7,8 +7,9 @@
 use std::collections::BTreeMap;
 use std::env;
 
+use super::rules::check_password;
 use crate::cmu::advice::forgotten_login::hint_at_missing_login;
-use crate::cmu::{Session, Stop};
+use crate::cmu::{Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
 use crate::console::{DASHES, Input, ask_password, is_like_prompted};
 use files::{AccessError, is_standard_input, read_line};
@@ -111,6 +112,29 @@ impl Password {
         if secret.expose() == repeated.expose() { Ok(secret) } else { Err(Stop::unequal_passwords()) }
     }
 
+    /// Takes the line that [`read_existing`](Self::read_existing) would prompt for.
+    pub(in crate::cmu) fn check_existing(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        if matches!(self, Self::Prompted) {
+            scripted_password(check)?;
+        }
+        Ok(())
+    }
+
+    /// Checks a new password, if the script has it.
+    pub(in crate::cmu) fn check_new(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        match self {
+            Self::Typed(secret) => check_password(&check.script, secret),
+            Self::Prompted => match (scripted_password(check)?, scripted_password(check)?) {
+                (Some(secret), Some(repeated)) if secret.expose() != repeated.expose() => {
+                    Err(Stop::unequal_passwords())
+                }
+                (Some(secret), _) => check_password(&check.script, &secret),
+                (None, _) => Ok(()),
+            },
+            Self::Env(_) | Self::File(_) | Self::Fd(_) => Ok(()),
+        }
+    }
+
     fn read(self, session: &mut Session<'_>) -> Result<Secret, Stop> {
         match self {
             Self::Typed(secret) => Ok(secret),
@@ -174,6 +198,16 @@ fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted => Err(Stop::Interrupted),
         Input::Ended if session.interrupt.is_raised() => Err(PasswordError::Interrupted.into()),
+        Input::Ended => Err(PasswordError::Ended.into()),
+    }
+}
+
+/// Takes a script's answer to a password prompt. Returns `None` if a person would be asked instead.
+fn scripted_password(check: &mut SyntaxCheck) -> Result<Option<Secret>, Stop> {
+    match ask_password(&mut check.script, "") {
+        Input::Given(secret) => Ok(Some(secret)),
+        _ if check.script.has_assumed_password() => Ok(None),
+        Input::Interrupted => Err(Stop::Interrupted),
         Input::Ended => Err(PasswordError::Ended.into()),
     }
 }

@@ -7,7 +7,7 @@ use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::change::Change;
 use crate::cmu::second_factor::AuthFile;
-use crate::cmu::{Action, Command, Row, Session, Stop};
+use crate::cmu::{Action, Command, Row, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
 use crate::outcome::Effect;
 use protocol::second_factor::{GetDigest, Purpose};
@@ -38,10 +38,10 @@ impl Action for ChangePswd {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
         // Check first, so that the operator does not type a password for a command that cannot succeed.
-        check_type(session, user_type)?;
+        check_type(session.console, user_type)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
         let password = password.read_new(session, "Enter new password: ", "Re-enter new password: ")?;
-        check_password(session, &password)?;
+        check_password(session.console, &password)?;
         confirm_with_banner(session)?;
         session.result.account(Effect::PasswordChanged, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
@@ -82,5 +82,12 @@ impl Action for ChangePswd {
             }
         }
         result
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check_type(&check.script, UserType::parse(&self.0.type_word))?;
+        self.0.password.check_new(check)?;
+        check.confirm()?;
+        self.0.check_second_factor(check)
     }
 }

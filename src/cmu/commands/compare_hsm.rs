@@ -11,7 +11,7 @@ use crate::cmu::compare::{
 };
 use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, ParsedArgs, Permission};
 use crate::common::OutputFile;
 use crate::console::{Screen, rows};
@@ -62,6 +62,8 @@ const FULL: Argument = Argument::switch("full");
 const QUORUM_ORDER: &str = "A quorum cannot be turned off. Repair in the order of the manual's quorum.md: users and \
     their registered keys first, service 4 last.";
 
+const IN_SERVER_MODE: &str = "in server mode there is only one server; use exit first";
+
 struct CompareHsm {
     /// Whether to list all differences even if they do not fit the screen. Scripts always get all of them.
     is_full: bool,
@@ -72,7 +74,7 @@ struct CompareHsm {
 impl Action for CompareHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         if session.pinned.is_some() {
-            return Err(Stop::failed("in server mode there is only one server; use exit first"));
+            return Err(Stop::failed(IN_SERVER_MODE));
         }
         let source = self.source;
         if let Some(number) = source.filter(|number| session.server(*number).is_none()) {
@@ -124,6 +126,10 @@ impl Action for CompareHsm {
         hints.iter().for_each(|hint| session.console.hint(hint));
         warn_of_unlisted(session, "Not compared");
         result.and(conclude_settings(session, &settings))
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        if check.mode == Mode::Server { Err(Stop::failed(IN_SERVER_MODE)) } else { Ok(()) }
     }
 }
 

@@ -5,7 +5,7 @@ use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::cmu::second_factor::AuthFile;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
 use crate::outcome::Effect;
 use protocol::Refusal;
@@ -38,11 +38,11 @@ impl Action for CreateUser {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
         // Check first, so that the operator does not type a password for a command that cannot succeed.
-        check_type(session, user_type)?;
-        check_name(session, &name)?;
+        check_type(session.console, user_type)?;
+        check_name(session.console, &name)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
         let password = password.read_new(session, "Enter password: ", "Re-enter password: ")?;
-        check_password(session, &password)?;
+        check_password(session.console, &password)?;
         confirm_with_banner(session)?;
         session.result.account(Effect::UserCreated, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
@@ -68,5 +68,13 @@ impl Action for CreateUser {
                 file.run(session, change, operation, digest, |op, new| op.second_factor = Some(new))
             }
         }
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check_type(&check.script, UserType::parse(&self.0.type_word))?;
+        check_name(&check.script, &self.0.name)?;
+        self.0.password.check_new(check)?;
+        check.confirm()?;
+        self.0.check_second_factor(check)
     }
 }

@@ -4,7 +4,7 @@ use crate::cmu::arguments::rules::check_type;
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
 use protocol::Refusal;
 use protocol::user::{self, UserType};
@@ -36,7 +36,7 @@ impl Action for DeleteUser {
         // According to AWS's guide, deleteUser has no confirmation banner, and uses a different prompt after a failure.
         let Self { type_word, name } = *self;
         let user_type = UserType::parse(&type_word);
-        check_type(session, user_type)?;
+        check_type(session.console, user_type)?;
         let repeat_line = format!("deleteUser {type_word} {name}");
         let operation = user::DeleteUser { user_type, name: name.clone() };
         Change {
@@ -49,5 +49,9 @@ impl Action for DeleteUser {
             ..Change::new(COMMAND.name, repeat_line, "listUsers")
         }
         .run(session, operation)
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check_type(&check.script, UserType::parse(&self.type_word))
     }
 }

@@ -1,6 +1,6 @@
 //! The `exit` command.
 
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "exit",
@@ -13,6 +13,8 @@ Leaves server mode, so that commands go to every server again. To end the progra
     build: |_| Ok(Box::new(Exit)),
 };
 
+const NOT_IN_SERVER_MODE: &str = "not in server mode; quit ends the program";
+
 struct Exit;
 
 impl Action for Exit {
@@ -20,6 +22,14 @@ impl Action for Exit {
         if session.pinned.take().is_some() {
             return Ok(());
         }
-        Err(Stop::failed("not in server mode; quit ends the program"))
+        Err(Stop::failed(NOT_IN_SERVER_MODE))
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        if check.mode == Mode::Global {
+            return Err(Stop::failed(NOT_IN_SERVER_MODE));
+        }
+        check.mode = Mode::Global;
+        Ok(())
     }
 }

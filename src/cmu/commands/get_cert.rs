@@ -2,7 +2,7 @@
 
 use crate::cmu::failure::print_failure;
 use crate::cmu::fan_out::read::send_to_all;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};
 use crate::outcome::Origin;
@@ -48,7 +48,7 @@ impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.result.follows_from(Origin::Cluster);
         if session.pinned.is_none() {
-            return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
+            return Err(Stop::not_in_server_mode());
         }
         for (number, response) in send_to_all(session, GetCertificate { kind: self.kind })? {
             match response {
@@ -65,5 +65,9 @@ impl Action for GetCert {
         }
         session.console.print("getCert Success\n");
         Ok(())
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.require_server_mode()
     }
 }

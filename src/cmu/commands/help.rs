@@ -1,6 +1,6 @@
 //! The `help` command.
 
-use crate::cmu::{Action, COMMANDS, Command, Session, Stop};
+use crate::cmu::{Action, COMMANDS, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Group, Kind, LookupError, ParsedArgs, Permission};
 use crate::console::fold;
 use crate::successor::{Successor, successor};
@@ -31,6 +31,11 @@ impl Action for Help {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let text = help(self.word.as_deref())?;
         session.console.list(&text);
+        Ok(())
+    }
+
+    fn check(&self, _check: &mut SyntaxCheck) -> Result<(), Stop> {
+        help(self.word.as_deref())?;
         Ok(())
     }
 }

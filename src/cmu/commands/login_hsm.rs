@@ -4,7 +4,7 @@ use crate::cmu::advice::refused_login::note_login;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};
 use crate::cmu::second_factor::AuthFile;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
 use crate::outcome::Effect;
 use crate::signing::authdata::AuthData;
@@ -58,6 +58,11 @@ impl Action for LoginHsm {
         remember_login(session, &login, &responses);
         note_login(session, &LoggedInUser { user_type, name: login.name }, &login.password, &responses);
         print_responses(session, COMMAND.name, responses, |server, ()| success(server))
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        self.0.password.check_existing(check)?;
+        self.0.check_second_factor(check)
     }
 }
 

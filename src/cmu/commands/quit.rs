@@ -1,6 +1,6 @@
 //! The `quit` command.
 
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "quit",
@@ -16,6 +16,10 @@ struct Quit;
 
 impl Action for Quit {
     fn run(self: Box<Self>, _session: &mut Session<'_>) -> Result<(), Stop> {
+        Err(Stop::Quit)
+    }
+
+    fn check(&self, _check: &mut SyntaxCheck) -> Result<(), Stop> {
         Err(Stop::Quit)
     }
 }

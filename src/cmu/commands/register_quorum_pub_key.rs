@@ -3,7 +3,7 @@
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use crate::signing::{public_key, signature_file};
 use files::{AccessError, read};
@@ -54,6 +54,10 @@ impl Action for RegisterQuorumPubKey {
         let Self { type_word, name, token, signature, public_key } = *self;
         let repeat_line = format!("{} {type_word} {name} {token} {signature} {public_key}", COMMAND.name);
         Change::new(COMMAND.name, repeat_line, "listUsers").run(session, operation)
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.confirm()
     }
 }
 

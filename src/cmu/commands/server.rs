@@ -2,7 +2,7 @@
 
 use crate::cmu::arguments::SERVER;
 use crate::cmu::session::no_such_server;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "server",
@@ -39,6 +39,11 @@ impl Action for EnterServerMode {
             Some(_) | None => "Unencrypted",
         };
         session.console.print(&format!("Server is in '{mode}' mode...\n"));
+        Ok(())
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.mode = Mode::Server;
         Ok(())
     }
 }

@@ -4,7 +4,7 @@ use crate::cmu::arguments::KEY_HANDLE;
 use crate::cmu::arguments::attribute::{SETTABLE, parse_settable};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::length_advice;
 use protocol::attribute::{self, Attribute, Value};
@@ -48,6 +48,10 @@ impl Action for SetAttribute {
         }
         let repeat_line = repeat_line(&operation);
         Change::of_key(COMMAND.name, repeat_line, "getAttribute").run(session, operation)
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.confirm()
     }
 }
 

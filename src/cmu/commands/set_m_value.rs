@@ -3,7 +3,7 @@
 use crate::cmu::arguments::{SERVICE, parse_service};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use protocol::quorum;
 
@@ -44,5 +44,9 @@ impl Action for SetMValue {
             ..Change::new(COMMAND.name, repeat_line, "getMValue")
         }
         .run(session, self.0)
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.confirm()
     }
 }

@@ -5,7 +5,7 @@ use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
 use crate::cmu::fan_out::share::Share;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use protocol::key::{self, Sharing};
 use protocol::quorum::ListTokens;
@@ -49,5 +49,9 @@ impl Action for Share {
         change.run_after_probe(session, ListTokens, |session, servers| {
             UserLists::read(session, servers).request(|users| self.operation(users))
         })
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.confirm()
     }
 }

@@ -15,7 +15,7 @@ use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
 use crate::cmu::transfer::{ObjectCounts, TransferProgress, TransferResult, execute_plans};
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Permission};
 use crate::plural::counted;
 use client::cluster::PreparedRequest;
@@ -73,7 +73,7 @@ enum SyncScope {
 impl Action for SyncHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Some(source) = session.pinned else {
-            return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
+            return Err(Stop::not_in_server_mode());
         };
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
@@ -98,6 +98,10 @@ impl Action for SyncHsm {
         let results = sync.copy(&plans)?;
         let verified = sync.verify(&results);
         sync.finish(&results, &verified, is_complete)
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.require_server_mode()
     }
 }
 

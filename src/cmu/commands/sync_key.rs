@@ -3,7 +3,7 @@
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::cmu::compare::warn_after_key_copy;
 use crate::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
 use client::cluster::ServerError;
 use client::copying::Key;
@@ -41,6 +41,10 @@ impl Action for SyncKey {
         copy_and_report(session, route, &*self)?;
         warn_after_key_copy(session, route.source, route.destination, self.handle);
         Ok(())
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.require_server_mode()
     }
 }
 

@@ -4,7 +4,7 @@ use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::fan_out::members::warn_of_missing_user;
 use crate::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
 use crate::sanitize::shown;
 use client::cluster::ServerError;
@@ -42,6 +42,10 @@ impl Action for SyncUser {
         let inserted = copy_and_report(session, route, &UserCopy { id })?;
         warn_of_missing_user(session, route, id, &inserted);
         Ok(())
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.require_server_mode()
     }
 }
 

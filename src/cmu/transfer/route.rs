@@ -86,7 +86,7 @@ impl CopyRoute {
     /// Creates the route from the selected server to `destination`, and reconnects to both.
     pub(in crate::cmu) fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
         let Some(source) = session.pinned else {
-            return Err(Stop::failed("not in server mode; use server <server-number> to enter it"));
+            return Err(Stop::not_in_server_mode());
         };
         if session.server(destination).is_none() {
             return Err(no_such_server(session, destination));

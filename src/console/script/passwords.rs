@@ -24,6 +24,8 @@ pub(crate) enum MissingPassword {
     Fails,
     /// A person at the terminal is prompted, if there is one.
     IsAsked,
+    /// Nobody is prompted, but the script is read as if a person had answered.
+    IsAssumed,
 }
 
 /// What a script's earlier lines say about the next one.
@@ -38,6 +40,8 @@ pub(super) struct Passwords {
     is_likely: bool,
     /// Set if the last command has found an empty line in place of a password, as an unset variable leaves.
     is_after_empty: bool,
+    /// Set if the last prompt was left to a person who is only assumed.
+    was_assumed: bool,
     /// Set if the last line names no command, and may be a password.
     pub(super) is_masked: bool,
     /// The earlier lines of a command that continues.
@@ -94,14 +98,21 @@ impl<R: Read, W: Write> Script<R, W> {
         }
     }
 
+    /// Returns whether the last password prompt has ended by [`MissingPassword::IsAssumed`].
+    pub(crate) fn has_assumed_password(&self) -> bool {
+        self.passwords.was_assumed
+    }
+
     /// Prompts for a password. A line that is none stays unread, and cancels the prompt unless a person can answer it.
     pub(super) fn read_password(&mut self, prompt: &str) -> Input<Secret> {
         self.passwords.is_pending = false;
         self.passwords.is_likely = true;
+        self.passwords.was_assumed = false;
         let rules = self.passwords.rules.clone();
-        let is_asked = self.passwords.missing == MissingPassword::IsAsked
-            && matches!(self.origin, Some(Origin::Named(_)));
-        let may_ask = is_asked && !self.passwords.is_after_empty && is_in_foreground();
+        let is_asked =
+            self.passwords.missing != MissingPassword::Fails && matches!(self.origin, Some(Origin::Named(_)));
+        let is_assumed = self.passwords.missing == MissingPassword::IsAssumed;
+        let may_ask = is_asked && !self.passwords.is_after_empty && (is_assumed || is_in_foreground());
         // Show a person the prompt only once. But the sender of a line that has not arrived may be waiting for it.
         let (early, late) = if may_ask && !self.would_wait() { ("", prompt) } else { (prompt, "") };
         let read = self.next_line_after_prompt(early, |line| rules.is_none() || !is_remark(line));
@@ -123,6 +134,11 @@ impl<R: Read, W: Write> Script<R, W> {
                     Input::Ended => Input::Ended,
                 };
             }
+        }
+
+        if may_ask && is_assumed {
+            self.passwords.was_assumed = true;
+            return Input::Interrupted;
         }
         if may_ask {
             let terminal = Script::new(io::stdin(), Stream::Error, self.redact, EchoedBy::Terminal);

@@ -68,6 +68,10 @@ pub(super) struct Arguments {
     #[arg(long)]
     quiet: bool,
 
+    /// Report the faulty lines of a script, and run nothing; needs no CONFIG
+    #[arg(long, group = "cluster")]
+    pub(super) syntax_check: bool,
+
     #[command(flatten)]
     pub(super) terminal: TerminalArguments,
 
@@ -103,6 +107,7 @@ const HEADINGS: &[(&str, &[&str])] = &[
             "minimum_nodes",
             "output",
             "quiet",
+            "syntax_check",
         ],
     ),
     ("Terminal", &["terminal", "no_history"]),
@@ -185,7 +190,7 @@ impl Arguments {
         }
     }
 
-    fn is_typed(&self) -> bool {
+    pub(super) fn is_typed(&self) -> bool {
         !self.has_script() && io::stdin().is_terminal()
     }
 
@@ -198,6 +203,8 @@ impl Arguments {
 pub(super) fn parse() -> Arguments {
     let words = with_bare_dev(arguments(secret));
     match usage::parse::<Arguments>(Tool::Console, &words) {
+        // A syntax check must not open CONFIG.
+        Ok(arguments) if arguments.syntax_check => arguments,
         Ok(arguments) => {
             let Some(error) = misplaced(&arguments.config, &words) else { return arguments };
             console::report(&format!("{}: {error}", super::PROGRAM));

@@ -1,0 +1,74 @@
+//! Finds the faults of a script's commands that need neither an HSM nor a file.
+
+use std::io::{Read, Sink};
+
+use super::failure_summary::summarize_failure;
+use super::prompt::CONTINUE;
+use super::run::usage_cause;
+use super::{COMMANDS, Caution, Outcome, Stop, Tally, caution};
+use crate::command::split;
+use crate::console::{Console, Script, Verbosity};
+
+/// What [`Action::check`](super::Action::check) has in place of a session.
+pub struct SyntaxCheck {
+    pub(crate) script: Script<Box<dyn Read>, Sink>,
+    pub(crate) caution: Caution,
+    pub(crate) mode: Mode,
+}
+
+/// The mode that the console would be in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Global,
+    Server,
+    /// A directive may have started a new session, which depends on the cluster.
+    Either,
+}
+
+impl SyntaxCheck {
+    /// Checks a command line, takes the lines that answer its prompts, and reports a fault as a real run would.
+    pub(crate) fn check_line(&mut self, line: &str) -> Outcome {
+        let Some((word, arguments)) = split(line) else { return Outcome::Done };
+        let (command, arguments) = match COMMANDS.find(word) {
+            Ok(command) => COMMANDS.or_help(command, arguments),
+            Err(unknown) => {
+                self.script.blame(&unknown.without_word());
+                return Outcome::Failed;
+            }
+        };
+
+        let action = match COMMANDS.read(command, arguments) {
+            Ok(action) => action,
+            Err(usage) => {
+                self.script.blame(&format!(
+                    "{} failed: {}",
+                    command.name,
+                    usage_cause(command, arguments, &usage)
+                ));
+                return Outcome::Failed;
+            }
+        };
+
+        let Err(stop) = action.check(self) else { return Outcome::Done };
+        for message in summarize_failure(command.name, &stop, stop.outcome(), &Tally::default()) {
+            self.script.blame(&message);
+        }
+        stop.outcome()
+    }
+
+    /// Takes the answer to a confirmation prompt.
+    pub(super) fn confirm(&mut self) -> Result<(), Stop> {
+        match self.caution {
+            Caution::Taken => Ok(()),
+            Caution::Asked => caution::proceed_after(CONTINUE.ask(
+                &mut self.script,
+                Verbosity::Quiet,
+                &mut Tally::default(),
+            )),
+        }
+    }
+
+    pub(super) fn require_server_mode(&self) -> Result<(), Stop> {
+        if self.mode == Mode::Global { Err(Stop::not_in_server_mode()) } else { Ok(()) }
+    }
+}
