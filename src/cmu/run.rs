@@ -11,8 +11,8 @@ use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
 use crate::command::{PROMPTED, Permission, UsageError};
 use crate::outcome::ErrorKind;
+use protocol::Secret;
 use protocol::session::Login;
-use protocol::{Access, Secret};
 
 impl Session<'_> {
     /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
@@ -34,9 +34,7 @@ impl Session<'_> {
             arguments: Secret::new(arguments.to_owned()),
             is_login: command.permission == Some(Permission::of::<Login>()),
             is_advised: false,
-            is_login_check_due: command
-                .permission
-                .is_some_and(|it| !matches!(it.access, Access::Public | Access::Anyone)),
+            unchecked_access: command.permission.map(|permission| permission.access),
         });
         let outcome =
             action.run(self).err().map_or(Outcome::Done, |stop| self.report_stop(command.name, &stop));

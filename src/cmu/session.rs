@@ -58,8 +58,8 @@ pub(super) struct RunningCommand {
     pub(super) is_login: bool,
     /// Whether the advice for its failure has been shown already, before a prompt.
     pub(super) is_advised: bool,
-    /// Whether the command needs a login, and no prompt has looked for one yet.
-    pub(super) is_login_check_due: bool,
+    /// Who may run the command, until its first prompt has looked for such a login.
+    pub(super) unchecked_access: Option<protocol::Access>,
 }
 
 /// A console session.

@@ -161,3 +161,12 @@ pub(super) fn close_sessions(
         as_officer(session, rejecting).reaching(rejecting, format!("closeSessions {user_type} {name}"));
     Some(format!("Log the user out first: {}", steps.text()))
 }
+
+/// Returns the steps of the activation if all these servers have a PRECO and no CO, so that no other login can work.
+pub(super) fn for_new_cluster(session: &mut Session<'_>, servers: &[usize]) -> Option<String> {
+    let mut name = None;
+    for number in servers {
+        name = Some(unactivated_user(&session.uncounted_reply(*number, ListUsers)?)?);
+    }
+    Some(activation_advice(session, servers, &name?))
+}

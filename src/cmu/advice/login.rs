@@ -1,5 +1,6 @@
 //! Advice about who has to log in, and where.
 
+use super::account::for_new_cluster;
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
 use super::refused_login::password_mismatch_note;
@@ -17,6 +18,10 @@ use protocol::user::{ListUsers, UserType};
 
 /// Returns advice for a command that needs a login on these servers.
 pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, rejecting: &[usize]) -> String {
+    if let Some(advice) = for_new_cluster(session, rejecting) {
+        return advice;
+    }
+
     // A copy fails at the source first, so check the destination's login as well.
     let destination = failed.destination.filter(|number| current_user(session, *number).is_none());
     let mut needing: Vec<usize> = rejecting.iter().copied().chain(destination).collect();
