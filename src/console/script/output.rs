@@ -53,6 +53,10 @@ impl<W: Write> Output<W> {
         Self { writer, format }
     }
 
+    pub(super) fn echoes_commands(&self) -> bool {
+        matches!(self.format, Format::Text)
+    }
+
     pub(super) fn is_separate(&self) -> bool {
         matches!(self.format, Format::Separate(_))
     }

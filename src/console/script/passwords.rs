@@ -10,9 +10,10 @@ use rustix::termios::tcgetpgrp;
 use zeroize::Zeroizing;
 
 use super::{EchoedBy, Origin, Script};
+use crate::console::diagnostics::report_advice;
 use crate::console::line::{RawLine, starts_with_hash};
 use crate::console::line_rules::{LineRules, expects_password_line, is_remark};
-use crate::console::{Console, Input, Stream, redact_every_word, report};
+use crate::console::{Console, Input, Stream, redact_complete_line, redact_every_word, report};
 
 /// The reason why a password prompt has not taken the next line.
 pub(crate) const NOT_A_PASSWORD: &str = "the password is missing: the next line is a command or an answer";
@@ -44,6 +45,8 @@ pub(super) struct Passwords {
     was_assumed: bool,
     /// Set if the last line names no command, and may be a password.
     pub(super) is_masked: bool,
+    /// The last command, masked, until a person has been told what its password prompt is for.
+    untold_command: Option<String>,
     /// The earlier lines of a command that continues.
     begun: Option<Zeroizing<String>>,
 }
@@ -75,6 +78,8 @@ impl<R: Read, W: Write> Script<R, W> {
         self.run_directives();
         if let (RawLine::Line(line), false) = (&read, self.is_halted) {
             self.passwords.is_pending = expects_password_line(line, self.redact);
+            self.passwords.untold_command =
+                self.passwords.is_pending.then(|| redact_complete_line(self.redact, line));
             self.note_command(begun.as_deref().map(String::as_str), line);
         }
         self.echo_line(read, if self.passwords.is_masked { redact_every_word } else { self.redact })
@@ -141,8 +146,7 @@ impl<R: Read, W: Write> Script<R, W> {
             return Input::Interrupted;
         }
         if may_ask {
-            let terminal = Script::new(io::stdin(), Stream::Error, self.redact, EchoedBy::Terminal);
-            return terminal.named(Origin::StandardInput).with_signals(self.signals.clone()).secret(prompt);
+            return self.ask_person(prompt);
         }
         self.echo("\n");
         match self.echoed_by {
@@ -150,6 +154,19 @@ impl<R: Read, W: Write> Script<R, W> {
             EchoedBy::Terminal => report(NOT_A_PASSWORD),
         }
         Input::Interrupted
+    }
+
+    /// Prompts at the terminal, below the command if the terminal has not shown that.
+    fn ask_person(&mut self, prompt: &str) -> Input<Secret> {
+        let is_shown = self.output.echoes_commands() && io::stdout().is_terminal();
+        if let Some(command) = self.passwords.untold_command.take()
+            && !is_shown
+        {
+            report_advice(&command);
+        }
+
+        let terminal = Script::new(io::stdin(), Stream::Error, self.redact, EchoedBy::Terminal);
+        terminal.named(Origin::StandardInput).with_signals(self.signals.clone()).secret(prompt)
     }
 }
 
