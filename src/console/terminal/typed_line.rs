@@ -77,6 +77,16 @@ impl TypedLine {
         ["\u{8}", " ", "\u{8}"].map(|step| step.repeat(width)).concat()
     }
 
+    pub(super) fn is_hidden(&self) -> bool {
+        matches!(self.echo, Echo::Nothing)
+    }
+
+    /// Removes the last word, and the blanks after it, from a line that has no echo.
+    pub(super) fn erase_hidden_word(&mut self) {
+        let kept = self.text.trim_end_matches(' ').trim_end_matches(|it| it != ' ').len();
+        self.text.truncate(kept);
+    }
+
     /// Returns the whole line as it appears on the screen.
     pub(super) fn visible(&self) -> String {
         match self.echo {

@@ -111,6 +111,7 @@ impl Terminal {
         match key {
             BACKSPACE | DELETE => self.tty.write(&line.erase()),
             ESCAPE => self.keyboard.skip_sequence(),
+            CTRL_W if line.is_hidden() => line.erase_hidden_word(),
             CTRL_U => {
                 while !line.is_empty() {
                     self.tty.write(&line.erase());
@@ -134,6 +135,7 @@ const CTRL_D: u8 = 4;
 const BACKSPACE: u8 = 8;
 pub(super) const TAB: u8 = 9;
 const CTRL_U: u8 = 21;
+const CTRL_W: u8 = 23;
 const CTRL_Z: u8 = 26;
 pub(super) const ESCAPE: u8 = 27;
 const DELETE: u8 = 127;
