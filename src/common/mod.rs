@@ -10,6 +10,7 @@ mod output_file;
 mod reason;
 mod similar;
 mod start;
+mod tilde;
 mod trust;
 
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
@@ -22,4 +23,5 @@ pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;
 pub(crate) use similar::{did_you_mean, similar_user};
 pub(crate) use start::{start_advice, start_advice_after};
+pub(crate) use tilde::tilde_hint;
 pub(crate) use trust::{TrustAdvice, trust_advice};

@@ -1,5 +1,6 @@
 //! Installs the configuration from a cluster directory where scripts expect it.
 
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::path::Path;
 
@@ -7,8 +8,8 @@ use super::client_file::ClientFile;
 use super::console_file::ConsoleFile;
 use super::replace::{ChangeKind, ConfigFile, ReplaceError};
 use super::{
-    CLIENT_FILE, CONSOLE_FILE, ClusterSelector, Component, ConfigureError, Files, Pkcs11Settings, Plan,
-    path_text, warnings,
+    CLIENT_FILE, CONSOLE_FILE, ClusterSelector, Component, ConfigTemplate, ConfigureError, Files,
+    Pkcs11Settings, Plan, path_text, warnings,
 };
 use files::{limit, read_text, unreadable};
 
@@ -17,6 +18,25 @@ const CONSOLE_FILE_NAME: &str = "cloudhsm_mgmt_util.cfg";
 const CA_FILE_NAME: &str = "customerCA.crt";
 
 impl Files {
+    /// Returns whether these are the default files, and [`copy_cluster`](Self::copy_cluster) would replace only templates.
+    pub(crate) fn are_unconfigured(&self) -> bool {
+        let installed = |name| Path::new(CONSOLE_FILE).with_file_name(name);
+        let is_absent =
+            |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+        let is_unchanged = |path: &Path, template: ConfigTemplate| {
+            is_absent(path)
+                || files::read_regular(path, limit::CONFIG)
+                    .is_ok_and(|text| text == template.text().as_bytes())
+        };
+
+        self.client.is_none()
+            && self.console.is_none()
+            && is_absent(&installed(CA_FILE_NAME))
+            && is_unchanged(Path::new(CLIENT_FILE), ConfigTemplate::Client)
+            && is_unchanged(Path::new(CONSOLE_FILE), ConfigTemplate::Console)
+            && Component::ALL.into_iter().all(|it| is_unchanged(&installed(it.config_name()), it.template()))
+    }
+
     /// Copies cloudhsm_mgmt_util.cfg and the CA certificate. The first HSM is written to cloudhsm_client.cfg, and all
     /// HSMs to the files of Client SDK 5. Missing files are created. `sockets` replace the addresses of the directory's
     /// HSMs, in order.

@@ -115,7 +115,13 @@ pub fn main() -> ExitCode {
         (None, None, Some(update)) => apply(&update, &arguments.files()),
         (None, None, None) => Err(ProgramError::NothingToDo),
     };
-    exit(PROGRAM, result.map(|()| 0), 1)
+
+    let suggests_cluster = result.is_err() && arguments.cmu.is_some() && arguments.files().are_unconfigured();
+    let exit_code = exit(PROGRAM, result.map(|()| 0), 1);
+    if suggests_cluster {
+        console::report("Or, for a cluster of hsmd: `configure --cluster DIR`");
+    }
+    exit_code
 }
 
 impl Arguments {

@@ -1,5 +1,6 @@
 //! The errors that end a tool. They become text only in [`exit`].
 
+use std::env;
 use std::ffi::OsString;
 use std::io;
 use std::path::PathBuf;
@@ -10,6 +11,7 @@ use files::config::ConfigError;
 use wire::pem_file::PemError;
 
 use crate::command::LookupError;
+use crate::common::tilde_hint;
 use crate::configure::{ConfigureError, ReplaceError, describe_config_error};
 use crate::console;
 use crate::signing::private_key::PrivateKeyError;
@@ -83,5 +85,12 @@ pub(super) enum ProgramError {
 
 /// Returns a program's exit code, which after an error is `error_code`, and prints that error.
 pub(super) fn exit(program: &str, result: Result<u8, impl std::error::Error>, error_code: u8) -> ExitCode {
-    console::exit(program, result.map_err(|error| (error_code, error.to_string())))
+    let has_failed = !matches!(result, Ok(0));
+    let exit_code = console::exit(program, result.map_err(|error| (error_code, error.to_string())));
+
+    let arguments = env::args_os().filter_map(|argument| argument.into_string().ok());
+    if has_failed && let Some(hint) = tilde_hint(arguments) {
+        console::report(hint);
+    }
+    exit_code
 }

@@ -16,6 +16,7 @@ mod tool;
 use clap::ValueEnum;
 
 pub use crate::cmu::Unreachable;
+use crate::common::tilde_hint;
 use crate::console::{Console, Input};
 use crate::outcome::{CommandResult, Outcome};
 
@@ -160,7 +161,18 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
         Input::Given(line) => {
             shell.console().commence();
             // A signal that came with the line is already ending the program.
-            let outcome = shell.console().ended_by().is_none().then(|| shell.run_line(&line))?;
+            if shell.console().ended_by().is_some() {
+                return None;
+            }
+
+            let outcome = shell.run_line(&line);
+            // The line is redacted, so that the hint says nothing about a password.
+            if outcome == Outcome::Failed
+                && line.contains('~')
+                && let Some(hint) = tilde_hint(redact_for_any_tool(&line).split_whitespace().skip(1))
+            {
+                shell.console().hint(hint);
+            }
             shell.console().conclude();
             if outcome == Outcome::Done && is_help(&line) {
                 shell.console().mention_directives();

@@ -5,7 +5,7 @@ use std::io::{self, Cursor, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process;
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgGroup, Parser, Subcommand};
 
 use super::check::CheckArguments;
@@ -210,15 +210,19 @@ pub(super) fn parse() -> Arguments {
             console::report(&format!("{}: {error}", super::PROGRAM));
             process::exit(code::WRONG.into())
         }
-        Err(error) if error.use_stderr() => {
+        Err(mut error) if error.use_stderr() => {
+            let words: Vec<&str> = words.iter().filter_map(|word| word.to_str()).collect();
+            let has_subcommand = words.get(1).is_some_and(|word| Subcommands::has_subcommand(word));
+            if !has_subcommand {
+                correct_tip(&mut error);
+            }
             // If printing the error fails, there is nowhere to report that.
             let _ = error.print();
-            let words: Vec<&str> = words.iter().filter_map(|word| word.to_str()).collect();
+
+            // The subcommands take scripts and the names of commands.
             let is_misplaced = |(previous, word): &(&&str, &&str)| {
                 command(previous, word).is_none() && !["-f", "-yf", "--file", "--setup"].contains(previous)
             };
-            // The subcommands take scripts and the names of commands.
-            let has_subcommand = words.get(1).is_some_and(|word| Subcommands::has_subcommand(word));
             let mut misplaced = words.iter().zip(words.iter().skip(1)).filter(is_misplaced);
             if !has_subcommand
                 && let Some(hint) = misplaced.find_map(|(_, word)| hint(word).or_else(|| script_hint(word)))
@@ -236,6 +240,17 @@ pub(super) fn parse() -> Arguments {
         }
         Err(error) => console::exit_with_usage(super::PROGRAM, &error),
     }
+}
+
+/// Replaces clap's tip for the options that many other programs have.
+fn correct_tip(error: &mut clap::Error) {
+    let tip = match error.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
+        Some("-q") => "to print only results, use --quiet",
+        Some("-v" | "--verbose") => "to log connections and requests, set RUST_LOG=debug",
+        _ => return,
+    };
+    error.remove(ContextKind::SuggestedArg);
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
 }
 
 /// Returns the error if a command, a password or a script stands in place of a configuration file.

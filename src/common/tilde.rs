@@ -1,0 +1,15 @@
+//! The hint for a path that only a shell would expand.
+
+use std::path::Path;
+
+/// Returns a hint if one of these arguments, or the value of one, is a missing path that begins with `~/`.
+pub(crate) fn tilde_hint(mut arguments: impl Iterator<Item = impl AsRef<str>>) -> Option<&'static str> {
+    let is_unexpanded = |argument: &str| {
+        let value = argument.strip_prefix("--").and_then(|option| option.split_once('='));
+        let path = value.map_or(argument, |(_, value)| value).trim_matches(['"', '\'']);
+        path.starts_with("~/") && !Path::new(path).exists()
+    };
+    arguments
+        .any(|argument| is_unexpanded(argument.as_ref()))
+        .then_some("~ is not expanded here; write out the path of the home directory")
+}
