@@ -303,3 +303,51 @@ fn a_failed_write_is_reported_once() {
     let ended = run(&mut shell("cloudhsm_mgmt_util commands >/dev/full", Path::new(".")), "").with_code(2);
     assert_eq!(ended.stderr.lines().count(), 1, "{}", ended.stderr);
 }
+
+#[test]
+fn a_missing_path_with_a_tilde_gets_a_hint_in_every_tool() {
+    let home = tempfile::tempdir().unwrap();
+    std::fs::write(home.path().join("pw"), "password\n").unwrap();
+    std::fs::write(home.path().join("script"), "listUsers\n").unwrap();
+    let key = "#! setup createUser CU a password1\nlogin --username a --role crypto-user --password password1\n\
+        key generate-asymmetric-pair ec --curve secp256r1 --public-label p --private-label q";
+    for line in [
+        "cloudhsm_mgmt_util --dev 1 -c 'loginHSM PRECO admin -file ~/pw'",
+        "cloudhsm_mgmt_util --dev 1 --file=~/script",
+        "echo 'getCert -f ~/cert -s 4' | key_mgmt_util --dev 1",
+        &format!(
+            "echo '{key}\nkey generate-file --encoding pem --path ~/p --filter attr.label=p' | cloudhsm-cli --dev 1 interactive"
+        ),
+    ] {
+        let log = run(&mut shell(line, home.path()), "").stderr;
+        assert_eq!(log.matches("~ is not expanded").count(), 1, "{line}: {log}");
+        run(&mut shell(&line.replace('~', home.path().to_str().unwrap()), home.path()), "").with_code(0);
+    }
+
+    let password = run(&mut console(&["--dev", "1"]), "loginHSM PRECO admin ~/secret\n").stderr;
+    assert!(!password.contains('~'), "{password}");
+}
+
+#[test]
+fn the_tips_for_quiet_and_verbose_options_work() {
+    let tip = |option| {
+        let error = run(&mut console(&["--dev", "1", option]), "").with_code(2).stderr;
+        assert_eq!(error.matches("tip: ").count(), 1, "{error}");
+        between(&error, "tip: ", "\n").rsplit(' ').next().unwrap().to_owned()
+    };
+    assert_eq!(run(&mut console(&["--dev", "1", &tip("-q")]), "").with_code(0).stdout, "");
+    for option in ["-v", "--verbose"] {
+        let logged = run(console(&["--dev", "1"]).envs(tip(option).split_once('=')), "");
+        assert!(logged.with_code(0).stderr.contains("DEBUG"));
+    }
+}
+
+#[test]
+fn the_login_that_a_new_cluster_suggests_works() {
+    let play = |script: &str| {
+        run(&mut console(&["--dev", "2", "--yes"]), &format!("{script}createUser CU x password1\n"))
+    };
+    let log = play("").with_code(1).stderr;
+    let steps = between(&log, "not activated yet: ", "\n").replace(", then ", "\n");
+    play(&format!("{steps}\nofficer123\nofficer123\n")).with_code(0);
+}

@@ -1,6 +1,7 @@
 //! During an outage, `shareKey` by ID changes only the shares of the user who was meant.
 
-use testutils::process::{Exited, console, run};
+use testutils::process::{Exited, Process, console, run, utf8};
+use testutils::random::Random;
 
 /// ID 4 is bob on both servers. ID 5 is dan on server 0, and eve on server 1, where dan has 6.
 const DIVERGED: &str = "\
@@ -70,4 +71,89 @@ fn the_repair_lines_reach_the_user_who_was_meant() {
 #[test]
 fn outages_that_release_1_4_recorded_pass() {
     run(&mut console(&["check", "--strict", "tests/earlier/5da890ca-outages.transcript"]), "").with_code(0);
+}
+
+#[test]
+fn only_the_user_who_had_the_id_gains_or_loses_the_key() {
+    for seed in 0..24 {
+        let mut random = Random::new(seed, "users");
+        let mut names = || {
+            let mut left = vec!["ann", "bob", "cat"];
+            [3, 2, 1].map(|count| left.remove(random.below(count)))
+        };
+        let (first, second) = (names(), names());
+        let meant = random.below(3);
+        let is_down = seed % 2 == 0;
+        let sharing = seed / 2 % 2;
+        let answer = ["R", "I", "A"][(seed / 4 % 3) as usize];
+
+        // Server 1 is down, or lacks the ID. During the prompt, it comes back and gets its remaining users.
+        let known = if is_down { 3 } else { random.below(meant + 1) };
+        let cluster = Drifted::new(sharing == 0);
+        cluster.add_users(0, &first);
+        cluster.add_users(1, &second[..known]);
+        let mut operator = cluster.operator();
+        if is_down {
+            operator.send("#! server 1 is down\n");
+        }
+        operator.send(&format!("shareKey 6 {} {sharing}\n", 4 + meant));
+        operator.wait_for("(R/I/A):");
+        cluster.add_users(1, &second[known..]);
+        let output = operator.command(&format!("#! server 1 is back\n{answer}"));
+
+        if let Some((_, advice)) = output.split_once("one at a time:\n") {
+            operator.send(&advice.split_once("If approvals").unwrap().0.replace("-hpswd", "crypto123"));
+        }
+        operator.send("loginHSM CU alice crypto123\nserver 0\nlistKeys\nserver 1\nlistKeys\n");
+        let output = operator.end().stdout;
+
+        let is_done = answer == "I" || (answer == "R" && first[meant] == second[meant]);
+        let rows: Vec<_> = output.lines().filter(|line| line.starts_with("6 ")).collect();
+        for name in first {
+            let has_key = (sharing == 1) == (is_done && name == first[meant]);
+            assert_eq!(
+                [rows[0].contains(name), rows[1].contains(name)],
+                [has_key; 2],
+                "seed {seed}, {name}: {output}"
+            );
+        }
+    }
+}
+
+/// Two HSMs with alice's key, whose further users are created on each separately.
+struct Drifted {
+    home: tempfile::TempDir,
+    /// Whether each new user gets the key.
+    shares: bool,
+}
+
+impl Drifted {
+    fn new(shares: bool) -> Self {
+        let cluster = Self { home: tempfile::tempdir().unwrap(), shares };
+        let setup = "#! setup createUser CU alice crypto123\n#! setup loginHSM CU alice crypto123\n#! setup genSymKey -t 31 -s 32 -l key\n";
+        run(&mut cluster.console(), setup).with_code(0);
+        cluster
+    }
+
+    fn console(&self) -> std::process::Command {
+        console(&["--dev", "2", "--yes", "--dev-dir", utf8(&self.home.path().join("cluster"))])
+    }
+
+    fn add_users(&self, server: usize, names: &[&str]) {
+        if names.is_empty() {
+            return;
+        }
+        let mut script = format!("server {server}\nloginHSM CO admin password1\n");
+        script.extend(names.iter().map(|name| format!("createUser CU {name} crypto123\n")));
+        if self.shares {
+            script += &format!("loginHSM CU alice crypto123\nshareKey 6 {} 1\n", names.join(","));
+        }
+        run(&mut self.console(), &script).with_code(0);
+    }
+
+    fn operator(&self) -> Process {
+        let mut operator = Process::start(&mut self.console());
+        operator.send("loginHSM CU alice crypto123\n");
+        operator
+    }
 }

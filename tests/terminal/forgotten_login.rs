@@ -84,3 +84,26 @@ fn tab_logs_nothing_and_later_commands_still_do() {
     assert_eq!(typed.matches("DEBUG").count(), 1, "{typed}");
     session.wait_for("operation=ListUsers");
 }
+
+#[test]
+fn the_wrong_role_is_named_before_the_first_prompt() {
+    let cluster = Cluster::activated(1);
+    let _daemon = cluster.run();
+    cluster
+        .play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice {CO_PASSWORD}\ny\n"))
+        .with_code(0);
+
+    let mut session = start(&cluster, "full", "");
+    for (user, line, hint) in [
+        ("CO admin", "shareKey 6 3 1", Some("a CU")),
+        ("CU alice", "shareKey 6 3 1", None),
+        ("CU alice", "createUser CU x password1", Some("a CO")),
+        ("CO admin", "createUser CU x password1", None),
+        ("CU alice", "changePswd CU alice password1", None),
+    ] {
+        enter(&mut session, &format!("loginHSM {user} {CO_PASSWORD}"), PROMPT);
+        let shown = enter(&mut session, line, "(y/n)?");
+        assert_eq!(shown.split_once("This command needs ").map(|(_, role)| &role[..4]), hint, "{shown}");
+        enter(&mut session, "n", PROMPT);
+    }
+}

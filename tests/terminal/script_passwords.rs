@@ -85,3 +85,33 @@ fn typed_commands_are_never_quiet() {
         session.wait_for("disconnecting");
     }
 }
+
+#[test]
+fn the_terminal_shows_once_whose_password_is_wanted() {
+    for options in ["", "--quiet", "--output json", "> /dev/null"] {
+        let mut session =
+            start(&format!("tool --yes {LOGIN} -c password1 -c 'changePswd CU alice -hpswd' {options}"));
+        for times in [1, 0] {
+            let shown = session.wait_for("nter new password: ");
+            assert_eq!(shown.matches("changePswd CU alice -hpswd").count(), times, "{options}: {shown}");
+            session.send("password2\r");
+        }
+        session.wait_for("code 0.");
+    }
+}
+
+#[test]
+fn ctrl_w_erases_a_word_of_a_password() {
+    let mut session = start("tool");
+    session.wait_for("aws-cloudhsm>");
+    session.send("loginHSM CO admin -hpswd\r");
+    session.wait_for("Enter password: ");
+    session.send("wr-ong \x17password1 más\x17\x7f\r");
+    assert_eq!(session.wait_for(" on server 0").trim(), "loginHSM success");
+}
+
+#[test]
+fn a_syntax_check_asks_a_person_nothing() {
+    start(&format!("tool --syntax-check {LOGIN}")).wait_for("code 0.");
+    start("tool --syntax-check").wait_for("code 2.");
+}

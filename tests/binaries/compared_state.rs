@@ -1,0 +1,128 @@
+//! `compareHSM` notices each operation that changes only one of two HSMs.
+
+use std::collections::BTreeSet;
+use std::{env, fs};
+
+use testutils::needs;
+use testutils::process::{hsmd, program_path, run};
+
+use Row::{Case, CoveredBy, Exempt};
+
+enum Row {
+    /// Shell commands that change the first HSM, and the beginning of the line that reports the difference.
+    Case(&'static str, &'static str),
+    /// This other operation changes the same state.
+    CoveredBy(&'static str),
+    Exempt(#[expect(dead_code, reason = "the reason is for the reader")] &'static str),
+}
+
+const ONE: &str = "compareHSM: 1 user or key differs";
+
+const TABLE: &[(&str, Row)] = &[
+    ("CreateUser", Case("co 'server 0' 'createUser CU eve password1'", ONE)),
+    ("DeleteUser", Case("co 'server 0' 'deleteUser CU bob'", ONE)),
+    ("ChangePassword", Case("co 'server 0' 'changePswd CU bob password2'", ONE)),
+    ("RegisterQuorumKey", Case("register admin 'server 0'", ONE)),
+    (
+        "SetMValue",
+        Case("co 'server 0' 'setMValue 3 2'", "M value of service 3: 2 on server 0; 1 on server 1"),
+    ),
+    (
+        "SetMValue",
+        Case("co 'server 1' 'setMValue 4 2'", "M value of service 4: 1 on server 0; 2 on server 1"),
+    ),
+    (
+        "SetMValue",
+        Case(
+            "admin quorum token-sign set-quorum-value --service cluster --value 2",
+            "Cluster quorum: 2 on server 0",
+        ),
+    ),
+    ("CreateKeys", Case("cloudhsm-cli key generate-symmetric aes --label new --key-length-bytes 16", ONE)),
+    ("DeleteKey", Case("cloudhsm-cli key delete --filter attr.label=key", ONE)),
+    ("SetAttribute", Case("cu 'server 0' 'setAttribute 6 3 other'", ONE)),
+    ("ShareKey", Case("cu 'server 0' 'shareKey 6 bob 1'", ONE)),
+    ("StoreCertificate", Case("store_certificate", "Certificate \"ca\": ")),
+    (
+        "RegisterTrustAnchor",
+        Case("admin cluster mtls register-trust-anchor --path \"$ca\"", "Trust anchor 0x01: "),
+    ),
+    ("InsertUser", CoveredBy("CreateUser")),
+    ("GenerateKey", CoveredBy("CreateKeys")),
+    ("GenerateByTemplate", CoveredBy("CreateKeys")),
+    ("UnwrapKey", CoveredBy("CreateKeys")),
+    ("UnwrapByTemplate", CoveredBy("CreateKeys")),
+    ("CreatePublicKey", CoveredBy("CreateKeys")),
+    ("CreatePublicByTemplate", CoveredBy("CreateKeys")),
+    ("DeriveKey", CoveredBy("CreateKeys")),
+    ("InsertKey", CoveredBy("CreateKeys")),
+    ("InsertKeys", CoveredBy("CreateKeys")),
+    ("AmendKey", CoveredBy("SetAttribute")),
+    ("RemoveCertificate", CoveredBy("StoreCertificate")),
+    ("DeregisterTrustAnchor", CoveredBy("RegisterTrustAnchor")),
+    ("SetMutualTls", CoveredBy("RegisterTrustAnchor")),
+    ("SetKeyQuorum", Exempt("clients send it only to HSMs of earlier releases, before a new key is copied")),
+    ("SetKeyTemplates", Exempt("as SetKeyQuorum")),
+    ("EndSessions", Exempt("sessions belong to one HSM")),
+];
+
+const SETUP: &str = "createUser CO carol password1\ncreateUser CU bob password1\ncreateUser CU app password1\n\
+    loginHSM CU app password1\ngenSymKey -t 31 -s 32 -l key\n";
+
+/// Functions for a cluster of one HSM and its clone. Only the console reaches the clone.
+const PRELUDE: &str = r##"ca=$CLOUDHSM_CLUSTER_DIR/customerCA.crt
+console() { printf '%s\n' "$@" | cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" --yes; }
+co() { console 'loginHSM CO admin password1' "$@"; }
+cu() { console 'loginHSM CU app password1' "$@"; }
+admin() { CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cloudhsm-cli "$@"; }
+register() {
+    console "loginHSM CO $1 password1" "$2" "#! sign --officer $1 --public-key $1.pub $1.token" \
+        "registerQuorumPubKey CO $1 $1.token $1.token.sig $1.pub"
+}
+store_certificate() {
+    openssl x509 -in "$ca" -outform DER -out ca.der
+    pkcs11-tool --module "$LIBRARY" --login --pin "$CLOUDHSM_PIN" --write-object ca.der --type cert --label ca
+}
+"##;
+
+#[test]
+fn each_changing_operation_has_a_row() {
+    let rows = include_str!("../../crates/protocol/src/operation.rs")
+        .lines()
+        .filter(|row| row.contains(" Change,") && row.contains("->"));
+    let changing: BTreeSet<_> = rows.map(|row| row.split_whitespace().nth(1).unwrap()).collect();
+    assert_eq!(changing, TABLE.iter().map(|(name, _)| *name).collect());
+
+    for (name, row) in TABLE {
+        if let CoveredBy(other) = row {
+            assert!(TABLE.iter().any(|(name, row)| name == other && matches!(row, Case(..))), "{name}");
+        }
+    }
+}
+
+#[test]
+fn a_change_of_one_hsm_is_a_difference() {
+    needs!("pkcs11-tool");
+    for (name, row) in TABLE {
+        let Case(change, report) = row else { continue };
+        let is_quorum = *name == "SetMValue";
+        let home = tempfile::tempdir().unwrap();
+        fs::write(home.path().join("setup"), SETUP).unwrap();
+
+        // A CU's comparison leaves quorums out.
+        let (before, after) =
+            if is_quorum { ("register admin; register carol", "cu compareHSM") } else { ("", "") };
+        let script =
+            format!("{PRELUDE}{before}\nco compareHSM\n{change}\n{after}\necho changed.\nco compareHSM");
+        let mut exec =
+            hsmd(&["exec", "--nodes", "1", "--clone", "1", "--setup", "setup", "--", "sh", "-ec", &script]);
+        let programs = program_path("hsmd").with_file_name("");
+        exec.env("PATH", format!("{}:{}", programs.display(), env::var("PATH").unwrap()));
+        exec.env("LIBRARY", programs.join("deps/libcloudhsm_pkcs11.so"));
+        let output = run(exec.current_dir(&home), "").with_code(4).stdout;
+
+        let (_, compared) = output.split_once("\nchanged.\n").unwrap();
+        assert!(compared.lines().any(|line| line.starts_with(report)), "{name}: {compared}");
+        assert_eq!(compared.contains("compareHSM: quorum values differ\n"), is_quorum, "{name}");
+    }
+}
