@@ -15,7 +15,7 @@ use crate::cmu::advice::show_advice;
 use crate::cmu::advice::steps::{login_line, suitable_user};
 use crate::cmu::session::NOTHING_CHANGED;
 use crate::cmu::{OnRefusal, Session, Stop};
-use client::cluster::{ChangeOutcome, Choice, Cluster, PreparedChange, PreparedRequest, ServerError};
+use client::cluster::{ChangeOutcome, Choice, Cluster, PreparedChange, PreparedRequest};
 use protocol::Operation;
 
 impl Change {
@@ -199,15 +199,14 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let missing: Vec<usize> = changed
             .missing
             .iter()
-            .filter(|(_, failure)| {
-                !matches!(failure, ServerError::Refused(refusal) if self.change.already_done.is_some_and(|already| already.is(*refusal)))
-            })
+            .filter(|(_, failure)| !self.change.is_already_done(failure))
             .map(|(number, _)| *number)
             .collect();
         let ChangeOutcome { done, unknown, .. } = changed;
+        let is_partial = !done.is_empty() && !missing.is_empty();
         if done.is_empty() && unknown.is_empty() && self.session.interrupt.is_raised() {
             self.session.console.print(&format!("{NOTHING_CHANGED}\n"));
-        } else if !unknown.is_empty() || !(done.is_empty() || missing.is_empty()) {
+        } else if is_partial || !unknown.is_empty() {
             let text = self.format_partial_outcome::<O>(done, &missing, unknown);
             self.session.console.print(&text);
             for number in missing.iter().chain(unknown) {

@@ -3,7 +3,7 @@
 use super::share::CheckedShare;
 use crate::cmu::failure::{FailureContext, default_context};
 use crate::cmu::prompt::{self, RETRY_IGNORE_ABORT};
-use client::cluster::Choice;
+use client::cluster::{Choice, ServerError};
 use protocol::Refusal;
 
 /// The description of a change, for its messages.
@@ -78,5 +78,16 @@ impl Change {
             Some(share) if share.is_unchecked_on(number) => share.line_with_names(),
             Some(_) | None => self.repeat_line.clone(),
         }
+    }
+
+    /// Returns whether a server has failed because it has this change already, from whichever command.
+    pub(super) fn is_already_done(&self, failure: &ServerError) -> bool {
+        let ServerError::Refused(refusal) = failure else { return false };
+        self.already_done.is_some_and(|already| already.is(*refusal))
+    }
+
+    /// Like [`is_already_done`](Self::is_already_done), but only if the same command has made the change.
+    pub(super) fn is_done_by_same_command(&self, failure: &ServerError) -> bool {
+        self.already_done.is_some_and(|already| *failure == ServerError::Refused(already.by_same_command))
     }
 }

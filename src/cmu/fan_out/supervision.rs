@@ -209,14 +209,12 @@ impl ChangeSupervisor<'_, '_> {
 
     /// Returns whether this is a repair in server mode of a change that the server has already made.
     fn was_done(&self, failure: &ServerError) -> bool {
-        self.is_pinned
-            && matches!((failure, self.change.already_done), (ServerError::Refused(refusal), Some(already)) if *refusal == already.by_same_command)
+        self.is_pinned && self.change.is_done_by_same_command(failure)
     }
 
     /// Returns whether the server already has the change, and the operator has chosen in advance to ignore that.
     fn is_excused(&self, failure: &ServerError) -> bool {
-        self.prompt_state.on_refusal == OnRefusal::Ignore
-            && matches!((failure, self.change.already_done), (ServerError::Refused(refusal), Some(already)) if already.is(*refusal))
+        self.prompt_state.on_refusal == OnRefusal::Ignore && self.change.is_already_done(failure)
     }
 
     /// Maps the error for a repeated change to the one that AWS's CMU shows. Which command made the change matters only
