@@ -91,6 +91,7 @@ impl SetupSession {
         let reason = ended
             .error
             .map_or_else(|| printed.trim().to_owned(), |error| redact_for_any_tool(&error.message));
+        // `cloudhsm-cli` begins its errors with these words, and `SetupFailed` says so itself.
         Err(TestbedError::SetupFailed(reason.trim_start_matches("the command failed: ").to_owned()))
     }
 }

@@ -64,6 +64,7 @@ pub(super) fn pin_use(tool: Tool, steps: &[Step]) -> PinUse {
         return if types_one { PinUse::Ignored } else { PinUse::ForLogin };
     }
     let mut before_logout = steps.iter().take_while(|step| !is_named(step, "logout"));
+    // A transcript has only text, so this searches for the error of `cloudhsm-cli`.
     if before_logout.any(|step| step.text.contains("Nobody is logged in")) {
         PinUse::Ignored
     } else {

@@ -56,6 +56,7 @@ mod rejected_keys;
 mod replication;
 mod request_counts;
 mod script;
+mod searched_sentences;
 mod setup_sessions;
 mod share_outage;
 mod sign_directive;

@@ -136,13 +136,10 @@ proptest! {
     #[test]
     fn any_bytes_are_a_message_or_an_error(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
         // The test passes if no decoder panics or allocates gigabytes.
-        let decoded = [
-            decode::<Hello>(&bytes).is_ok(),
-            decode::<Welcome>(&bytes).is_ok(),
-            decode::<Call>(&bytes).is_ok(),
-            decode::<Response>(&bytes).is_ok(),
-        ];
-        prop_assert_eq!(decoded.len(), 4);
+        let _ = decode::<Hello>(&bytes);
+        let _ = decode::<Welcome>(&bytes);
+        let _ = decode::<Call>(&bytes);
+        let _ = decode::<Response>(&bytes);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use super::{Refusal, Reply, Since};
 /// The version of the first release.
 pub const FIRST: u16 = 1;
 
-/// The version of December 2026. Programs of that month announce it as 1.
+/// The version that added key wrapping and comparisons. Its first programs announce it as 1.
 pub const SECOND: u16 = 2;
 
 /// The version that added what PKCS #11 needs: a template for each key of a pair, and logins that other

@@ -48,6 +48,8 @@ pub(super) fn reason(command: &Command, printed: &str) -> String {
 }
 
 /// Returns the hint for a failure that a directive would prevent on a test cluster.
+///
+/// A command's result does not keep the HSMs' refusals, so this searches for their messages.
 pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     if printed.contains("Invalid object handle") {
         return Some(FindingKind::NeedsKey);
