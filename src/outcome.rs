@@ -135,7 +135,7 @@ impl CommandResult {
     }
 
     /// Records an effect on a user, which is discarded if the command fails.
-    pub(crate) fn account(
+    pub(crate) fn record_user_effect(
         &mut self,
         effect: fn(Account) -> Effect,
         user_type: UserType,

@@ -70,7 +70,7 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
             check_password(session, *number, admin, &password)?;
         }
     }
-    session.result.account(Effect::PasswordChanged, UserType::PreCo, &name, &password);
+    session.result.record_user_effect(Effect::PasswordChanged, UserType::PreCo, &name, &password);
     let user_type = UserType::PreCo;
     let first = Secret::new(FIRST_PASSWORD.to_owned());
     session.send_to_all(Login { user_type, name: name.clone(), password: first, second_factor: None })?;

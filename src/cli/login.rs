@@ -108,7 +108,7 @@ impl Login {
                 Some(DigestFile::load(&file)?.signed()?)
             }
         };
-        session.result.account(Effect::LoggedIn, self.role.user_type(), &self.username, &password);
+        session.result.record_user_effect(Effect::LoggedIn, self.role.user_type(), &self.username, &password);
         log_in(session, self.role.user_type(), &self.username, password, signed)?;
         success(User::new(&self.username, self.role.user_type()))
     }

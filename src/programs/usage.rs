@@ -21,11 +21,11 @@ pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap
         let similar =
             [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand, ContextKind::SuggestedValue];
         let mut similar = similar.into_iter().filter_map(|kind| error.get(kind)).map(ToString::to_string);
-        // A typo is what the message is about.
+        // A misspelt option or subcommand is shown, because the error would be useless without it.
         let is_typo = similar.any(|names| names.split(", ").any(|it| strsim::osa_distance(it, &word) <= 2));
         let before = before(words, &word);
         let is_after_flag = before.last().is_some_and(|last| is_password_flag(last));
-        // So is the value of another option, if it is too short for a password.
+        // An option's invalid value is shown, too, if it is too short to be a password.
         let is_value =
             place == ContextKind::InvalidValue && !is_after_flag && word.len() < *PASSWORD_LENGTHS.start();
         let shown = shown(tool, if is_value { &[] } else { &before }, &word);

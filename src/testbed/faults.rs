@@ -78,7 +78,7 @@ impl Testbed {
         let mut injected = self.injected.borrow_mut();
         // The process id keeps fault ids unique among the programs that share the HSMs.
         let id = FaultId((u64::from(process::id()) << 32) + injected.len() as u64);
-        // Only the two older tools keep their connections, so only with them can a connection fault fail to fire.
+        // `Door` is a fault of new connections. The two older tools keep theirs, so only with them can it fail to fire.
         let keeps_connections = matches!(self.tool.get(), Some(Tool::Console | Tool::Keys));
         let is_watched = keeps_connections || !matches!(fault.what, FaultKind::Door(_));
         let servers = faults::inject(&self.injectors.borrow(), fault, is_watched.then_some(id))?;

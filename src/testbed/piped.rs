@@ -239,7 +239,8 @@ impl Listener {
 
     fn run_directive(&self, text: &str) -> Result<Option<Stop>, TestbedError> {
         let current = self.testbed.tool.get().unwrap_or(self.own);
-        // The program has started a session before it could read the directive.
+        // The program starts its first session before it reads any directive. Until that session is used, it can serve
+        // as the new one that a directive asks for.
         let is_new = !self.is_used.get() || !self.testbed.supports_directives();
         match Directive::parse(text)? {
             Directive::Tool(tool, None) if is_new && (tool, None) == (current, self.site.get()) => Ok(None),

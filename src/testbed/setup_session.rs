@@ -44,6 +44,7 @@ impl SetupSession {
     pub(super) fn start(testbed: &Testbed, tool: Tool, login: String) -> Self {
         let sites =
             Sites { original: testbed.dials.clone(), clone: None, environment: Environment::default() };
+        // Combine the testbed's protection with this thread's, for the session's own thread.
         let protection = testbed.protection.apply(Protection::current);
         let origins = testbed.origins.clone();
         let (lines, received) = channel::<String>();

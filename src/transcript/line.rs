@@ -123,7 +123,7 @@ pub(super) fn shell_command(line: &str) -> Option<&str> {
     if let Some(command) = line.strip_prefix("$ ") {
         return Some(command);
     }
-    // Every line is asked several times, and the search for one character is much the quickest.
+    // This runs several times for every line, so rule out most lines with the quickest search.
     if !line.contains('$') && !line.contains('#') {
         return None;
     }

@@ -24,7 +24,7 @@ type Origin = fn(&mut Simulation) -> KeyHandle;
 /// A way to copy a key. The simulation then continues on the HSM that has the copy.
 type Copying = fn(&mut Simulation, KeyHandle) -> KeyHandle;
 
-/// Each origin has whether it gives a data key.
+/// The ways to get a key: a name, whether the result counts as a data key, and the function that creates it.
 const ORIGINS: [(&str, bool, Origin); 11] = [
     ("generated", true, data_key),
     ("a private key", true, |sim| {

@@ -182,8 +182,10 @@ fn a_store_that_fails_keeps_what_it_acknowledged() {
         let mut left = Vec::new();
         if let Ok((mut store, _)) = Store::on(disk.backend(Some(countdown)), &[]) {
             acknowledged = later.iter().take_while(|changes| store.commit(&[changes]).is_ok()).count();
+            // The states after a crash while the store is open.
             left.extend(disk.left());
         }
+        // The states after the store has closed, which writes too, or has failed to open.
         left.extend(disk.left());
         for disk in left {
             let (_, reopened) = Store::on(disk.backend(None), &[]).unwrap();

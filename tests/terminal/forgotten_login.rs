@@ -1,4 +1,4 @@
-//! What only a person with line editing is told, and what such a person is spared.
+//! Hints that appear only with line editing, and the debug log's silence during Tab completion.
 
 use std::fs;
 

@@ -151,7 +151,8 @@ impl SharedLogin {
         if self.responses().refused.contains(&id) {
             return wrong;
         }
-        // An HSM's own ticket has shown already that the sessions were not closed, and needs no clock for that.
+        // If this HSM issued the ticket, its response has shown that `closeSessions` has not ended the login. Any other
+        // HSM must tell that from the time of the login.
         let result = match own {
             Some(_) => send_to_one(cluster, number, self.login.clone()).await,
             None => cluster.repeat_login(number, self.login.clone(), self.started).await,

@@ -1,4 +1,5 @@
-//! The marks of keys that may protect other keys, and decisions about a value that outlast the keys that have it.
+//! Marks on the keys that may protect other keys. The HSM also remembers a mark by the key's value, so that deleting
+//! the key and bringing its value back does not remove the mark.
 //!
 //! The marks share a number with the count of approved changes, which never gets that high. So they travel in
 //! every masked object, store and backup, even through an HSM of an earlier release.

@@ -154,7 +154,8 @@ impl Hsm {
         };
         let is_deleted = match offered.past.restored_at() {
             Some(at) if at > deletion.at => return offered.clone().restored_after(deletion),
-            // Otherwise the deletion may be that of another key with this handle.
+            // Without a tombstone or an entry in the key's history, the deletion may be that of another key with this
+            // handle.
             Some(_) => tombstone.is_some() || offered.past.versions.contains(&deletion.version()),
             None => tombstone.is_some() && !offered.past.versions.iter().any(is_restored),
         };

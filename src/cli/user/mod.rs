@@ -177,7 +177,7 @@ impl Create {
         }
         let user_type = self.user.role.user_type();
         let name = self.user.username.to_lowercase();
-        session.result.account(Effect::UserCreated, user_type, &name, &password);
+        session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
         session.change(&holding, CreateUser { user_type, name, password, second_factor: None })?;
         success(self.user.shown())
     }
@@ -216,7 +216,7 @@ impl ChangePasswordCommand {
         self.approval_option.submit(session)?;
         let user_type = self.user.role.user_type();
         let name = self.user.username.clone();
-        session.result.account(Effect::PasswordChanged, user_type, &name, &password);
+        session.result.record_user_effect(Effect::PasswordChanged, user_type, &name, &password);
         change_password_of(session, ChangePassword { user_type, name, password, second_factor: None })?;
         success(self.user.shown())
     }

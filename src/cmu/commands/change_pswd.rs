@@ -43,7 +43,7 @@ impl Action for ChangePswd {
         let password = password.read_new(session, "Enter new password: ", "Re-enter new password: ")?;
         check_password(session.console, &password)?;
         confirm_with_banner(session)?;
-        session.result.account(Effect::PasswordChanged, user_type, &name, &password);
+        session.result.record_user_effect(Effect::PasswordChanged, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::ChangePassword { user_type, name: name.clone(), password, second_factor: None };
         let repeat_line = format!("changePswd {type_word} {name} -hpswd{option}");
@@ -57,7 +57,7 @@ impl Action for ChangePswd {
             },
             ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
-        // `listUsers` shows that a PRECO has become a CO, but no password, and only a CO may compare those.
+        // `listUsers` shows whether a PRECO has become a CO. Other password changes show only in a CO's `compareHSM`.
         if user_type != UserType::PreCo {
             let is_officer = user.as_ref().is_some_and(|user| user.user_type == UserType::Co);
             let line = match session.pinned {

@@ -44,7 +44,7 @@ impl Action for CreateUser {
         let password = password.read_new(session, "Enter password: ", "Re-enter password: ")?;
         check_password(session.console, &password)?;
         confirm_with_banner(session)?;
-        session.result.account(Effect::UserCreated, user_type, &name, &password);
+        session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::CreateUser { user_type, name: name.clone(), password, second_factor: None };
         let repeat_line = format!("createUser {type_word} {name} -hpswd{option}");

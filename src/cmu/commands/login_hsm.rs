@@ -50,7 +50,7 @@ impl Action for LoginHsm {
             None => None,
             Some(file) => Some(sign_digests(session, &file, user_type, &name)?),
         };
-        session.result.account(Effect::LoggedIn, user_type, &name, &password);
+        session.result.record_user_effect(Effect::LoggedIn, user_type, &name, &password);
         let login = Login { user_type, name, password, second_factor };
         let success = success_formatter(session, COMMAND.name);
         let responses = send_to_all(session, login.clone())?;

@@ -97,7 +97,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     fn start(&mut self) -> Vec<usize> {
         let scope = self.session.scope();
         self.session.reconnect(&scope);
-        // With a server down, the rejection is not unanimous, and so gets no advice before its prompt.
+        // Advice precedes the prompt only if all servers reject the change. With one down they cannot, so hint here.
         let has_outage =
             scope.iter().filter_map(|number| self.session.server(*number)).any(|it| !it.is_connected());
         if has_outage && self.session.on_refusal == OnRefusal::Ask {

@@ -85,7 +85,7 @@ impl Action for LoginHsm {
                 Input::Interrupted | Input::Ended => return Err(Stop::NoAnswer),
             },
         };
-        session.result.account(Effect::LoggedIn, self.user_type, &self.name, &password);
+        session.result.record_user_effect(Effect::LoggedIn, self.user_type, &self.name, &password);
         let login = Login { user_type: self.user_type, name: self.name, password, second_factor: None };
         let node_numbers = session.node_numbers();
         let responses = session.call_client(&node_numbers, async |cluster| log_in(cluster, login).await);

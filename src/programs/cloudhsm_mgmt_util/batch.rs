@@ -148,7 +148,7 @@ fn collect<T>(
     while next < count && cancelled_at.is_none_or(|at: Instant| at.elapsed() < GRACE_PERIOD) {
         if shared.cancellation.is_raised() {
             cancelled_at.get_or_insert_with(Instant::now);
-            // Again and again, because each command clears its flag.
+            // Raise the interrupt in every round, because each new command clears it.
             workers.iter().for_each(|worker| worker.interrupt.raise());
         }
         match results.recv_timeout(POLL_INTERVAL) {

@@ -124,7 +124,7 @@ impl Hsms {
             if worker.cancellation.is_raised() {
                 break;
             }
-            // What is known without this play is safe, if less exact.
+            // If this play fails, keep the last result. At worst, it has wildcards that it does not need.
             let (Ok(again), _) = console::capture_reports(|| run(Some(earlier))) else { break };
             (played, unconfirmed) = again;
         }

@@ -26,7 +26,8 @@ pub(crate) enum Change {
     Removed(String),
     /// Lines that were printed but not expected.
     Added(String),
-    /// A new line that is no output: a comment at its place below the output that it stood in, or a missing `...`.
+    /// A new line that is not output: a missing `...`, or a comment that stood inside a command's output and now goes
+    /// below it.
     Moved(String),
     /// A banner was printed and not expected, and the transcript abbreviates banners.
     AddedShorthand,

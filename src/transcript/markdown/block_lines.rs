@@ -108,7 +108,7 @@ impl Reader {
 
     fn leave_out_shell_command(&mut self, index: usize, block: &mut Block<'_>) {
         self.page.left_out.push((index + 1, LeftOut::ShellCommand));
-        self.is_inside = false;
+        self.is_in_session = false;
         self.lacks_output = false;
         block.is_at_start = false;
     }
@@ -124,7 +124,7 @@ impl Reader {
         match kind {
             LineKind::Directive => return self.read_directive(index, &text, role),
             LineKind::Comment => return self.set(index, Step::new(kind, text), role),
-            LineKind::Blank if self.is_inside => return self.set(index, Step::new(kind, text), role),
+            LineKind::Blank if self.is_in_session => return self.set(index, Step::new(kind, text), role),
             LineKind::Blank => return,
             LineKind::Shell => {
                 self.leave_out_shell_command(index, block);
@@ -136,7 +136,7 @@ impl Reader {
             }
             LineKind::Answer if is_open_confirmation(&text) => kind = LineKind::Unanswered,
             // Below a shell command, this is another program's prompt.
-            LineKind::Answer if !self.is_inside && !continues_above && is_open_password_prompt(&text) => {
+            LineKind::Answer if !self.is_in_session && !continues_above && is_open_password_prompt(&text) => {
                 return;
             }
             LineKind::Answer
@@ -148,7 +148,7 @@ impl Reader {
             LineKind::Output => return self.report_stray(index, line, block.code.place()),
         }
         if continues_above && kind != LineKind::Output && !matches!(kind, LineKind::Command(_)) {
-            self.is_inside = true;
+            self.is_in_session = true;
         }
         block.is_at_start = false;
         self.continued = is_continued(kind, &text).then_some(Continued::Prompt);
@@ -205,8 +205,8 @@ impl Reader {
         self.last_command = Some(index);
         self.turns.command(tool);
         self.is_in_file = false;
-        self.is_inside = !is_quit(tool, typed) && typed.trim() != "^D";
-        if !self.is_inside {
+        self.is_in_session = !is_quit(tool, typed) && typed.trim() != "^D";
+        if !self.is_in_session {
             self.turns.end_turn();
         }
     }
@@ -217,18 +217,19 @@ impl Reader {
     /// another one is within that output, so there only a banner's first line does.
     fn is_output(&mut self, text: &str, block: &Block<'_>) -> bool {
         let is_sequel = block.mode == Mode::Output && block.is_at_start;
-        let may_begin = !self.is_inside || (block.is_at_start && (!is_sequel || banner::is_opening(text)));
+        let may_begin =
+            !self.is_in_session || (block.is_at_start && (!is_sequel || banner::is_opening(text)));
         if let Some(tool) = banner::tool(text)
             && may_begin
             && !self.turns.is_in_banner
         {
             self.turns.banner(tool);
-            self.is_inside = true;
+            self.is_in_session = true;
         }
         if is_sequel {
-            self.is_inside = true;
+            self.is_in_session = true;
         }
-        self.is_inside || banner::is_goodbye(text)
+        self.is_in_session || banner::is_goodbye(text)
     }
 
     fn report_stray(&mut self, index: usize, line: &str, place: Place) {

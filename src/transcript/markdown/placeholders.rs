@@ -165,7 +165,8 @@ impl Values {
         sources: &Sources<'_>,
         errors: &mut Vec<Finding>,
     ) -> String {
-        // No text has a NUL, so one can keep the escape's place until the values, which may contain anything, are in.
+        // A NUL, which no page contains, stands in for each escape until the values are filled in. Removing the escapes
+        // afterwards would also change values that contain one.
         let escaped = text.replace(&format!("<{ESCAPE}"), "<\0");
         let filled = replaced(&escaped, |placeholder, before| {
             let name = placeholder.trim_matches(['<', '>']).to_owned();

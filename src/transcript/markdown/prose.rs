@@ -29,7 +29,7 @@ impl Region<'_> {
             let index = self.index(at);
             let is_blank = line.trim_matches([' ', '\t', '>']).is_empty();
             if !is_code && !is_blank {
-                // A row is one of a table, even if the table is malformed.
+                // A line that begins with `|` counts as a table row, even if the table is malformed.
                 let is_row = stray::without_markers(line).starts_with('|') && !renderer.is_in_pre;
                 let context = if is_row { Context::Table } else { context };
                 let rendered = renderer.render(line, context);
@@ -37,7 +37,7 @@ impl Region<'_> {
                     elements.push(Element::Heading(index));
                 }
                 match stray_in(index, &rendered) {
-                    // Not even `<pre>` makes a step of a cell.
+                    // Text in a table cell is never a step, even inside `<pre>`.
                     Some(_) if context == Context::Table => group.push(Stray { index, finding: None }),
                     Some(stray) => group.push(stray),
                     None if is_unread_directive(line) => elements.push(Element::UnreadDirective(index)),

@@ -57,7 +57,7 @@ pub(super) struct Reader {
     /// Whether a block with a prompt, or a hidden line, is anywhere in the page.
     has_commands: bool,
     /// Whether a line without a prompt is output.
-    pub(super) is_inside: bool,
+    pub(super) is_in_session: bool,
     /// Whether the last line that was played is input, so that no output of its command is shown.
     pub(super) lacks_output: bool,
     /// The kind of the line that a backslash continues.
@@ -107,7 +107,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         last_skipped: None,
         last_directive: None,
         has_commands: elements.iter().any(has_prompt_or_run),
-        is_inside: false,
+        is_in_session: false,
         lacks_output: false,
         continued: None,
         script: ScriptState::default(),
@@ -155,7 +155,7 @@ impl Reader {
             }
             Element::Code(block) => self.read_block(&block),
             Element::Preformatted(first, _) => {
-                // If the block has a step, that is reported, or has used up the `#! skip` for all of it.
+                // Note the block as a gap, unless one of its steps is already listed as left out.
                 if self.page.left_out.last().is_none_or(|(number, _)| *number <= first) {
                     self.page.gaps.push((first + 1, Gap::PRE));
                 }
@@ -227,9 +227,9 @@ impl Reader {
             Some(Ok(directive)) => {
                 self.turns.directive(&directive);
                 if directive.begins_session() {
-                    self.is_inside = false;
+                    self.is_in_session = false;
                 } else if matches!(directive, Directive::File(_)) {
-                    self.is_inside = true;
+                    self.is_in_session = true;
                     self.is_in_file = true;
                     self.last_command = Some(index);
                 }
@@ -289,7 +289,7 @@ impl Reader {
         }
         let has_start =
             block.text.lines().any(|line| banner::tool(line).is_some()) || has_command_prompt(block);
-        if mode == Mode::Output && self.turns.is_empty() && !self.is_inside && !has_start {
+        if mode == Mode::Output && self.turns.is_empty() && !self.is_in_session && !has_start {
             self.fail(index, FindingKind::NothingToContinue);
         }
         if block.info.is_some() {

@@ -40,8 +40,8 @@ impl Reader {
         if !is_continued(step.kind, &step.text) {
             self.continued = None;
         }
-        // Only `#! output` gives such a command output.
-        self.is_inside = false;
+        // The lines below a script's command are not its output. Only a block below `#! output` is.
+        self.is_in_session = false;
         self.lacks_output = source == Source::Script;
         self.turns.include(index);
         self.set(index, Step { source, ..step }, Role::Hidden);

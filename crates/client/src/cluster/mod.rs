@@ -216,7 +216,7 @@ impl Cluster {
                 let opening = async move {
                     pending.track(number, Arc::clone(&dial), async { dial.open(&limits).await }).await
                 };
-                // Tasks, so that all connect while the loop below waits for the first.
+                // Each connection gets a task, so that all proceed while the loop below waits for the first.
                 (number, tokio::spawn(opening.instrument(debug_span!("connect", server = number))))
             })
             .collect();

@@ -164,7 +164,7 @@ impl Connection {
         let is_slow = matches!(&create.source, KeySource::Generate(generate) if needs_primes(generate.spec));
         let policy = if is_slow { RetryPolicy::AfterFailure } else { RetryPolicy::Failover };
         match self.fail_over(from, &creation_request(from, create, create.clone())?, policy).await {
-            // No separate request sets a property of a later version.
+            // The fallback below cannot set the properties that protocol version 10 or a later one has added.
             Err(Error::Refused(Refusal::OlderRelease)) if create.properties.since() < TENTH => {}
             created => {
                 let (creator, keys) = created?;

@@ -28,7 +28,7 @@ impl Connection {
         if self.reaches(key).await
             && let Ok(describe) = request_for(&[key], DescribeKey { handle: key.handle })
         {
-            // An injected fault's `after N` denotes the same request whether or not a search matches a session key.
+            // Only some searches send this request. If it were counted, it would shift an injected fault's `after N`.
             self.cluster.is_uncounted = true;
             let described = self.fail_over(&[key], &describe, RetryPolicy::GiveUp).await;
             self.cluster.is_uncounted = false;

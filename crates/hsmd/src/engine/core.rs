@@ -164,7 +164,7 @@ impl Core {
         let hsm = batch.next.as_ref().unwrap_or(&self.hsm);
         let env = self.published.env(&self.members, &attempt);
         let mut decision = hsm.decide(&attempt.request, attempt.round, attempt.caller, &env);
-        // A change that waits for the store is decided again, and would take a second number.
+        // A change that waits for the store is decided again. It must not use up a chosen handle or user ID twice.
         if self.recovery.is_none() {
             self.published.renumber(hsm, &attempt, &env, &mut decision);
         }

@@ -96,7 +96,7 @@ impl PeerGroup {
         // Reservations are read before the snapshot. A change that ends in between is then in the snapshot, and one that
         // begins in between also reserves the key on the caller, whose watch discards the copy.
         let reserved = replica.engine.reservations.reserved(|resource| request.copies(resource));
-        // Not a view: while clients change keys, each of an exchange's hundreds of requests would hash all keys again.
+        // This avoids `view`, which hashes all keys again after each change: an exchange has hundreds of requests.
         let hsm = replica.engine.snapshot().await?;
         match request {
             PeerRequest::Buckets => {

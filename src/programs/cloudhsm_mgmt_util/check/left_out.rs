@@ -13,7 +13,7 @@ pub(super) fn account(name: &str, page: &Page, played: &Playback, is_verbose: bo
         (0, "skipped part", ""),
     ];
     let mut list = String::new();
-    // What help has hidden is known only after the run.
+    // A command without its prompt may stand in the output of `help`. Only the run tells it from the help's text.
     let lost = played
         .findings
         .iter()

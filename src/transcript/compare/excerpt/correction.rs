@@ -33,7 +33,7 @@ impl Alignment<'_> {
             self.correct_gap(start.0..shown, start.1..printed);
             start = (shown + 1, printed + 1);
         }
-        // The same row of the other table is no correction.
+        // A row below the wrong server's heading must not be "corrected" by adding that same row again.
         for line in self.shown.iter_mut().filter(|line| line.is_misplaced) {
             line.is_unmatched = true;
             line.added_below

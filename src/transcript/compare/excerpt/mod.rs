@@ -125,7 +125,8 @@ impl Excerpt<'_> {
             let (shown, blank) = lines.split_at(self.expected.trim_end().lines().count());
             let last = shown.len().saturating_sub(1);
             findings.push((last, FindingKind::EndsEarly));
-            // The missing lines have their place if there is no `...`, or if all shown lines can stay.
+            // An update can add the missing lines if the excerpt has no `...`, or if all its lines can stay. Otherwise
+            // it is unclear where they belong, so propose a final `...`.
             if self.expected.lines().any(is_ellipsis)
                 && !alignment.needs_only_additions(&mut comparison.bindings)
             {

@@ -146,7 +146,7 @@ impl<S: Stage> Player<S> {
         }
         match scripted {
             _ if self.journal.log().has_failed_directive() => Input::Ended,
-            // An answer that readers do not see shows them no failure.
+            // Readers do not see a hidden answer, so it does not count as showing that the command was declined.
             Some((line, Source::Hidden)) => self.input(&line),
             Some((line, Source::Script | Source::Prompted)) => self.noting_refusal(prompt, self.input(&line)),
             None => self.default_answer(prompt),
