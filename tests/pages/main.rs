@@ -58,7 +58,10 @@ const NOT_RUN: &[(&str, &str)] = &[
     ),
     ("export PATH=\"$HOME/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
     ("packaging/build-image", "takes minutes and root; .ci/run runs it"),
-    ("docker load --input cloudhsm-mgmt-util-image.tar", "packaging/try-image does this with podman"),
+    (
+        "docker load --input target/packaging/cloudhsm-mgmt-util-image.tar",
+        "packaging/try-image does this with podman",
+    ),
     (
         "docker run --detach --name account --network host localhost/cloudhsm-mgmt-util:1.5.0",
         "packaging/try-image does this with podman",
