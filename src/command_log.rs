@@ -63,6 +63,7 @@ impl CommandLog {
         new_keys.iter().for_each(|handle| self.note(&format!("\tKey Handle: {handle}")));
         let notes = mem::take(&mut self.notes);
         let Some(mut file) = self.file.as_ref() else { return };
+
         // The number of stars would reveal the password's length.
         let words = line.split(' ').map(|word| if is_masked(word) { "********" } else { word });
         let line = words.collect::<Vec<_>>().join(" ");
@@ -75,6 +76,7 @@ impl CommandLog {
                 format!("{line}\n{notes}{PARTIAL}\n")
             }
         };
+
         let heading = match self.end {
             None => self.heading.clone(),
             Some(end) if file.metadata().is_ok_and(|now| now.len() > end) => {
@@ -82,6 +84,7 @@ impl CommandLog {
             }
             Some(_) => String::new(),
         };
+
         match file.write_all(format!("{heading}{entry}").as_bytes()) {
             Ok(()) => self.end = Some(file.stream_position().unwrap_or_default()),
             Err(error) => {

@@ -58,7 +58,9 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
             CliError::new("Cluster has already been activated").unless_missed("an HSM to activate", &missed)
         );
     };
+
     let password = password::new(session, password)?;
+
     // A repeated command applies only to the HSMs that it missed, because the others no longer have this user.
     let is_done =
         |(_, users): &&(usize, Vec<UserRow>)| users.iter().all(|user| user.user_type != UserType::PreCo);
@@ -70,6 +72,7 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
             check_password(session, *number, admin, &password)?;
         }
     }
+
     session.result.record_user_effect(Effect::PasswordChanged, UserType::PreCo, &name, &password);
     let user_type = UserType::PreCo;
     let first = Secret::new(FIRST_PASSWORD.to_owned());

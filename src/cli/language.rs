@@ -27,6 +27,7 @@ fn complete(line: &str) -> Completion {
     let typed = words(line);
     let is_partial_word = typed.last().is_some_and(|word| word.blanks.is_empty());
     let whole = typed.get(..typed.len().saturating_sub(usize::from(is_partial_word))).unwrap_or_default();
+
     let mut command = Line::command();
     command.build();
     let mut before = None;
@@ -36,6 +37,7 @@ fn complete(line: &str) -> Completion {
             None => before = Some(*text),
         }
     }
+
     let option = before.and_then(|word| word.strip_prefix("--"));
     let option =
         option.and_then(|name| command.get_arguments().find(|argument| argument.get_long() == Some(name)));
@@ -48,6 +50,7 @@ fn complete(line: &str) -> Completion {
             return values.iter().map(|value| value.get_name().to_owned()).collect();
         }
     }
+
     let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
     let options = command.get_arguments().filter_map(|argument| Some(format!("--{}", argument.get_long()?)));
     commands.map(|command| command.get_name().to_owned()).chain(options).collect()

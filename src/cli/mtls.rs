@@ -158,6 +158,7 @@ impl Register {
         let content = content.map_err(|error| CliError(error.to_string()))?;
         let chain = pem_file::chain(file, &content).map_err(|error| CliError(error.to_string()))?;
         let chain: Vec<_> = chain.into_iter().map(|der| Certificate(der.to_vec())).collect();
+
         approval_option.submit(session)?;
         let found: Vec<_> =
             describe(session)?.into_iter().flat_map(|(_, found)| found.trust_anchors).collect();
@@ -168,10 +169,12 @@ impl Register {
         if found.iter().filter(|anchor| anchor.chain == chain).count() >= session.cluster().members().len() {
             return Err(CliError::new("Invalid Certificate: Trust anchor already exists."));
         }
+
         let known = found.iter().find(|anchor| anchor.chain == chain).map(|anchor| anchor.reference);
         let is_free = |reference: &u32| found.iter().all(|anchor| anchor.reference != *reference);
         let reference = known.or_else(|| (1..).find(is_free)).unwrap_or_default();
         let anchor = TrustAnchor { reference, chain: chain.clone() };
+
         let invalid = format!(
             "{path}: not a CA's certificate with an RSA or EC key that is allowed, followed by those of all CAs above it"
         );
@@ -182,6 +185,7 @@ impl Register {
         let register = RegisterTrustAnchor { anchor };
         let coverage = session.coverage;
         session.run_with_messages(&words, async |cluster| cluster.change(&[], register, coverage).await)?;
+
         let trust_anchor = list(session)?.into_iter().find(|(ca, _)| Some(ca) == chain.first());
         let (_, trust_anchor) =
             trust_anchor.ok_or_else(|| CliError::new("The trust anchor is gone again"))?;

@@ -195,6 +195,7 @@ fn list(session: &mut Session<'_>) -> CliResult {
             found.entry(about).or_default().entry(number).or_default().push(row);
         }
     }
+
     let row = |((username, service, key), by_hsm): (_, BTreeMap<usize, Vec<TokenRow>>)| {
         let rows = || by_hsm.values().flatten();
         let is_everywhere = by_hsm.len() == session.cluster().members().len();
@@ -224,6 +225,7 @@ fn list(session: &mut Session<'_>) -> CliResult {
             },
         }
     };
+
     success(Tokens { tokens: found.into_iter().map(row).collect() })
 }
 

@@ -30,6 +30,7 @@ pub(super) fn confirm_without_banner(session: &mut Session<'_>) -> Result<(), St
     if session.caution == Caution::Asked {
         hint_at_missing_login(session);
     }
+
     let verbosity = session.verbosity;
     let console = &mut *session.core.console;
     let tally = &mut session.tally;

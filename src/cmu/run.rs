@@ -20,6 +20,7 @@ impl Session<'_> {
         // The arguments may have a password.
         let _span = tracing::debug_span!("command", name = %command.name).entered();
         tracing::debug!("started");
+
         // Any other command may change users, or show that somebody else has.
         if command.name != sync_key::COMMAND.name {
             self.recent_users.forget();
@@ -29,6 +30,7 @@ impl Session<'_> {
             Ok(action) => action,
             Err(usage) => return self.report_usage(command, arguments, &usage),
         };
+
         self.running = Some(RunningCommand {
             name: command.name,
             arguments: Secret::new(arguments.to_owned()),
@@ -36,6 +38,7 @@ impl Session<'_> {
             is_advised: false,
             unchecked_access: command.permission.map(|permission| permission.access),
         });
+
         let outcome =
             action.run(self).err().map_or(Outcome::Done, |stop| self.report_stop(command.name, &stop));
         self.running = None;
@@ -66,6 +69,7 @@ impl Session<'_> {
         let cause = usage_cause(command, arguments, usage);
         // Transcripts and expect scripts rely on the error that names the last argument.
         let shown = if self.console.has_person() { cause } else { usage };
+
         self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
         self.fail(ErrorKind::Usage, &format!("{name} failed: {cause}"));
         if let Some(advice) = advice {
@@ -80,6 +84,7 @@ impl Session<'_> {
         for line in summarize_failure(name, stop, outcome, &self.tally) {
             self.fail(ErrorKind::Execution, &line);
         }
+
         if matches!(stop, Stop::Unchanged) {
             self.console.hint(NOTHING_CHANGED);
         }

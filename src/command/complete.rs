@@ -159,6 +159,7 @@ mod tests {
         known.servers(2);
         known.users(0, vec![row(1, UserType::Co, "admin"), row(3, UserType::Cu, "alice")]);
         known.users(1, vec![row(1, UserType::Co, "admin"), row(4, UserType::Cu, "alice")]);
+
         for (line, expected) in [
             ("loginHSM ", "CO CU PRECO"),
             ("login C", "CO CU PRECO"),
@@ -194,6 +195,7 @@ mod tests {
             let words = COMMANDS.complete(line, &known).words().unwrap();
             assert_eq!(words.join(" "), expected, "{line}");
         }
+
         for line in
             ["approveToken ", "getToken 3 me x", "loginHSM CO a b -2fa ", "loginHSM CO a -file ", "getCert /"]
         {

@@ -10,12 +10,14 @@ impl<A: ?Sized> Table<A> {
     pub fn hint(&self, line: &str) -> Option<String> {
         let mut words = line.split_ascii_whitespace();
         let command = self.find(words.next()?).ok()?;
+
         let mut walk = Walk::new(self.layout, command.arguments);
         let mut is_name = true;
         for word in words {
             walk.take(word);
             is_name = false;
         }
+
         let has_space = line.ends_with(|at: char| at.is_ascii_whitespace());
         let rest = match walk.next() {
             Next::Value(argument) => self.value(command.arguments, argument),
@@ -72,6 +74,7 @@ mod tests {
         ] {
             assert_eq!(cmu::COMMANDS.hint(line).as_deref(), Some(expected), "{line}");
         }
+
         for line in
             ["", "l", "nonsense ", "listUsers", "deleteUser CU alice", "deleteUser CU alice x", "info x"]
         {

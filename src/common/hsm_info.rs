@@ -13,6 +13,7 @@ pub(crate) fn hsm_info(name: &str, hsm: &HsmDescription, cluster_type: ClusterTy
     let free = hsm.free_public_memory.to_string();
     let major = hsm.firmware.0.to_string();
     let minor = format!("{:02}", hsm.firmware.1);
+
     [
         format!("\t\t*** {name} HSM Info ***\n"),
         fields(&[("Label", "cavium"), ("Model", cluster_type.model())]),

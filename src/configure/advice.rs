@@ -55,6 +55,7 @@ pub fn describe_config_error(error: &ConfigError) -> String {
     if !file.is_missing() {
         return error.to_string();
     }
+
     if [CLIENT_FILE, CONSOLE_FILE].map(Path::new).contains(&path)
         && let Some(advice) = exec_advice()
     {
@@ -66,6 +67,7 @@ pub fn describe_config_error(error: &ConfigError) -> String {
             shell_argument(other)
         );
     }
+
     // That command replaces the installed files, and writes no others.
     let is_installed = path.parent() == Path::new(CONSOLE_FILE).parent();
     let install = if is_installed { ", and `configure --cluster DIR` installs them" } else { "" };

@@ -49,11 +49,13 @@ impl Files {
         if !source.exists() {
             return Err(ConfigureError::NoCluster(cluster.to_owned()));
         }
+
         let source = ConsoleFile::open(source)?.with_sockets(sockets);
         let (client, console) = self.paths();
         let Some(directory) = console.or(client).and_then(Path::parent) else {
             return Ok(Plan { warnings: Vec::new(), replacements: Vec::new() });
         };
+
         let ca_file = directory.join(CA_FILE_NAME);
         let certificate = source.first().owner_cert_path();
         let certificate = read_text(certificate, limit::CONFIG)
@@ -63,12 +65,14 @@ impl Files {
         let client = client.map(|path| ClientFile::open_or_create(path.to_owned())).transpose()?;
         let warnings = warnings(client.as_ref(), Some(&source));
         let servers = source.addresses();
+
         // The certificate comes first, because the other files refer to it.
         let ca_file =
             ConfigFile::open_or_create(ca_file, "")?.replace_with(&certificate, ChangeKind::Whole)?;
         let client = client.map(|file| file.set_cluster(source.first(), &ca_path)).transpose()?;
         let console = console.map(|path| source.copy_to(path.to_owned(), &ca_path)).transpose()?;
         let mut replacements: Vec<_> = [Some(ca_file), client, console].into_iter().flatten().collect();
+
         for component in Component::ALL {
             let settings = Pkcs11Settings {
                 servers: servers.clone(),

@@ -76,6 +76,7 @@ impl Pkcs11Settings {
             if values.is_empty() && self.options.is_empty() {
                 return Ok(());
             }
+
             let index = self
                 .target(clusters, which)
                 .ok_or_else(|| ConfigureError::SeveralClusters(path.to_owned()))?;
@@ -83,6 +84,7 @@ impl Pkcs11Settings {
                 clusters.push(ClusterEntry { text: NEW_CLUSTER.to_owned(), id: None, is_placeholder: false });
             }
             let Some(entry) = clusters.get_mut(index) else { return Ok(()) };
+
             let mut cluster = Document::new(&entry.text);
             if self.cluster_id.is_none() && !self.servers.is_empty() {
                 // The new HSMs may belong to another cluster, which the old ID would then select.
@@ -95,6 +97,7 @@ impl Pkcs11Settings {
                 cluster.set(&["cluster", "options", key], value);
             }
             entry.text = cluster.to_string();
+
             // Remove duplicates, which earlier releases created when a cluster was added twice.
             let later = index.saturating_add(1)..;
             clusters
@@ -131,6 +134,7 @@ impl Pkcs11Settings {
             values.push((&["client_cert_path"], path_text(certificate.clone())?.into()));
             values.push((&["client_key_path"], path_text(pkey.clone())?.into()));
         }
+
         if let Some(needs_two) = self.needs_two_copies {
             values.push((&["options", "disable_key_availability_check"], (!needs_two).into()));
         }

@@ -135,12 +135,14 @@ impl Replacement {
     pub fn commit(self) -> Result<Option<String>, ReplaceError> {
         let Self { path, is_new, staged, removed, .. } = self;
         let Some(staged) = staged else { return Ok(None) };
+
         let unwritable = |error| ReplaceError::Unwritable(path.clone(), error);
         if is_new {
             let created =
                 staged.commit().and_then(|()| fs::set_permissions(&path, Permissions::from_mode(MODE)));
             return created.map(|()| None).map_err(unwritable);
         }
+
         // Save the backup first, so that the old contents exist at all times. With a single name, running `-a` and then
         // `-m` would lose the original.
         let backup = match staged.back_up(|file, number| file.with_added_extension(format!("bak{number}"))) {
@@ -149,6 +151,7 @@ impl Replacement {
             Err(error) => return Err(unwritable(error)),
         };
         staged.commit().map_err(unwritable)?;
+
         let path = path.display();
         let removed = (!removed.is_empty()).then(|| format!("removed from {path}: {}; ", removed.join(", ")));
         Ok(match backup {

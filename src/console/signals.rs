@@ -45,6 +45,7 @@ impl SignalWatch {
         let (stopped, stop) = io::pipe()?;
         let watch = Self(Arc::new(SignalState { stopped: Some(stopped), ..SignalState::default() }));
         let this = watch.clone();
+
         thread::Builder::new().name("signals".to_owned()).spawn(move || {
             let mut stop = Some(stop);
             let mut first = None;
@@ -53,6 +54,7 @@ impl SignalWatch {
                     no_echo::hide_after_continuing();
                     continue;
                 }
+
                 let since = first.get_or_insert_with(Instant::now).elapsed();
                 if this.defer(signal) {
                     interrupt.raise();

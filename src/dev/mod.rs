@@ -133,18 +133,21 @@ impl DevCluster {
             Err(_) if !is_absent_or_empty(directory) => {}
             created => created?,
         }
+
         let failed = |error| DevError::Sharing(directory.to_owned(), error);
         let _guard = sharing::lock(directory).map_err(failed)?;
         let sockets = sharing::read_sockets(directory);
         if let Some(joined) = Self::join(directory, nodes, &sockets)? {
             return Ok(joined);
         }
+
         for hsm in hsm_directories(directory)? {
             sharing::make_private(&hsm).map_err(failed)?;
         }
         // Like a fault, a number that nothing has taken ends with the program that runs the HSMs.
         let numbering = Numbering::in_directory(directory);
         numbering.update_if_used(ChosenNumbers::clear_waiting).map_err(failed)?;
+
         // Reuse the previous ports if they are free, so that the clients of a killed program can reconnect.
         let mut dev = Self::run(directory, nodes, None, &sockets, Durability::Durable)?;
         dev.set_numbering(&numbering);
@@ -264,9 +267,11 @@ impl DevCluster {
         let hsms = hsm_directories(directory)?;
         check_size(directory, nodes, hsms.len())?;
         let config = Config::load(&directory.join(CONFIG))?;
+
         let runtime = Runtime::new().map_err(DevError::Threads)?;
         let mut started = Hsms { runtime, running: Vec::new(), net };
         let mut dials = Vec::new();
+
         for (number, (hsm, server)) in hsms.iter().zip(config.servers()).enumerate() {
             let listen = if net.is_some() { None } else { Some(free_address(sockets.get(number))) };
             let running = match durability {
@@ -278,6 +283,7 @@ impl DevCluster {
             dials.push(dial(running.address, server)?);
             started.running.push(running);
         }
+
         let cluster_type = started
             .running
             .iter()

@@ -25,6 +25,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     let (refusal, nodes) = session.refused.take().filter(|_| !session.interrupt.is_raised())?;
     let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok()?;
     let value = |kind| args.values().find(|(argument, _)| argument.kind == kind).map(|(_, word)| word);
+
     match refusal {
         Refusal::NotLoggedIn if command.name == "logoutHSM" => None,
         Refusal::NotLoggedIn => Some("Log in first: loginHSM -u CU -s <username> -hpswd".to_owned()),
@@ -34,6 +35,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let users: Vec<_> = replies(session.execute(&nodes, ListUsers));
             let advice =
                 after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
+
             let advice = advice.or_else(|| {
                 let mut logins = session
                     .cluster

@@ -115,6 +115,7 @@ fn creation_error(session: &mut Session<'_>, call: &str, reason: CreateError) ->
             (Code::of_all(&self::states(&copies)), text, left.into_iter().map(hint).collect())
         }
     };
+
     hints.iter().for_each(|hint| text.push_str(&line(hint)));
     Stop::returned(code, text)
 }

@@ -36,6 +36,7 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
             return Outcome::Failed;
         }
     };
+
     let _span = tracing::debug_span!("command", name = %command.name).entered();
     tracing::debug!("started");
     session.refused = None;
@@ -67,6 +68,7 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
         }
         Err(usage) => usage,
     };
+
     if usage != UsageError::Asked {
         session.print(&format!("\n\tError: {usage}\n"));
         session.fail(ErrorKind::Usage, &format!("{} failed: {usage}", command.name));

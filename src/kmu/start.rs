@@ -31,6 +31,7 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         OpenOutcome::Failed(reason) => problems.push_str(&problem(server, reason)),
     };
     session.wait(async |cluster, _| cluster.open(&scope, |_| (), on_opened).await);
+
     session.print(&problems);
     match session.cluster.servers().iter().find_map(|server| trust_advice(&session.cluster, server)) {
         Some(TrustAdvice::CopyTo(path)) => {
@@ -39,17 +40,20 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         Some(TrustAdvice::OtherCluster(text)) => session.console.hint(&text),
         None => {}
     }
+
     // A copy would go back to the HSM that created the key, and count as a second holder.
     let duplicate = session.cluster.duplicate_servers().map(|(one, other)| format!("{one} and {other}"));
     if let Some(both) = duplicate {
         session.print(&format!("\n{both} are the same HSM, exiting...\n"));
         return false;
     }
+
     // Otherwise keys would be copied from one cluster to another.
     if let Err(mixed) = session.cluster.pin() {
         session.print(&format!("\n{mixed}, exiting...\n"));
         return false;
     }
+
     if trusted == 0 {
         session.print("\nConnection to every server failed, exiting...\n");
         let servers = session.cluster.servers();
@@ -62,6 +66,7 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         }
         return false;
     }
+
     let connected = session.cluster.servers().iter().find(|server| server.is_trusted());
     let mode = connected.map(Server::cluster_type).unwrap_or_default().fips_mode();
     session.print_unless_quiet(&format!("{INITIALIZED}{mode:08}\n"));

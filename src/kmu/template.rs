@@ -108,11 +108,13 @@ impl Template {
             shared_with: self.shared_with,
             m_value: self.m_value,
         };
+
         let expected = template.clone();
         let as_expected = |attributes: &Attributes| matches_template(&expected, attributes);
         let attested: Option<AsExpected<'_>> = if self.is_attested { Some(&as_expected) } else { None };
         let conditions = Conditions { reach, attested };
         let cause = length_advice(&expected.label).or_else(|| length_advice(&expected.id));
+
         let mut text = create(session, candidates, operation(template), handles, &conditions, report)
             .map_err(|stop| stop.with_cause(session, cause))?;
         if self.minimum.exceeds_cluster(session) {

@@ -54,6 +54,7 @@ impl Export {
             check_distinct("-out", &self.out, path)?;
         }
         let local = self.local.as_deref().map(local_key).transpose()?;
+
         let handle = self.handle;
         let wrapping = self.wrapping;
         let build = session.build;
@@ -62,6 +63,7 @@ impl Export {
             let wrapped = || console.borrow_mut().print(&build.returned("ExportWrapKey", Code::SUCCESS));
             export_key(cluster, handle, wrapping, plain, wrapped).await
         });
+
         match exported {
             Ok(value) => {
                 if local.is_none() {
@@ -136,10 +138,12 @@ impl Import {
             }
             Err(WrapValueError::KeyUnfit) => return Err(Stop::failed(line("Failed to wrap the key"))),
         };
+
         if local.is_none() {
             session.print(&session.build.returned("ImportWrapKey", Code::SUCCESS));
         }
         session.print(&session.build.returned("ImportTemplate", Code::SUCCESS));
+
         let mechanism = MECHANISM_OF_VALUES;
         let class = self.class;
         let key_type = self.key_type;

@@ -112,6 +112,7 @@ impl WrapOptions {
             let number = number(kind);
             return Err(Stop::failed(line(&format!("Error: Mechanism {number} does not take {option}."))));
         }
+
         let hash = self.hash.unwrap_or(Hash::Sha1);
         Ok(match kind {
             MechanismKind::AesWrapPkcs5 => WrapMechanism::AesWrapPkcs5,

@@ -128,8 +128,10 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         console.set_mode(mode);
     }
     console.expect_pastes(Tool::Cli.is_pasted_command());
+
     let mut testbed = testbed(&arguments)?;
     testbed.environment.cluster_id = arguments.cluster_id;
+
     let program = Program {
         tool: Tool::Cli,
         console,
@@ -141,6 +143,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         script: None,
         completion: CompletionData::default(),
     };
+
     let mut mode = arguments.mode;
     let begin = |session: &mut ToolSession<'_>| match (session, mode.take()) {
         (ToolSession::Cli(session), Some(Mode::Single(command))) => Some(single(session, *command, words)),

@@ -313,6 +313,7 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, ProgramError> {
         ("enable_sdk3_token", sdk3.map(Value::from)),
         ("aes_key_wrap_mapping", arguments.aes_key_wrap_mapping.map(Value::from)),
     ];
+
     let implied_type = arguments.log_file.as_ref().map(|_| "file".to_owned());
     let logging = [
         ("log_level", arguments.log_level),
@@ -320,6 +321,7 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, ProgramError> {
         ("log_file", arguments.log_file),
         ("log_interval", arguments.log_rotation),
     ];
+
     Ok(Pkcs11Settings {
         needs_two_copies: toggle(
             arguments.enable_key_availability_check,

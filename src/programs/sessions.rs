@@ -59,9 +59,11 @@ impl Program<'_> {
             script,
             completion,
         } = self;
+
         testbed.environment.arguments = arguments;
         testbed.environment.interrupt = interrupt.clone();
         testbed.environment.directory = script.and_then(Path::parent).map(Path::to_owned).unwrap_or_default();
+
         let piped = Piped::attach(console.as_mut(), own, testbed, driver);
         let code = piped.run_sessions(
             console.as_mut(),
@@ -78,6 +80,7 @@ impl Program<'_> {
                 })
             },
         );
+
         piped.stop(|| interrupt.is_raised());
         if let Some(signal) = console.ended_by() {
             console::exit_by_signal(signal);
@@ -99,6 +102,7 @@ fn prepare(
         ToolSession::Console(session) => {
             session.log = log(Tool::Console)?;
             session.verbosity = verbosity;
+
             let dials: Vec<_> =
                 session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
             completion.fetch_users_with(move || {
@@ -110,6 +114,7 @@ fn prepare(
                     .unwrap_or_default()
             });
             session.complete_for(completion.clone());
+
             if driver == Driver::JsonScript {
                 session.tally.keep_replies();
             }

@@ -18,6 +18,7 @@ pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap
             _ => ContextKind::InvalidValue,
         };
         let Some(word) = error.get(place).map(ToString::to_string) else { return error };
+
         let similar =
             [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand, ContextKind::SuggestedValue];
         let mut similar = similar.into_iter().filter_map(|kind| error.get(kind)).map(ToString::to_string);
@@ -28,6 +29,7 @@ pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap
         // An option's invalid value is shown, too, if it is too short to be a password.
         let is_value =
             place == ContextKind::InvalidValue && !is_after_flag && word.len() < *PASSWORD_LENGTHS.start();
+
         let shown = shown(tool, if is_value { &[] } else { &before }, &word);
         if shown != word && (!is_typo || is_after_flag) {
             error.insert(place, ContextValue::String(shown));

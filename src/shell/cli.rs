@@ -39,6 +39,7 @@ impl Shell for Session<'_> {
         if line.trim().is_empty() {
             return Outcome::Done;
         }
+
         match parse(&line) {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
@@ -84,6 +85,7 @@ impl Session<'_> {
         if is_masked && let Err(masked) = parse(&redact_every_word(line)) {
             error = masked;
         }
+
         // Programs that parse standard output expect only JSON there.
         let is_shown = !self.console.prints_only_answers();
         if is_shown {
@@ -94,6 +96,7 @@ impl Session<'_> {
             let text = if is_script { &without_quoted_secrets(&error.text, line) } else { &error.text };
             self.console.print(&split_triggers_in_tip(self.console, text, tip.as_deref()));
         }
+
         let summary = error.summary(line);
         self.console.blame(&summary.message);
         self.result.error = Some(summary);

@@ -42,6 +42,7 @@ impl Shell for Session<'_> {
                 ("", Outcome::Failed)
             }
         };
+
         self.record(name, &mask_stray_password(self, line), outcome);
         outcome
     }
@@ -66,6 +67,7 @@ fn run_and_log(session: &mut Session<'_>, command: &Command, arguments: &str, li
     let prompt = session.prompt();
     let server = session.pinned.unwrap_or_default();
     let outcome = session.run(command, arguments);
+
     if session.log.is_on() {
         let ids = COMMANDS.user_ids(command, arguments);
         session.log_command(command.name, &(prompt + &redact_passwords(line)), outcome, (server, &ids));
@@ -78,6 +80,7 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     let shown = redact_passwords(&mask_stray_password(session, word));
     session.console.print(&format!("{unknown}\n").replacen(word, &shown, 1));
     session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
+
     // Without line editing, even the current prompt is not accepted.
     let has_line_editing = session.console.screen().is_some();
     let other_mode = if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };

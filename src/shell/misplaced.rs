@@ -33,6 +33,7 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
     if let Some(program) = program_named(word) {
         return Some(format!("{program} is a program: run it in a shell"));
     }
+
     match at {
         Prompt::Console if word == "whoami" => {
             Some("To see who is logged in on each server: info".to_owned())

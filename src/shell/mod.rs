@@ -101,6 +101,7 @@ pub fn run_observed(
     if shell.console().reads_standard_input() {
         files::reserve_for_script("/dev/stdin");
     }
+
     let mut status = SessionStatus::AllDone;
     while let Some(result) = next_result(shell) {
         let outcome = result.outcome;
@@ -111,6 +112,7 @@ pub fn run_observed(
             break;
         }
     }
+
     observe(Event::Ending);
     shell.say_goodbye();
     match shell.console().ended_by() {
@@ -156,6 +158,7 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     shell.console().print(above);
     let state = shell.state();
     shell.console().show_state(state);
+
     match shell.read_line(prompt) {
         Input::Given(line) if line.trim_start().starts_with('#') => Some(Outcome::Done),
         Input::Given(line) => {

@@ -18,6 +18,7 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
     if unreachable == Unreachable::GoOn {
         session.tally.go_without_unreachable();
     }
+
     session.print_unless_quiet(CONNECTING);
     let verbosity = session.verbosity;
     let scope = session.cluster.server_numbers();
@@ -34,12 +35,14 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
         cluster.open(&scope, before, after).await;
         missing
     });
+
     if let Some((one, other)) = session.cluster.duplicate_servers() {
         let text = format!("{one} and {other} are the same HSM, exiting...\n");
         session.console.print(&text);
         session.record_start(false);
         return false;
     }
+
     let goes_on = missing == 0 || (unreachable == Unreachable::GoOn && missing < scope.len());
     if !goes_on {
         session.console.print("Connection to one of servers failed, exiting...\n");
@@ -59,6 +62,7 @@ fn connecting_line(server: &Server) -> String {
 fn print_connection(console: &mut dyn Console, verbosity: Verbosity, server: &Server, opened: &OpenOutcome) {
     let Dial { name, hostname, port, .. } = &*server.dial();
     let connected = format!("Connected to server '{name}': hostname '{hostname}', port {port}.\n");
+
     match opened {
         OpenOutcome::Trusted(_) => {
             verbosity.print_unless_quiet(console, &(connected + &trusted_lines(server)));

@@ -67,6 +67,7 @@ impl SessionStatus {
             let what = "standard input or output failed; the remaining commands were not run";
             console::report(&format!("{program}: {what}"));
         }
+
         match (self, operator) {
             (Self::AllDone, _) | (Self::Unreached | Self::Failed | Self::Partial, Operator::Person) => 0,
             (Self::Unreached, Operator::Script) => code::UNREACHED,

@@ -329,6 +329,7 @@ Approval File = officer1.token.sig2;
             };
             assert_eq!(ApprovalFile::parse(&text).unwrap(), expected, "{from:?} {to:?}");
         }
+
         let order = GUIDE.replace(
             "Approver Name = officer2;\nApproval File = officer1.token.sig2;\n",
             "Approval File = officer1.token.sig2;\nApprover Name = officer2;\n",
@@ -367,6 +368,7 @@ Approval File = officer1.token.sig2;
             let error = ApprovalFile::parse(&GUIDE.replace(from, to)).unwrap_err();
             assert_eq!(error.to_string(), expected);
         }
+
         let nobody = "Multi Token File Path = x;\nToken File Path = ;\nNumber of Approvals = 0;\n";
         assert!(ApprovalFile::parse(nobody).unwrap_err().to_string().contains("0/0"));
     }

@@ -88,6 +88,7 @@ impl CliJob {
             Content::Quorum(mut file, Approver { user_type, name: username, .. }) => {
                 let role = if user_type == UserType::Cu { "crypto-user" } else { "admin" };
                 let signature = BASE64.encode(&key.sign(&file.checked_data()?)?);
+
                 file.signatures.retain(|earlier| {
                     !(earlier.username.eq_ignore_ascii_case(&username)
                         && earlier.role.eq_ignore_ascii_case(role))

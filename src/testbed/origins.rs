@@ -120,15 +120,18 @@ impl State {
         let is_stable = inputs.peek().is_some()
             && inputs.all(|origin| self.is_stable(origin))
             && accesses.read.iter().all(|path| self.files.get(path) != Some(&false));
+
         if accesses.has_stream {
             self.has_used_stream = true;
         }
         self.files.extend(accesses.written.into_iter().map(|path| (path, is_stable)));
+
         for handle in result.new_keys() {
             // A clone may have given the handle to another key.
             let is_random = self.next_run == NextRun::NewCluster && self.keys.get(&handle) == Some(&false);
             self.keys.insert(handle, is_stable && !is_random);
         }
+
         let attributes: HashSet<&String> = origins()
             .filter(|origin| self.is_stable(origin))
             .filter_map(|origin| if let Origin::Attribute(_, text) = origin { Some(text) } else { None })
@@ -151,6 +154,7 @@ impl State {
             let was_imported = self.generated_keys.get(&handle) == Some(&false);
             self.generated_keys.insert(handle, generates && !was_imported);
         }
+
         let has = |handle| self.generated_keys.get(handle) == Some(&true);
         // Unwrapping gives back what was wrapped, whatever the key.
         let restores_input = origins(result).any(|origin| *origin == Origin::Input);
@@ -169,6 +173,7 @@ impl State {
                 | Origin::Randomness => {}
             }
         }
+
         for value in &result.unstable {
             let Unstable::Random { text, .. } = value else { continue };
             let is_generated = self.generated_values.entry(text.clone()).or_default();

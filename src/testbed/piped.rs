@@ -94,10 +94,12 @@ impl Piped {
             has_stopped: Cell::default(),
             has_failed: Rc::default(),
         });
+
         let weak = Rc::downgrade(&listener);
         console.on_comment(Box::new(move |line| {
             weak.upgrade().is_none_or(|listener| listener.on_comment(line))
         }));
+
         if listener.testbed.supports_directives() {
             let weak = Rc::downgrade(&listener);
             let servers = move || weak.upgrade().map_or(0, |it| it.testbed.injectors.borrow().len());
@@ -144,6 +146,7 @@ impl Piped {
         let Listener { testbed, own, site, stop, is_used, has_stopped, .. } = &*self.0;
         let mut tool = *own;
         let mut worst = 0;
+
         loop {
             let options = testbed.options(defaults);
             testbed.tool.set(Some(tool));
@@ -152,6 +155,7 @@ impl Piped {
                 testbed.protection.apply(|| session(console, testbed, (tool, site.get()), options))?;
             let (Ending::Lines(ended) | Ending::Last(ended)) = ending;
             worst = code::worse(worst, ended);
+
             let has_failed = has_stopped.take() || matches!(ending, Ending::Last(_));
             let may_continue = ended == 0 || !has_failed || options.on_error == OnError::Continue;
             let mut next = stop.take();
@@ -159,6 +163,7 @@ impl Piped {
                 next = self.0.after_quit(console);
             }
             testbed.end_session();
+
             match next {
                 Some(Stop::Failed(error)) => return Err(error.into()),
                 Some(Stop::Next(next, at)) if may_continue => {
@@ -242,6 +247,7 @@ impl Listener {
         // The program starts its first session before it reads any directive. Until that session is used, it can serve
         // as the new one that a directive asks for.
         let is_new = !self.is_used.get() || !self.testbed.supports_directives();
+
         match Directive::parse(text)? {
             Directive::Tool(tool, None) if is_new && (tool, None) == (current, self.site.get()) => Ok(None),
             Directive::Options(arguments) => {

@@ -207,6 +207,7 @@ impl Sites {
         let runtime = Rc::new(Builder::new_current_thread().enable_all().build()?);
         let Environment { arguments, interrupt, .. } = &self.environment;
         let cluster = Cluster::new(self.dials(tool, site)?, options.limits, interrupt.clone());
+
         Ok(match tool {
             Tool::Console => {
                 let mut session = cmu::Session::new(console, cluster, interrupt.clone(), runtime);

@@ -219,11 +219,13 @@ impl Testbed {
                 home.iter().map(|home| home.path().join("cluster")).collect()
             }
         };
+
         let dev = match home {
             Some(_) => DevCluster::start_throwaway(kind, nodes, net, &directory)
                 .map_err(|error| TestbedError::of_start(error, net))?,
             None => DevCluster::start_kept(kind, nodes, &directory)?,
         };
+
         let mut testbed = Self::existing(dev.dials.clone());
         testbed.environment.sets_e2e = dev.config.sets_e2e();
         testbed.injectors = dev.injectors().into();
@@ -232,6 +234,7 @@ impl Testbed {
             Some(home) => Protection::keeping_keys_as_old_as(home.path()),
             None => keeping_existing_keys(),
         };
+
         match storage {
             Storage::None => {
                 testbed.template = Some(dev.backup(&directory)?).into();
@@ -246,6 +249,7 @@ impl Testbed {
                 testbed.home = home;
             }
         }
+
         dev.set_numbering(&testbed.numbering());
         testbed.dev = Some(dev);
         Ok(testbed)

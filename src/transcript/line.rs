@@ -127,12 +127,14 @@ pub(super) fn shell_command(line: &str) -> Option<&str> {
     if !line.contains('$') && !line.contains('#') {
         return None;
     }
+
     let is_mark = |(at, mark): &(usize, &str)| {
         line.get(at + mark.len()..).is_some_and(|it| it.is_empty() || it.starts_with(' '))
     };
     let (end, mark) = line.match_indices(['$', '#']).find(is_mark)?;
     let (prompt, command) = line.split_at(end);
     let prompt = prompt.strip_prefix('(').and_then(|it| it.split_once(") ")).map_or(prompt, |(_, it)| it);
+
     let is_prompt = match prompt.trim_start_matches('[').split_once('@') {
         Some((user, place)) => {
             let is_name =

@@ -166,6 +166,7 @@ impl Prepared<'_> {
         player.played_as = played_as;
         player.evaluation.on_warning = on_warning;
         Protection::assume_directories(form.assumes_directories());
+
         let mut played = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);
@@ -173,10 +174,12 @@ impl Prepared<'_> {
             }
             error
         })?;
+
         let Some(Page { captions, spellings, .. }) = page else {
             layout.restore(&mut played, |_, line| line.to_owned());
             return Ok(played);
         };
+
         let mut removed = removed_lines(1, &played.changes).into_iter().map(|(number, _)| number);
         if let Some(number) = removed.find(|number| captions.binary_search(number).is_ok()) {
             played.findings.push(FindingKind::MayBeShell("output of the block above").at(number));

@@ -60,6 +60,7 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
         "quit" => return Rewrite::Same(vec![Line::new("quit")]),
         _ => return Rewrite::Same(on_clusters(name, words, command, state)),
     };
+
     words.ignore_rest();
     Rewrite::Needless(reason)
 }
@@ -146,6 +147,7 @@ fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut St
         ]
         .concat();
     }
+
     let Some(role) = role(user.0) else {
         return state.record_gap("cloudhsm-cli has no role for this type of user");
     };
@@ -155,6 +157,7 @@ fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut St
         state.users.retain(|_, known| !is_same_user(known, &user));
         return vec![line("user delete")];
     }
+
     let password = state.password(&user, name != "loginHSM", words, command);
     match name {
         "createUser" => {

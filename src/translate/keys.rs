@@ -22,6 +22,7 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
         vec![Line::new(line)]
     };
     let mut for_key = |line: Line, key| vec![state.with_key(line, "--filter", words.text(key))];
+
     Rewrite::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
             words.ignore_rest();
@@ -95,6 +96,7 @@ fn with_state(name: &str, words: &Words<'_>, command: &Command, state: &mut Stat
         }
         _ => return state.record_gap(no_translation_reason(name)),
     };
+
     state.create(classes, words.text("-l"), command);
     lines
 }
@@ -212,6 +214,7 @@ fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option
             "cloudhsm-cli neither writes nor reads a header with the key's attributes, as with -noheader",
         );
     }
+
     let names = [
         ("4", "aes-pkcs5-pad"),
         ("5", "aes-no-pad"),
@@ -224,6 +227,7 @@ fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option
     let Some(name) = lookup(words.value("-m").unwrap_or("4"), &names) else {
         return state.record_gap("this mechanism has no equivalent with the same files").pop();
     };
+
     let line = Line::new(command).and([name]);
     Some(match name {
         "rsa-aes" | "rsa-oaep" => {

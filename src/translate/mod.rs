@@ -167,6 +167,7 @@ fn translate(session: &Session, state: &mut State) -> Translated {
     state.selected_server = None;
     state.servers = servers(session);
     let config = session.config.clone().map(|path| state.setting(Origin::Config(path)));
+
     let mut has_quit = false;
     let step = |command: &Command| {
         let name = session.tool.command(&command.line);
@@ -228,6 +229,7 @@ fn rule<A: ?Sized>(
     let Ok(given) = ParsedArgs::read(table.layout, old.arguments, arguments) else {
         return lost("the arguments are not valid");
     };
+
     // Validation can substitute any word for a text and 1 for a handle. A variable of another kind flags the line.
     let accepts_variable =
         |kind| matches!(kind, Kind::Handle | Kind::Text | Kind::File | Kind::Password | Kind::UserName);
@@ -241,6 +243,7 @@ fn rule<A: ?Sized>(
     {
         return lost("the arguments are not valid");
     }
+
     if session.tool == Tool::Console && console::CONFIRMED.contains(&old.name) && !session.is_confirmed {
         match command.answers.first().map(|answer| answer.to_ascii_lowercase()).as_deref() {
             Some("y" | "yes") => {}
@@ -250,10 +253,12 @@ fn rule<A: ?Sized>(
             )),
         }
     }
+
     let words = Words::new(given.all());
     // Use a separate `Words`, because reading an argument here does not mean that it was translated.
     let hidden_case = status::hidden_failure(old.name, &Words::new(given.all()), (session, command), state);
     let new = rule(old.name, &words, command, state).guarded(&guards(command));
+
     let mut gaps = std::mem::take(&mut state.gaps);
     if let Some(case) = hidden_case.filter(|_| session.returns_status && gaps.is_empty()) {
         gaps.push(format!(

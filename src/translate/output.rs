@@ -93,6 +93,7 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
             edits.push((start..start.saturating_add(line.len()), mark));
         }
     }
+
     for (old, new) in source.sessions.iter().zip(sessions) {
         let Some(call) = &old.call else { continue };
         let sudo = if call.has_sudo { "sudo " } else { "" };
@@ -107,6 +108,7 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
             (document.body.clone(), body(old, new, IN_HERE_DOCUMENT)),
         ]);
     }
+
     edits.sort_by_key(|(range, _)| range.start);
     let mut text = String::new();
     let mut copied = 0;

@@ -103,6 +103,7 @@ impl State {
         if command.inputs.windows(2).any(|pair| pair.first() != pair.last()) {
             self.record_gap("the two passwords differ");
         }
+
         let typed = prompted
             .unwrap_or_else(|| if words.has("-p") { words.text("-p") } else { words.text("password") });
         let latest = self.latest_passwords.get(&identity(user)).cloned();
@@ -125,6 +126,7 @@ impl State {
                 self.variable(Origin::Password(user.clone(), Some(Secret::new(typed.to_owned()))), user)
             }
         };
+
         self.latest_passwords.insert(identity(user), password.clone());
         self.passwords.push((user.clone(), password.clone()));
         password
@@ -137,6 +139,7 @@ impl State {
         if let Some(known) = identity.as_ref().and_then(|identity| self.by_origin.get(identity)) {
             return marker(known);
         }
+
         let plain = |text: &str| {
             substitute(text, |item| item.name.to_owned())
                 .replace(|item| !is_name_character(item), "_")
@@ -150,6 +153,7 @@ impl State {
             ),
             Origin::Cluster(server) => format!("SERVER_{server}_CLUSTER_ID"),
         };
+
         let suffix = self.suffix.entry(base.clone()).or_default();
         let name = loop {
             *suffix = suffix.saturating_add(1);
@@ -158,6 +162,7 @@ impl State {
                 break name;
             }
         };
+
         self.by_origin.extend(identity.map(|identity| (identity, name.clone())));
         self.variables.push(Variable { name: name.clone(), origin });
         marker(&name)
@@ -245,6 +250,7 @@ impl State {
             }
             return line;
         }
+
         if self.assumed_keys.iter().all(|(assumed, _)| assumed != handle) {
             if expansions(handle).next().is_none() && self.keys.iter().any(|key| key.handle.is_none()) {
                 self.needs_trial_run = true;
@@ -255,6 +261,7 @@ impl State {
                 self.assumed_keys.push((handle.to_owned(), self.login.clone()));
             }
         }
+
         let reference =
             handle.parse::<u32>().map_or_else(|_| handle.to_owned(), |handle| format!("{handle:#x}"));
         line.and([option.to_owned(), format!("key-reference={reference}")])

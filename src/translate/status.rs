@@ -21,6 +21,7 @@ pub(super) fn hidden_failure(
 ) -> Option<&'static str> {
     let given = |names: &[&'static str]| names.iter().map(|name| words.text(name)).collect::<String>();
     let login = state.login.as_ref();
+
     let (is_ruled_out, case) = match name {
         _ if SAME_FAILURES.split_ascii_whitespace().any(|listed| listed == name) => return None,
         "findSingleKey" | "getKeyInfo" | "getAttribute" => {

@@ -61,15 +61,18 @@ impl<T> Idle<T> {
             state.lent = state.lent.saturating_add(1);
             return Some(idle);
         }
+
         while state.lent > 0 && state.waited < self.growth_threshold {
             let (waiting, given) = sync_channel(1);
             state.waiting.push_back(waiting);
             let returns = state.returns;
             let start = Instant::now();
+
             drop(state);
             let in_time = given.recv_timeout(self.idle_timeout);
             state = self.state();
             state.waited = state.waited.saturating_add(start.elapsed());
+
             // No connection is sent while the state is locked, so one that arrived after the timeout is in the channel
             // now.
             if let Ok(taken) = in_time.or_else(|_| given.try_recv()) {
@@ -79,6 +82,7 @@ impl<T> Idle<T> {
                 break;
             }
         }
+
         state.waited = Duration::ZERO;
         None
     }

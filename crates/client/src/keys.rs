@@ -227,14 +227,17 @@ async fn copy_round(
     let batches = handles.iter().map(|handle| vec![*handle]).collect();
     let interrupt = cluster.interrupt().clone();
     let control = Control { after_failure: AfterFailure::GiveUp, interrupt: &interrupt, progress: &|_| () };
+
     let lost = match copy::<Key>(cluster, from, &mut others, batches, &control).await {
         Ok(lost) => lost,
         Err(error) => Some(ServerError::Refused(error.refusal())),
     };
+
     let mut results = Vec::new();
     for other in others {
         // An equal key was there before, so a rollback must not delete it.
         copies.made.extend(other.copied.iter().chain(&other.in_doubt).map(|handle| (other.number, *handle)));
+
         let is_complete = other.copied.len().saturating_add(other.equal.len()) == handles.len();
         let copied = match (other.failed.into_iter().next(), other.lost) {
             (Some((_, reason)), _) => Err(reason),
@@ -245,6 +248,7 @@ async fn copy_round(
         };
         results.push((other.number, copied));
     }
+
     results
 }
 
@@ -305,15 +309,18 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
         let without_replies = found.into_iter().map(|(number, result)| (number, result.map(|_| ())));
         return Err(DeleteError::NotFound(without_replies.collect()));
     }
+
     let scope = scope_of_deletion(&found);
     let lacking: Vec<_> =
         cluster.server_numbers().into_iter().filter(|number| !scope.contains(number)).collect();
     let key = if lacking.is_empty() { None } else { identify_token_key(cluster, &found, handle).await };
+
     let mut results =
         change(cluster, &scope, DeleteKey { handle }).await.map_err(|unchanged| match unchanged {
             ChangeError::Unaskable(error) => DeleteError::Unaskable(error),
             ChangeError::Refused(results) => DeleteError::Refused(results),
         })?;
+
     let Some(key) = key else { return Ok(results) };
     // The key's creation may still be on its way to the others.
     for (number, fenced) in

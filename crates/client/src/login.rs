@@ -144,6 +144,7 @@ impl SharedLogin {
                 result => return result,
             }
         }
+
         if self.login.second_factor.is_some() {
             return Err(ServerError::Refused(Refusal::SecondFactorMissing));
         }
@@ -151,6 +152,7 @@ impl SharedLogin {
         if self.responses().refused.contains(&id) {
             return wrong;
         }
+
         // If this HSM issued the ticket, its response has shown that `closeSessions` has not ended the login. Any other
         // HSM must tell that from the time of the login.
         let result = match own {
@@ -161,6 +163,7 @@ impl SharedLogin {
             self.responses().refused.insert(id);
         }
         result?;
+
         self.get_tickets(cluster, &[number]).await;
         Ok(())
     }

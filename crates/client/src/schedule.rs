@@ -85,6 +85,7 @@ pub(crate) fn probe_wait(
 ) -> Option<Wait> {
     let is_due = |last: &Instant| now.duration_since(*last) >= BACKOFF;
     let budget = timeout.saturating_add(GRACE);
+
     match (health, effort) {
         (Health::Down { last_probe, .. } | Health::Silent { last_probe, .. }, ProbeEffort::Routine)
             if !is_due(last_probe) =>
@@ -173,6 +174,7 @@ mod tests {
         };
         let timeout = |millis| Some(Wait::Timeout(Duration::from_millis(millis)));
         let brief = |millis| Some(Wait::Brief(Duration::from_millis(millis)));
+
         for (health, expected) in [
             (Health::Untried, [timeout(3000), timeout(3000), timeout(8000)]),
             (Health::Up, [timeout(3000), timeout(3000), timeout(8000)]),

@@ -365,6 +365,7 @@ mod tests {
     fn only_links_that_nobody_else_can_replace_are_written_through() {
         let directory = tempfile::tempdir().unwrap();
         let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
+
         let is_written = |link: &str| {
             std::fs::write(path("file"), b"1").unwrap();
             let checked = metadata_to_replace(&path(link)).map(|metadata| metadata.is_some());
@@ -372,10 +373,12 @@ mod tests {
             assert_eq!(checked.is_ok(), written.is_ok(), "{link}");
             written.is_ok_and(|()| std::fs::read(path("file")).unwrap() == b"2")
         };
+
         symlink("file", path("relative")).unwrap();
         symlink(path("relative"), path("twice")).unwrap();
         symlink("loop", path("loop")).unwrap();
         symlink(path("new"), path("dangling")).unwrap();
+
         let links = ["relative", "twice", "loop", "dangling"];
         for (mode, expected) in
             [(0o700, [true, true, false, false]), (0o1777, [true, true, false, false]), (0o777, [false; 4])]
@@ -384,6 +387,7 @@ mod tests {
             assert_eq!(links.map(is_written), expected, "in a directory with mode {mode:o}");
         }
         assert_eq!(std::fs::read(path("new")).unwrap(), b"2", "as a link says where a new file goes");
+
         std::fs::set_permissions(directory.path(), Permissions::from_mode(0o1777)).unwrap();
         // Only root can change a link's owner.
         if lchown(path("relative"), Some(12345), None).is_ok() {

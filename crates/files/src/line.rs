@@ -22,6 +22,7 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
     if file.is_terminal() {
         return Err(AccessError::Terminal);
     }
+
     let is_file = file.metadata()?.is_file();
     let mut encoding = Encoding::Utf8;
     if is_file {
@@ -30,6 +31,7 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
         encoding = Encoding::of(&mark);
         file.seek(SeekFrom::Start(start))?;
     }
+
     let mut line = Zeroizing::new(Vec::with_capacity(MAX_LINE.saturating_add(1)));
     // Read unbuffered, so that the next reader of the same pipe gets the next line.
     let mut byte = [0];
@@ -42,6 +44,7 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
             encoding = Encoding::of(&line);
         }
     }
+
     let next = start.saturating_add(line.len() as u64);
     let content = if is_complete(&line, encoding) { line.strip_suffix(encoding.line_end()) } else { None };
     let text = Text::decode_as(encoding, content.unwrap_or(&line))?.without_carriage_return();

@@ -50,6 +50,7 @@ pub fn first_pem_block(
 fn blocks(path: &Path, text: &str, is_wanted: fn(&str) -> bool) -> Vec<Result<Pem, DamagedPem>> {
     let mut blocks = Vec::new();
     let mut boundaries = boundaries(text, is_wanted).into_iter().peekable();
+
     while let Some(first) = boundaries.next() {
         let damaged = |flaw| DamagedPem { line: first.line, label: first.label.to_owned(), flaw };
         if first.keyword == END {
@@ -62,6 +63,7 @@ fn blocks(path: &Path, text: &str, is_wanted: fn(&str) -> bool) -> Vec<Result<Pe
             }
             continue;
         }
+
         let block = match boundaries.next_if(|next| next.keyword == END && next.label == first.label) {
             Some(last) => decode(first.label, text.get(first.end..last.start).unwrap_or_default())
                 .ok_or_else(|| damaged("is damaged")),
@@ -71,6 +73,7 @@ fn blocks(path: &Path, text: &str, is_wanted: fn(&str) -> bool) -> Vec<Result<Pe
             blocks.push(block);
         }
     }
+
     blocks
 }
 

@@ -53,6 +53,7 @@ impl Decide for SetAttribute {
             SetBy::Owner => context.own_key(self.handle)?,
             SetBy::Nobody => return Err(Refusal::AttributeReadOnly.into()),
         };
+
         // A CO can still withdraw trust, and a client that closes a session can still delete its session
         // keys.
         let is_exempt = self.attribute == Attribute::Trusted
@@ -60,10 +61,12 @@ impl Decide for SetAttribute {
         if key.properties.unmodifiable && !is_exempt {
             return Err(Refusal::AttributeReadOnly.into());
         }
+
         let after = apply(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
         let handle = self.handle;
         let attribute = self.attribute;
         let value = self.value.clone();
+
         let becomes_token = after.token && !key.attributes.token;
         let is_about_trust = attribute == Attribute::Trusted && (key.attributes.trusted || after.trusted);
         let set = if becomes_token {

@@ -19,6 +19,7 @@ impl Decide for DeriveKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<KeyHandle> {
         check_lengths(&self.derivation)?;
         context.check_key_templates(slice::from_ref(&self.template))?;
+
         let base = context.own_key(self.base)?;
         let is_guarded = context.hsm.keys.is_guarded(base);
         if !base.attributes.derive
@@ -28,6 +29,7 @@ impl Decide for DeriveKey {
         {
             return Err(Refusal::KeyUnfit.into());
         }
+
         let computation = Computation::Derive {
             base: base.material.clone(),
             derivation: self.derivation.clone(),
@@ -35,6 +37,7 @@ impl Decide for DeriveKey {
             bytes: self.bytes,
         };
         let new = context.computed(computation, ComputationOutput::key)?;
+
         let attributes = self.template.flags.apply_to(new.attributes.clone());
         let attributes = Attributes {
             // Otherwise the owner of a guarded key could extract a secret that it shares with others.

@@ -341,6 +341,7 @@ mod tests {
         let mut numbers = successors(Some(1_u32), |last| Some(last.wrapping_mul(1_664_525).wrapping_add(1)));
         let mut pick = |count| numbers.next().unwrap().rotate_right(16) % count;
         let mut keys = Keys::default();
+
         for _ in 0..5000 {
             let handle = KeyHandle(pick(40));
             let key = key(&mut pick);
@@ -355,14 +356,17 @@ mod tests {
                 6 if keys.token(handle).is_err() => keys.insert(handle, key.clone(), Some(session)),
                 _ => keys.insert(handle, key.clone(), None),
             }
+
             let found =
                 (keys.approved(&key.material.fingerprint), keys.is_guarded(&key), keys.must_guard(&key));
             assert_eq!(found, by_scanning(&keys, &key));
+
             // Clear the marks now and then, or they would soon mask every lookup.
             if pick(50) == 0 {
                 keys.marks = Default::default();
             }
         }
+
         let stored: Keys = postcard::from_bytes(&postcard::to_stdvec(&keys).unwrap()).unwrap();
         keys.end_session(None);
         assert!(stored == keys && keys.len() > 9);

@@ -328,6 +328,7 @@ impl Hsm {
     pub fn clone_as(&self, identity: Identity) -> Self {
         let mut keys = self.keys.clone();
         keys.move_to(identity.node_id, self.tombstones.handles());
+
         Self {
             keys,
             identity,

@@ -29,6 +29,7 @@ impl Decide for ExtractKeys {
         if self.handles.len() > MAX_BATCH {
             return Err(Refusal::InvalidInput.into());
         }
+
         let allowed: Rows<KeyHandle> =
             self.handles.iter().map(|handle| context.copyable(*handle).map(|_| *handle)).collect();
         let masked = match context.env.worked {
@@ -43,12 +44,14 @@ impl Decide for ExtractKeys {
                 return Err(RuleError::Needs(Work::MaskAll(copied.collect::<Result<_, _>>()?)));
             }
         };
+
         let mut masked = masked.iter().map(|(_, object)| object.clone().ok_or(Refusal::OutOfResources));
         let next = |handle: Result<_, Refusal>| {
             let object = handle.and_then(|_| masked.next().unwrap_or(Err(Refusal::OutOfResources)));
             object.map(MaskedObject)
         };
         let rows: Rows<_> = allowed.into_iter().map(next).collect();
+
         let item = |(handle, row): (&KeyHandle, &Result<_, Refusal>)| BatchItem {
             key: Some(*handle),
             refusal: row.as_ref().err().copied(),
@@ -93,11 +96,13 @@ impl Decide for InsertKeys {
                 return Err(RuleError::Needs(Work::UnmaskAll(objects)));
             }
         };
+
         // Decide each key as if the previous ones were inserted: the HSM may become full partway.
         let mut hsm = context.hsm.clone();
         let mut rows = Rows::new();
         let mut events = Vec::new();
         let mut items = Vec::new();
+
         for (KeyCopy { existing, .. }, copied) in self.copies.iter().zip(unmasked) {
             let row = match copied {
                 Ok(CopiedObject::Key(copied)) => Context { hsm: &hsm, ..*context }.decide_insertion(
@@ -108,6 +113,7 @@ impl Decide for InsertKeys {
                 Ok(CopiedObject::User(_)) => Err(Refusal::MaskedObjectInvalid),
                 Err(refusal) => Err(*refusal),
             };
+
             let named = copied.as_ref().ok().and_then(CopiedObject::handle);
             items.push(BatchItem { key: named, refusal: row.as_ref().err().copied() });
             rows.push(row.map(|(inserted, row_events)| {
@@ -116,6 +122,7 @@ impl Decide for InsertKeys {
                 inserted
             }));
         }
+
         Ok(Accepted { batch: Some(items), ..Accepted::new(rows, events) })
     }
 }
@@ -127,16 +134,19 @@ impl Decide for InsertUser {
             CopiedObject::Key(_) => return Err(Refusal::MaskedObjectInvalid.into()),
         };
         let CopiedUser { user_type, name, password, quorum_key } = copied.clone();
+
         check_manageable(user_type)?;
         let found = context.hsm.find_user(user_type, &name);
         context
             .hsm
             .check_quorum_key_unique((user_type, found.ok().map(|(id, _)| id)), quorum_key.as_ref())?;
+
         let Ok((id, present)) = found else {
             let id = context.new_user_id(user_type, &name)?;
             let user = User::new(user_type, UserName::parse(&name)?, password).with_quorum_key(quorum_key);
             return Ok(Accepted::new(InsertOutcome::Created(id), vec![Event::UserCreated { id, user }]));
         };
+
         let differences = list_differences([
             (present.password != password, Difference::Password),
             (present.quorum_key != quorum_key, Difference::QuorumKey),
@@ -185,6 +195,7 @@ impl Context<'_> {
         if key.m_value > 1 && key.approved_changes() < self.hsm.keys.approved(&key.material.fingerprint) {
             return Err(Refusal::CopyIsOlder);
         }
+
         let handle = match place {
             HandleChoice::SameHandle => copied.handle,
             HandleChoice::NewHandle => self.new_handles(1)?.pop().ok_or(Refusal::TooManyKeys)?,
@@ -193,12 +204,14 @@ impl Context<'_> {
         if is_new && self.hsm.is_superseded(handle, &key) {
             return Err(Refusal::KeySuperseded);
         }
+
         let present = self.hsm.keys.get(handle).ok();
         if !self.is_co_or_au() {
             key.attributes.wrap_with_trusted |= self.hsm.keys.must_guard(&key);
             self.hsm.keys.inherit_mark(&mut key);
             keep_restrictions(&mut key, present);
         }
+
         let inserted = match present {
             Some(present) => {
                 // A CU may own the copy, but not the existing key.
@@ -213,6 +226,7 @@ impl Context<'_> {
             None if self.hsm.keys.len() >= MAX_KEYS => return Err(Refusal::TooManyKeys),
             None => InsertOutcome::Created(handle),
         };
+
         let events = match inserted {
             InsertOutcome::Created(_) | InsertOutcome::Replaced(_) => {
                 // Not even a CO can make a key modifiable again.

@@ -52,11 +52,13 @@ fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     {
         return None;
     }
+
     key.shared_with
         .retain(|(_, name)| other.shared_with.iter().any(|(_, also)| also.eq_ignore_ascii_case(name)));
     key.m_value = key.m_value.max(other.m_value);
     key.approved = key_mark::merged(key.approved, other.approved);
     key.properties.restrict(&other.properties);
+
     let own = &mut key.attributes;
     let other = &other.attributes;
     own.encrypt &= other.encrypt;
@@ -70,5 +72,6 @@ fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     own.destroyable &= other.destroyable;
     own.trusted &= other.trusted;
     own.wrap_with_trusted |= other.wrap_with_trusted;
+
     Some(key)
 }

@@ -115,6 +115,7 @@ impl Hsm {
         let mut unordered = Vec::new();
         let mut capacity = MAX_KEYS.saturating_sub(self.keys.len());
         let mut seen_operations = BTreeSet::new();
+
         for offered in offered {
             let handle = offered.handle;
             let next = match self.order(handle, offered.version, Some(&offered.past)) {
@@ -126,6 +127,7 @@ impl Hsm {
                 unordered.push(handle);
                 continue;
             };
+
             let key = match key.map(|copied| self.accept_key(handle, &copied, &mut capacity)).transpose() {
                 Ok(key) => key,
                 Err(refusal) => {
@@ -133,6 +135,7 @@ impl Hsm {
                     continue;
                 }
             };
+
             // Do not audit a version that differs only in its change count, or the deletion of a key that was
             // never here.
             if self.version(handle).map_or(key.is_some(), |own| own.state != version.state) {
@@ -142,6 +145,7 @@ impl Hsm {
                     Some((handle, KeyField::of(class))),
                 ));
             }
+
             let past = self.histories.get(handle).map_or_else(|| past.clone(), |own| past.joined(own));
             taken.push(handle);
             events.push(Event::KeyFollowed { handle, key, past });
@@ -150,6 +154,7 @@ impl Hsm {
             });
             events.extend(new.map(Event::Performed));
         }
+
         events.extend(self.replication_records(audited, now));
         ReplicationOutcome { events, taken, waiting, unordered }
     }

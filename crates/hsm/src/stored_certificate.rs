@@ -133,11 +133,13 @@ impl Decide for StoreCertificate {
             public_key_info,
             value,
         } = &*self.certificate;
+
         let parts = [subject, issuer, serial_number, start_date, end_date, public_key_info];
         let is_short = label.chars().count() <= 127 && id.len() <= 128 && value.len() <= MAX_VALUE;
         if value.is_empty() || !is_short || parts.iter().any(|part| part.len() > MAX_PART) {
             return Err(Refusal::InvalidInput.into());
         }
+
         let all = &context.hsm.certificates.all;
         if !all.contains_key(&self.id) && context.hsm.certificates.changes.contains_key(&self.id) {
             return Err(Refusal::InvalidHandle.into());
@@ -145,6 +147,7 @@ impl Decide for StoreCertificate {
         if all.len() >= MAX_CERTIFICATES && !all.contains_key(&self.id) {
             return Err(Refusal::TooManyCertificates.into());
         }
+
         let certificate = self.certificate.clone();
         Ok(Accepted::with_event(Event::CertificateStored { id: self.id, certificate }))
     }

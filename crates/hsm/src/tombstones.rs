@@ -140,6 +140,7 @@ impl Hsm {
             let deletion = Deletion { changes: offered.version.changes, at: offered.past.decided_at() };
             return OfferedKey { past: own.past.joined(&offered.past), ..own }.restored_after(deletion);
         };
+
         if self.keys.token(offered.handle).is_ok() {
             return None;
         }
@@ -149,6 +150,7 @@ impl Hsm {
             at: past.decided_at().max(tombstone.map_or(0, |tombstone| tombstone.at)),
         });
         let deletion = listed.or(tombstone)?;
+
         let is_restored = |past: &Version| {
             past.state == KeyState::DELETED && tombstone.is_some_and(|known| past.changes >= known.changes)
         };
@@ -159,6 +161,7 @@ impl Hsm {
             Some(_) => tombstone.is_some() || offered.past.versions.contains(&deletion.version()),
             None => tombstone.is_some() && !offered.past.versions.iter().any(is_restored),
         };
+
         let changes = deletion.changes.max(tombstone.map_or(0, |tombstone| tombstone.changes));
         is_deleted.then(|| offered.deleted_again(Deletion { changes, ..deletion }))
     }

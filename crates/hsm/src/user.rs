@@ -115,10 +115,12 @@ impl Decide for CreateUser {
         if let Ok((_, user)) = context.hsm.find_user(self.user_type, &self.name) {
             return Err(already_exists_error(self, context, user));
         }
+
         let id = context.new_user_id(self.user_type, &self.name)?;
         let new = self.second_factor.as_ref();
         let subject = (self.user_type, self.name.as_str());
         let quorum_key = context.new_second_factor(new, Purpose::CreateUser, subject)?;
+
         let user = User::new(self.user_type, name, new_password(context.env)?).with_quorum_key(quorum_key);
         Ok(Accepted::new(id, vec![Event::UserCreated { id, user }]))
     }
@@ -136,6 +138,7 @@ fn already_exists_error(create: &CreateUser, context: &Context<'_>, user: &User)
     if !is_callers || create.second_factor.is_some() {
         return Refusal::UserExists.into();
     }
+
     match context.password_matches(&user.password) {
         Ok(true) if user.has_second_factor() => Refusal::CreatedWithSecondFactor.into(),
         Ok(true) => Refusal::CreatedAlready.into(),
@@ -149,6 +152,7 @@ impl Decide for DeleteUser {
         check_manageable(self.user_type)?;
         let (id, user) =
             context.hsm.find_user(self.user_type, &self.name).map_err(|_| not_found_error(self, context))?;
+
         if context.hsm.has_session(id, None) {
             return Err(Refusal::UserIsLoggedIn.into());
         }
@@ -156,6 +160,7 @@ impl Decide for DeleteUser {
             return Err(Refusal::UserOwnsKeys.into());
         }
         context.hsm.check_dispensable(user)?;
+
         Ok(Accepted::with_event(Event::UserDeleted(id)))
     }
 }
@@ -186,6 +191,7 @@ impl Decide for ChangePassword {
         let user_type = after_password_change(self.user_type)?;
         check_password_length(&self.password)?;
         let (id, user) = context.hsm.find_user(self.user_type, &self.name)?;
+
         // Users change their own password while logged in, so only the caller's session may be open.
         let own = Some(context.caller).filter(|_| context.user().is_ok_and(|(caller, _)| caller == id));
         if context.hsm.has_session(id, own) {
@@ -194,6 +200,7 @@ impl Decide for ChangePassword {
         if user_type != self.user_type && context.hsm.find_user(user_type, &self.name).is_ok() {
             return Err(Refusal::UserExists.into());
         }
+
         let new = self.second_factor.as_ref();
         let subject = (self.user_type, self.name.as_str());
         let key = context.new_second_factor(new, Purpose::ChangePassword, subject)?;

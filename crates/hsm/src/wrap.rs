@@ -28,10 +28,12 @@ impl Decide for WrapKey {
         if !key.attributes.extractable {
             return Err(Refusal::KeyNotExtractable.into());
         }
+
         let wrapping = context.wrapping_key(self.wrapping, Direction::Wrap, &self.mechanism)?;
         if !wrapping.attributes.wrap {
             return Err(Refusal::KeyUnfit.into());
         }
+
         // Wrapping a key with itself or its pair is useless, and would let a user that it is shared with
         // decrypt its value.
         if key.is_related_to(wrapping) {
@@ -45,6 +47,7 @@ impl Decide for WrapKey {
         {
             return Err(Refusal::TemplateExcludesKey.into());
         }
+
         let marked = Vec::from_iter(context.hsm.keys.mark_before_wrapping(key));
         let key = key.material.clone();
         let wrapping = wrapping.material.clone();

@@ -87,6 +87,7 @@ impl JceCluster {
                 self.client.derive_key(&self.usable(key)?, derivation, template.key_type, length, new)
             }
         };
+
         Ok(vec![self.load(key?)?])
     }
 

@@ -99,8 +99,10 @@ impl KeyTable {
         // A usable token key is on `copies` HSMs, so fewer than that cannot hide one.
         let mut outage =
             (missed.0.len() >= client.settings().copies).then_some(client::Error::Unreachable(missed));
+
         let session_keys = self.session_keys(criteria).into_iter().map(|key| (key, Lifetime::Session));
         let token_keys = token_keys.into_iter().map(|key| (key, Lifetime::Token));
+
         let mut found = BTreeMap::new();
         for (key, lifetime) in session_keys.chain(token_keys).filter(|(key, _)| criteria.allows_handle(key)) {
             let reference = self.reference(&key);
@@ -116,6 +118,7 @@ impl KeyTable {
                 Err(error) => return Err(error.into()),
             }
         }
+
         match outage {
             Some(error) if found.is_empty() => Err(error.into()),
             _ => Ok(found.into_values().collect()),

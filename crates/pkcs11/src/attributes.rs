@@ -33,6 +33,7 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
             Err(Error::AttributeSensitive)
         }
     };
+
     match kind {
         CKA_CLASS => number(key.class.number()),
         CKA_KEY_TYPE => number(key.key_type.number()),

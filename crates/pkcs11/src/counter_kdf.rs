@@ -45,6 +45,7 @@ impl CounterKdf {
         let mut before = Vec::new();
         let mut after = Vec::new();
         let mut counter = None;
+
         for part in in_order(parts) {
             let field = match part.map(|part| (part.kind(), part)) {
                 None => Field::Bytes(vec![0]),
@@ -61,6 +62,7 @@ impl CounterKdf {
             };
             if counter.is_none() { &mut before } else { &mut after }.push(field);
         }
+
         let counter_bytes = counter.ok_or_else(|| Error::parameter("pDataParams lacks a counter format"))?;
         let has_unusual_width =
             |field: &Field| matches!(field, Field::KeyLength { width, .. } if !width.is_power_of_two());
@@ -68,6 +70,7 @@ impl CounterKdf {
             let rule = "ulWidthInBits must be 16 or 32 for the counter, and 8, 16, 32 or 64 for the length";
             slot.enforce(Rule::KdfFieldWidth, Error::parameter(rule))?;
         }
+
         Ok(Self { prf, before, counter_bytes, after })
     }
 

@@ -188,6 +188,7 @@ fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
     const BUSY: &str = "Received error response code from Server. Response Code: 187; This operation is already in \
         progress. Internal error code: 0x000000BB; retry with backoff";
     const WEAK: &str = "use a longer hash, or run configure-pkcs11 --enable-ecdsa-with-weak-hash-function";
+
     match refusal {
         LoginFailure | NoSuchUser => {
             (code!(CKR_PIN_INCORRECT), "pass `user:password` of a crypto user as the PIN")

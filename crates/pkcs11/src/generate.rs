@@ -71,6 +71,7 @@ pub(crate) fn key_pair(
         }
         PairGenerator::MlDsa => (KeyType::MlDsa, ml_dsa(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET]),
     };
+
     let private_consumed = if key_type == KeyType::MlDsa { consumed } else { &[] };
     let public_kind = (KeyClass::Public, key_type);
     let private_kind = (KeyClass::Private, key_type);
@@ -78,10 +79,12 @@ pub(crate) fn key_pair(
     let private_properties = private.properties(private_kind)?;
     let public = public.for_new(&slot.restrictions(), public_kind, Flags::default(), consumed)?;
     let private = private.for_new(&slot.restrictions(), private_kind, Flags::default(), private_consumed)?;
+
     // The two keys are copied to the other HSMs together, or stay together on one.
     if public.lifetime != private.lifetime {
         return Err(Error::TemplateInconsistent.about("CKA_TOKEN differs between the two keys"));
     }
+
     let lifetime = public.lifetime;
     let public = NewKey { template: public, properties: public_properties };
     let private = NewKey { template: private, properties: private_properties };

@@ -62,6 +62,7 @@ pub(crate) fn reader(
         let templates = slot.client.key_templates(&slot.object(handle)?.key)?;
         Ok(if kind == CKA_WRAP_TEMPLATE { templates.wrap } else { templates.unwrap })
     };
+
     let read = move |kind, key: &Attributes| match (kind, key.class) {
         (CKA_VALUE, KeyClass::Public) if key.key_type == KeyType::MlDsa => {
             let spki = slot.client.public_key(&slot.object(handle)?.key)?;
@@ -75,6 +76,7 @@ pub(crate) fn reader(
         (CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE, _) => Ok(Content::Template(to_pkcs11(&values(kind)?))),
         _ => attributes::value(key, kind).map(Content::Bytes),
     };
+
     // A caller who also requests the class is probing, as bindings do for every key, and expects some attributes to
     // fail.
     let is_probe = kinds.contains(&CKA_CLASS);

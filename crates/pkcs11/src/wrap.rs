@@ -125,9 +125,11 @@ pub(crate) fn unwrap_key(
     if template.bytes(CKA_VALUE_LEN).is_some() {
         return Err(Error::AttributeTypeInvalid.at(CKA_VALUE_LEN));
     }
+
     let unwrapping = slot.usable(unwrapping).map_err(unwrap_error)?.key;
     let wrapped =
         WrappedKey { mechanism, wrapped: WrappedBytes { bytes: bytes.to_vec(), iv }, class, key_type };
+
     let unwrap = |template: &Template<'_>| -> Result<_, Error> {
         let properties = template.properties(kind)?;
         let template = template.for_import(&slot.restrictions(), kind, &[])?;
@@ -135,6 +137,7 @@ pub(crate) fn unwrap_key(
         let key = slot.client.unwrap_key(&unwrapping, wrapped.clone(), NewKey { template, properties });
         Ok(slot.register(key.map_err(|error| unwrap_error(error.into()))?, lifetime, session))
     };
+
     match unwrap(template) {
         Err(Error::Refused(Refusal::TemplateExcludesKey)) => {
             let mut wanted = to_pkcs11(&slot.client.key_templates(&unwrapping)?.unwrap);

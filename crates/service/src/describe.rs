@@ -63,10 +63,12 @@ impl ClusterLookup {
         let host = endpoint.strip_prefix("http://").map(|rest| rest.trim_end_matches('/'));
         let host = host.filter(|host| host.contains(':') && !host.contains('/'));
         let host = host.ok_or_else(|| DescribeError::Endpoint(endpoint.clone()))?;
+
         let body = json!({ "Filters": { "clusterIds": [cluster] } }).to_string();
         let request = request(host, &region, &body)?;
         let response = TcpStream::connect(host).and_then(|tcp| exchange(tcp, request.as_bytes()));
         let response = response.map_err(|error| DescribeError::Unreachable(endpoint.clone(), error))?;
+
         let read: Value = serde_json::from_str(&response.body).unwrap_or_default();
         if !response.is_ok {
             let message = read.get("Message").or_else(|| read.get("message")).and_then(Value::as_str);
@@ -75,6 +77,7 @@ impl ClusterLookup {
                 message.unwrap_or("the request was refused").to_owned(),
             ));
         }
+
         let hsms = read.pointer("/Clusters/0/Hsms").and_then(Value::as_array).into_iter().flatten();
         let addresses: Vec<_> =
             hsms.filter_map(|hsm| hsm.get("EniIp")?.as_str().map(str::to_owned)).collect();
@@ -99,6 +102,7 @@ fn request(host: &str, region: &Region, body: &str) -> Result<String, DescribeEr
     let mut add = |name: &str, value: &str| head.push_str(&format!("{name}: {value}\r\n"));
     headers.iter().for_each(|(name, value)| add(name, value));
     add("content-length", &body.len().to_string());
+
     if let (Ok(key), Ok(secret)) = (env::var("AWS_ACCESS_KEY_ID"), env::var("AWS_SECRET_ACCESS_KEY")) {
         let identity =
             Credentials::new(key, secret, env::var("AWS_SESSION_TOKEN").ok(), None, "environment").into();
@@ -119,5 +123,6 @@ fn request(host: &str, region: &Region, body: &str) -> Result<String, DescribeEr
         let signed = signed.ok_or(DescribeError::Credentials)?;
         signed.headers().for_each(|(name, value)| add(name, value));
     }
+
     Ok(format!("{head}\r\n{body}"))
 }

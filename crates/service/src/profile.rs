@@ -65,6 +65,7 @@ pub(crate) fn profiles(path: &Path, text: &str) -> Result<BTreeMap<String, Profi
     let mut current: Option<&mut Profile> = None;
     // The indentation of the last setting, if that has no value on its own line.
     let mut parent = None;
+
     for (whole, number) in text.lines().zip(1..) {
         let line = whole.trim();
         let indentation = whole.len().saturating_sub(whole.trim_start().len());
@@ -74,12 +75,14 @@ pub(crate) fn profiles(path: &Path, text: &str) -> Result<BTreeMap<String, Profi
         {
             continue;
         }
+
         parent = None;
         if let Some((name, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             current =
                 Some(profiles.entry(name.split_whitespace().collect::<Vec<_>>().join(" ")).or_default());
             continue;
         }
+
         let (Some(profile), Some((name, value))) = (&mut current, line.split_once(['=', ':'])) else {
             return Err(ProfileError::Line { path: path.to_owned(), line: number });
         };
@@ -89,5 +92,6 @@ pub(crate) fn profiles(path: &Path, text: &str) -> Result<BTreeMap<String, Profi
             profile.insert(name.trim().to_ascii_lowercase(), Zeroizing::new(value.trim().to_owned()));
         }
     }
+
     Ok(profiles)
 }

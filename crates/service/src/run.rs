@@ -55,23 +55,28 @@ pub enum ServiceError {
 pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
     let Options { listen, credentials, default_region, account } = options;
     let policy = policy(listen, credentials.as_deref())?;
+
     process::protect_memory();
     process::allow_all_files();
     // Install the handlers first, so that a signal during start-up also stops the HSMs cleanly.
     let mut signals = Signals::listen()?;
+
     // Starting the HSMs takes time. Bind first, so that early clients wait instead of being refused.
     let listener = Listener::on(listen).map_err(|error| ServiceError::Listen(listen, error))?;
     let account = Account::open(dir, account).await?;
     let stop = CancellationToken::new();
     let control = Control::listen(dir, account.clone(), stop.clone());
     let api = ApiServer::new(account.clone(), Authenticator::new(policy, default_region), Limits::default());
+
     tracing::info!(address = %listener.address, "listening");
     notify::ready_at(listener.address);
     tracing::info!("ready");
+
     let watched = account.clone();
     let watchdog = notify::keep_watchdog(move || watched.running());
     tokio::spawn(stop.clone().run_until_cancelled_owned(watchdog));
     let serving = tokio::spawn(listener.serve(api, stop.clone()));
+
     signals.next().await;
     notify::stopping();
     tracing::info!("stopping");

@@ -377,6 +377,7 @@ fn tls_error(error: &io::Error) -> OpenError {
             _ => OpenError::Tls(os_error_text(error)),
         };
     };
+
     if let Some(reason) = verifier::trust_error(tls) {
         return OpenError::Distrust(reason);
     }

@@ -51,6 +51,7 @@ pub fn is_trusted_version_1(ca: &[u8], leaf: &[u8], intermediates: &[impl AsRef<
     let is_for_clients = |issuer: &X509Certificate<'_>| {
         issuer.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.client_auth))
     };
+
     let mut path = vec![leaf];
     let mut intermediates = intermediates.iter().take(6).map_while(|der| parse(der.as_ref()).ok());
     while let Some(subject) = path.last() {
@@ -83,6 +84,7 @@ fn check_constraints(issuer: &X509Certificate<'_>, below: &[X509Certificate<'_>]
     if !issuer.is_ca() {
         return Err(TrustError::NotACa);
     }
+
     let cas = u32::try_from(below.len().saturating_sub(1)).unwrap_or(u32::MAX);
     for extension in issuer.extensions() {
         match extension.parsed_extension() {

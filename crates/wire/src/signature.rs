@@ -96,6 +96,7 @@ pub fn check_signature(
         message: certificate.tbs_certificate.as_ref(),
         signature: &certificate.signature_value.data,
     };
+
     let is_valid = match (scheme(identifier).ok_or_else(unsupported)?, KeyAlgorithm::of(key)) {
         (Scheme::Pkcs1(hash), KeyAlgorithm::Rsa(2048..=8192)) => signed.verify_pkcs1(hash),
         (Scheme::Pss(hash, salt), KeyAlgorithm::Rsa(2048..=8192)) => signed.verify_pss(hash, salt),

@@ -42,11 +42,13 @@ pub(super) fn new_key(
     if let Some(reason) = length_advice(label) {
         return Err(CliError(reason));
     }
+
     let is_secret = class == KeyClass::Secret;
     let flags = Flags { destroyable: true, sign: is_secret, verify: is_secret, ..Flags::default() };
     let label = label.to_owned();
     let id = String::new();
     let mut new = KeyTemplate { label, id, flags, extractable: true, lifetime };
+
     for Setting { name, value } in settings {
         let fixed = || cannot_be_set(name, value);
         if name == "id" {
@@ -64,6 +66,7 @@ pub(super) fn new_key(
             return Err(fixed());
         }
     }
+
     let modifiable = settings.iter().rfind(|setting| setting.name == "modifiable");
     let is_unmodifiable = modifiable.and_then(|setting| flag(&setting.value)) == Some(false);
     Ok(NewKey {

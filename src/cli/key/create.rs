@@ -111,11 +111,13 @@ pub(super) fn create_keys<const N: usize>(
             session.enforce(Rule::FlagOfOtherClass)?;
         }
     }
+
     let mut new_keys = new_keys.map(|(_, new)| new);
     if let Some(NewKey { properties, .. }) = new_keys.last_mut() {
         properties.extend((!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone())));
         properties.extend(m.into_iter().flat_map(QuorumValues::properties));
     }
+
     let unknown =
         sharers.iter().find(|name| !names.has(name)).cloned().unwrap_or_else(|| sharers.join(" or "));
     let unknown = format!("User does not exist: crypto-user {unknown}");
@@ -125,6 +127,7 @@ pub(super) fn create_keys<const N: usize>(
     );
     let words = [(Refusal::NoSuchUser, unknown.as_str()), (Refusal::MValueInvalid, &too_high)];
     let keys = session.run_with_messages(&words, async |cluster| create(cluster, new_keys).await)?;
+
     for number in keys.first().map(|key| session.cluster().lacking(key)).unwrap_or_default() {
         let server = session.cluster().name(number);
         session.console.advise(&format!("{server} lacks the new key until it replicates it"));

@@ -47,6 +47,7 @@ impl GenerateFile {
         let key = self.key_filter.find(session)?;
         let handle = key.handle;
         let attributes = session.run(async |cluster| cluster.attributes(&key).await)?;
+
         let text = match self.encoding {
             Encoding::Pem if attributes.class == KeyClass::Public => {
                 session.result.follows_from(Origin::Key(handle));
@@ -68,6 +69,7 @@ impl GenerateFile {
                  Ed25519 and ML-DSA keys",
             )
         })?;
+
         let path = &self.path;
         write(path, text.as_bytes(), Readers::Everybody)
             .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;

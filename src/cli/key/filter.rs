@@ -27,6 +27,7 @@ impl FromStr for Condition {
     fn from_str(word: &str) -> Result<Self, String> {
         let wrong = || format!("{word:?} is neither key-reference=NUMBER nor attr.NAME=VALUE");
         let (name, value) = word.split_once('=').ok_or_else(wrong)?;
+
         if matches!(name, "key-reference" | "attr.key-reference") {
             let number = match value.strip_prefix("0x") {
                 Some(digits) => u64::from_str_radix(digits, 16).ok(),
@@ -36,6 +37,7 @@ impl FromStr for Condition {
             let number = number.ok_or_else(|| format!("{value:?} is not a number"))?;
             return Ok(Self::Reference(KeyHandle(u32::try_from(number).unwrap_or(u32::MAX))));
         }
+
         let name = name.strip_prefix("attr.").ok_or_else(wrong)?;
         if !ATTRIBUTE_NAMES.contains(&name) {
             return Err(format!("no key has an attribute {name:?}"));
@@ -100,7 +102,9 @@ impl Condition {
             }
             _ => return Err(CliError::new("An admin sees no attributes, and chooses keys by key-reference")),
         };
+
         let (mut found, missed) = session.run(async |cluster| cluster.search(&search).await)?;
+
         let mut remaining = Vec::new();
         for condition in conditions {
             match condition {
@@ -112,6 +116,7 @@ impl Condition {
         if remaining.is_empty() {
             return Ok((found, missed));
         }
+
         let mut matching = Vec::new();
         for key in found {
             let shown = serde_json::to_value(attributes(session, &key)?.as_ref().map(AttributesView::from))

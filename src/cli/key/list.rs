@@ -62,10 +62,12 @@ impl List {
                 .console
                 .advise(&format!("{server} does not answer, and may have keys that are not listed"));
         }
+
         let start = self.starting_token.unwrap_or_default();
         let names = if self.verbose { Some(UserNames::of(session)?) } else { None };
         let mut matched_keys = Vec::new();
         let mut gone = 0;
+
         for key in found.iter().skip(start) {
             if matched_keys.len() == self.max_items {
                 break;
@@ -80,6 +82,7 @@ impl List {
             gone += usize::from(row.is_none());
             matched_keys.extend(row);
         }
+
         let returned = matched_keys.len();
         let end = start.saturating_add(matched_keys.len());
         let total = found.len() - gone;

@@ -30,6 +30,7 @@ impl Replicate {
 
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         Condition::require_any(&self.filter)?;
+
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
         let key = Condition::single(session, &self.filter)?;
@@ -40,6 +41,7 @@ impl Replicate {
         }
         let object = copies.into_iter().next().map(|(_, object)| object);
         let object = object.ok_or_else(|| CliError::new("No HSM has the key"))?;
+
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
         session.insert(
@@ -47,6 +49,7 @@ impl Replicate {
             InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Replace },
             Coverage::Reachable,
         )?;
+
         let names = UserNames::of(session)?;
         let key = match view(session, &names, &key) {
             // HSMs of earlier releases show an admin no attributes.

@@ -163,6 +163,7 @@ impl From<&Attributes> for AttributesView {
         let is_ec = key.key_type == KeyType::Ec;
         let is_rsa = key.key_type == KeyType::Rsa;
         let point = key.modulus.as_deref().filter(|_| is_ec);
+
         Self {
             key_type: type_name(key.key_type),
             label: key.label.clone(),
@@ -262,6 +263,7 @@ pub(super) fn view(
 ) -> Result<Option<KeyView>, CliError> {
     let inspected = session.wait(async |cluster| cluster.inspect(key).await);
     let Some(described) = unless_gone(inspected)? else { return Ok(None) };
+
     let is_session_key = described.iter().any(|(_, (key, _))| key.lifetime == Lifetime::Session);
     let expected = if is_session_key { 1 } else { session.cluster().members().len() };
     let copy = |(number, (key, attributes)): &(usize, (KeyDescription, Attributes))| Replica {
@@ -271,6 +273,7 @@ pub(super) fn view(
         attributes: attributes.clone(),
     };
     let copies: Vec<Replica> = described.iter().map(copy).collect();
+
     let coverage = |count: usize| if count >= expected { "full" } else { "inconsistent" };
     let holders = |of: fn(&Replica) -> &BTreeSet<String>| -> Vec<KeyUser> {
         let all: BTreeSet<_> = copies.iter().flat_map(of).collect();
@@ -281,11 +284,13 @@ pub(super) fn view(
         all.into_iter().map(holder).collect()
     };
     let same = copies.iter().filter(|copy| Some(*copy) == copies.first()).count();
+
     // An M value of 1 also means no quorum.
     let m = copies.iter().map(|copy| copy.m_value).max().filter(|m| *m > 1).unwrap_or_default();
     let use_quorum =
         if m > 1 { session.wait(async |cluster| cluster.use_quorum(key).await) } else { Ok(None) };
     let Some(use_quorum) = unless_gone(use_quorum)? else { return Ok(None) };
+
     if let Some(AttributesView { check_value, modulus, ec_point, .. }) =
         copies.first().map(|copy| AttributesView::from(&copy.attributes))
     {
@@ -293,6 +298,7 @@ pub(super) fn view(
             session.result.attribute(key.handle, name, &value.unwrap_or_default());
         }
     }
+
     Ok(copies.first().map(|Replica { attributes, .. }| KeyView {
         key_reference: reference(key.handle),
         key_info: KeyInfo {

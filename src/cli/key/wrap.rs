@@ -64,16 +64,19 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
     for approval in [&options.wrapping_approval, &options.payload_approval].into_iter().flatten() {
         submit(session, approval)?;
     }
+
     let handle = payload.handle;
     let wrapping = wrapper.handle;
     session.result.wraps(&mechanism, [handle, wrapping]);
     let is_by_rsa = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
     let WrappedBytes { bytes, iv } =
         session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
+
     if let Some(path) = &options.path {
         write(path, &bytes, Readers::Everybody)
             .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
     }
+
     let payload_key_reference = reference(handle);
     let wrapping_key_reference = reference(wrapping);
     let wrapped_key_data = BASE64.encode(&bytes);
@@ -153,8 +156,10 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
     let bytes = read_bytes(options.data.as_deref(), options.data_path.as_deref(), MAX_WRAPPED)?;
     let (class, key_type) = options.key_type_class.kind();
     let key = new_key(class, &options.label, options.creation.lifetime(), &options.attributes)?;
+
     let wrapping = options.key_filter.find(session)?;
     options.approval_option.submit(session)?;
+
     session.result.follows_from(Origin::Input);
     let wrapped = WrappedKey { mechanism, wrapped: WrappedBytes { bytes, iv }, class, key_type };
     let created = create_keys(

@@ -48,6 +48,7 @@ pub(super) fn run(session: &mut Session<'_>) -> CliResult {
 /// Returns all users in the order of their IDs, with the appliance user last.
 pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
     let (numbers, hsms): (Vec<_>, Vec<_>) = session.send_to_all(ListUsers)?.into_iter().unzip();
+
     let mut names: Vec<(UserType, String)> = Vec::new();
     for user in hsms.iter().flatten() {
         let name = (user.user_type, user.name.to_lowercase());
@@ -56,6 +57,7 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
         }
     }
     names.sort_by_key(|(user_type, _)| *user_type == UserType::Au);
+
     for (number, users) in numbers.iter().zip(&hsms) {
         let lacks = |(user_type, name): &&(UserType, String)| {
             !users.iter().any(|user| user.user_type == *user_type && user.name.eq_ignore_ascii_case(name))
@@ -70,6 +72,7 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
             session.console.advise(&missing);
         }
     }
+
     Ok(names.into_iter().map(|name| row(name, &hsms, session.cluster().members().len())).collect())
 }
 

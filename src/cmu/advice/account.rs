@@ -34,11 +34,13 @@ pub(super) fn for_missing_user(
         return copy_users(session, failed, &names, lacking)
             .unwrap_or_else(|| "listUsers shows the IDs".to_owned());
     };
+
     let users =
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
     if let Some(first) = unactivated_user(&users) {
         return activation_advice(session, lacking, &first);
     }
+
     let is_deletion = failed.command.permission == Some(Permission::of::<DeleteUser>());
     let others: Vec<_> =
         session.scope().into_iter().filter(|number| is_deletion && !lacking.contains(number)).collect();
@@ -53,6 +55,7 @@ pub(super) fn for_missing_user(
         let steps = on_each(session, &left, &command);
         return format!("Only {} can have the user: {steps}", format_servers(&left));
     }
+
     // Once the right user is gone, another one with such a name must not be offered for deletion.
     let is_typo = !session.tally.is_repetition();
     if let Some(other) = users.iter().find(|user| user.name.eq_ignore_ascii_case(name)) {
@@ -64,6 +67,7 @@ pub(super) fn for_missing_user(
             deleted_on(lacking)
         };
     }
+
     if !left.is_empty() {
         let steps = on_each(session, &left, &command);
         return format!(
@@ -71,6 +75,7 @@ pub(super) fn for_missing_user(
             format_servers(&left)
         );
     }
+
     let elsewhere = match is_deletion {
         true => still_elsewhere(session, &user, lacking),
         false => copy_users(session, failed, &[user], lacking),

@@ -68,16 +68,19 @@ impl Comparison<'_> {
             hints.push(format!("To make the others match server {source}: {steps}"));
         }
         hints.extend(self.unlock_hints(session));
+
         let (own, foreign): (Vec<_>, Vec<_>) =
             session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
         let own = own.concat();
         hints.extend(self.within_cluster(session, &own));
+
         let surpluses: Vec<_> = foreign.iter().map(|cluster| self.surplus(&own, cluster)).collect();
         let mut removals = Vec::new();
         for (cluster, surplus) in foreign.iter().zip(&surpluses) {
             removals.extend(self.removal_hints(session, surplus, cluster));
             removals.extend(self.others.iter().filter_map(|other| other.removal(&own, cluster)));
         }
+
         if !removals.is_empty() {
             hints.push(format!(
                 "What only another cluster has was deleted on server {source}, or never was there. Keep what is still needed."

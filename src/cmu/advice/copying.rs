@@ -24,11 +24,13 @@ pub(super) fn copy_users(
     let lacking = lists.0.iter().filter(|(number, rows)| candidates.contains(number) && !has_all(rows));
     let lacking: Vec<usize> =
         lacking.map(|(number, _)| *number).filter(|number| Some(*number) != failed.source).collect();
+
     let donors = failed
         .source
         .map_or_else(|| session.pinned.into_iter().chain(all_servers).collect(), |source| vec![source]);
     let source = donors.into_iter().find(|number| has_all(lists.of(*number)))?;
     let rows = lists.of(source);
+
     let mut steps = as_officer(session, &[&[source], lacking.as_slice()].concat());
     let mut names = Vec::new();
     for row in users.iter().filter_map(|user| user.find(rows)) {
@@ -38,6 +40,7 @@ pub(super) fn copy_users(
             names.push(user.to_string());
         }
     }
+
     names.dedup();
     let verb = if names.len() == 1 { "is" } else { "are" };
     let caveat = if failed.source.is_some() { "" } else { MAY_UNDO };

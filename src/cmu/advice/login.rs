@@ -66,10 +66,12 @@ pub(super) fn log_in_as_another(
     let name = failed.command.name;
     let first = *rejecting.first()?;
     let user = current_user(session, first)?;
+
     if user.user_type == UserType::PreCo {
         let steps = on_each(session, rejecting, &[format!("changePswd PRECO {} -hpswd", user.name)]);
         return Some(format!("Change the {} to make this user a CO: {steps}", session.secret_word()));
     }
+
     let is_for_officer =
         failed.command.permission.is_some_and(|permission| permission.access == Access::OfficerOrSelf);
     let wanted = failed.user_type().or(is_for_officer.then_some(UserType::Co));
@@ -77,6 +79,7 @@ pub(super) fn log_in_as_another(
     let Some(wanted) = wanted.filter(|wanted| *wanted != user.user_type) else {
         return Some(format!("help {name} shows who may do this"));
     };
+
     let mut needing = rejecting.to_vec();
     needing.extend(
         failed
@@ -85,6 +88,7 @@ pub(super) fn log_in_as_another(
     );
     let other = suitable_user(session, Some(wanted));
     let steps = Steps::new(session).reaching(&needing, login_line(other.as_ref(), Some(wanted))).text();
+
     let location = if rejecting == session.scope() {
         String::new()
     } else {

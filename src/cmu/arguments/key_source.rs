@@ -66,6 +66,7 @@ impl KeySource {
         let KeySourceState { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
             return labels;
         };
+
         let lost = self.runtime.block_on(cluster.lost(scope));
         let has_login =
             |number: &usize| cluster.servers().get(*number).is_some_and(|server| server.login().is_some());
@@ -73,6 +74,7 @@ impl KeySource {
         else {
             return labels;
         };
+
         let deadline = Instant::now() + TIMEOUT;
         let mut next = Some(SummarizeKeys { after: None });
         while let Some(request) = next.take().and_then(|operation| PreparedRequest::new(operation).ok()) {

@@ -40,15 +40,18 @@ impl Action for ChangePswd {
         // Check first, so that the operator does not type a password for a command that cannot succeed.
         check_type(session.console, user_type)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
+
         let password = password.read_new(session, "Enter new password: ", "Re-enter new password: ")?;
         check_password(session.console, &password)?;
         confirm_with_banner(session)?;
+
         session.result.record_user_effect(Effect::PasswordChanged, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::ChangePassword { user_type, name: name.clone(), password, second_factor: None };
         let repeat_line = format!("changePswd {type_word} {name} -hpswd{option}");
         let user = suitable_user(session, None);
         let own = user.as_ref().filter(|user| is_user(user, user_type, &name));
+
         let mut change = Change {
             is_own_password: own.is_some(),
             heading: Some(format!("Changing password for {name}({type_word})")),
@@ -66,6 +69,7 @@ impl Action for ChangePswd {
             };
             change.verification = is_officer.then(|| line.to_owned());
         }
+
         let digest = GetDigest { purpose: Purpose::ChangePassword, user_type, name };
         let result = match &second_factor {
             None => change.run(session, operation.clone()),
@@ -73,6 +77,7 @@ impl Action for ChangePswd {
                 file.run(session, change, operation.clone(), digest, |op, new| op.second_factor = Some(new))
             }
         };
+
         for number in session.scope() {
             if matches!(session.tally.row(number), Some(Row::Done(_))) {
                 session.cluster.password_changed(number, &operation);

@@ -80,9 +80,11 @@ impl Action for CompareHsm {
         if let Some(number) = source.filter(|number| session.server(*number).is_none()) {
             return Err(no_such_server(session, number));
         }
+
         let scope = session.scope();
         let mut inventories = fetch_inventories(session, &scope, source)?;
         let settings = others::compare_settings(session, &mut inventories)?;
+
         let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
             // Leave the rest of the screen for the plan, or for the other messages.
             rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
@@ -93,7 +95,9 @@ impl Action for CompareHsm {
             Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
         print_differences(session, &differences, &labels, screen);
         let result = print_conclusion(session, &inventories, &differences, &settings);
+
         let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
+
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
             session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
@@ -107,6 +111,7 @@ impl Action for CompareHsm {
                 None => format!("\n{whole}"),
             };
             session.console.list(&text);
+
             let comparison = Comparison {
                 source,
                 inventories: &inventories,
@@ -120,11 +125,13 @@ impl Action for CompareHsm {
         } else if matches!(result, Err(Stop::Different)) {
             hints.push(NO_SOURCE.to_owned());
         }
+
         if !differences.is_empty() || !settings.certificates.is_empty() {
             session.hint_at_clusters();
         }
         hints.iter().for_each(|hint| session.console.hint(hint));
         warn_of_unlisted(session, "Not compared");
+
         result.and(conclude_settings(session, &settings))
     }
 
@@ -176,6 +183,7 @@ fn print_conclusion(
         session.console.list(&others.iter().map(|other| other.line()).collect::<String>());
         session.tally.report("other_differences", || others.iter().map(|other| other.row()).collect());
     }
+
     for (number, failure) in &inventories.missing {
         let location = session.server(*number).map(ToString::to_string).unwrap_or_default();
         let reason = match failure {
@@ -189,6 +197,7 @@ fn print_conclusion(
     if inventories.only.is_some() {
         session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
+
     session.tally.report("differences", || json!(compare::json_rows(differences)));
     for inventory in &inventories.compared {
         let users = if inventory.shows_users() { json!(inventory.users.len()) } else { Value::Null };
@@ -197,6 +206,7 @@ fn print_conclusion(
             json!({ "compared_users": users, "compared_keys": inventory.keys.len() }),
         );
     }
+
     session.console.print(&format_summary(inventories, differences.len()));
     match (inventories.missing.is_empty(), differences.is_empty()) {
         (false, _) => Err(Stop::Servers),

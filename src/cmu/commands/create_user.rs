@@ -41,13 +41,16 @@ impl Action for CreateUser {
         check_type(session.console, user_type)?;
         check_name(session.console, &name)?;
         second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
+
         let password = password.read_new(session, "Enter password: ", "Re-enter password: ")?;
         check_password(session.console, &password)?;
         confirm_with_banner(session)?;
+
         session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
         let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::CreateUser { user_type, name: name.clone(), password, second_factor: None };
         let repeat_line = format!("createUser {type_word} {name} -hpswd{option}");
+
         let change = Change {
             heading: Some(format!("Creating User {name}({type_word})")),
             context: |_, server| format!("creating user on {server} failed"),
@@ -61,6 +64,7 @@ impl Action for CreateUser {
             }),
             ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
+
         let digest = GetDigest { purpose: Purpose::CreateUser, user_type, name };
         match second_factor {
             None => change.run(session, operation),

@@ -25,6 +25,7 @@ impl Action for EnableE2e {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let scope = session.scope();
         session.reconnect(&scope);
+
         let mut text = String::new();
         let untrusted: Vec<usize> =
             scope.iter().copied().filter(|number| !is_trusted(session, *number)).collect();
@@ -40,6 +41,7 @@ impl Action for EnableE2e {
                 .await;
             failures
         });
+
         for number in scope {
             match failures.iter().position(|(failed, _)| *failed == number) {
                 Some(at) => text.push_str(&failures.swap_remove(at).1),
@@ -47,6 +49,7 @@ impl Action for EnableE2e {
             }
         }
         session.console.print(&text);
+
         let are_trusted = untrusted.iter().all(|number| is_trusted(session, *number));
         if are_trusted { Ok(()) } else { Err(Stop::Servers) }
     }

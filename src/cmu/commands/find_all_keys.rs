@@ -72,10 +72,12 @@ impl Action for FindAllKeys {
         let success = success_formatter(session, COMMAND.name);
         // With hashes, AWS's CMU prints its blank line after each hash instead.
         let between = if hash { "" } else { "\n" };
+
         let keep = |list: &mut KeyList| {
             let Some(handle_filter) = &handle_filter else { return };
             list.keys.retain(|(handle, _)| handle_filter.iter().any(|range| range.contains(handle)));
         };
+
         let scope = session.scope();
         session.reconnect(&scope);
         let mut lists = UserLists(Vec::new());
@@ -83,10 +85,12 @@ impl Action for FindAllKeys {
             lists = UserLists::read(session, &scope);
             lists.check(session, name)?;
         }
+
         let request =
             lists.request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
         let responses = scope.iter().copied().zip(session.execute(&scope, &request)).collect();
         let responses = filter_responses::<ListKeys>(session, responses, keep);
+
         session.result.follows_from(Origin::AllKeys);
         for hash in responses.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
             session.result.random("hash", &HEXLOWER.encode(&hash));

@@ -55,10 +55,12 @@ impl Action for GetToken {
         let cannot_write = |reason: WriteTokensError| Stop::failed(format!("cannot write {file}: {reason}"));
         // Check first, so that the servers do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.scope().len()).map_err(cannot_write)?;
+
         let success = success_formatter(session, COMMAND.name);
         let scope = session.scope();
         session.reconnect(&scope);
         let issued = session.watched(async |cluster| get_tokens(cluster, &scope, &operation).await)?;
+
         let mut tokens = Vec::new();
         let mut result = Ok(());
         for (number, issued) in issued {
@@ -82,6 +84,7 @@ impl Action for GetToken {
                 }
             }
         }
+
         if !tokens.is_empty() {
             token_file::write(&file, &tokens).map_err(cannot_write)?;
             session.tokens.extend(tokens.into_iter().map(|token| (token.about, file.clone())));

@@ -42,6 +42,7 @@ impl Action for ListKeys {
         session.reconnect(&scope);
         let keys = session.query_pages(&scope, SummarizeKeys { after: None }, KeySummaries::next)?;
         let users = session.query(&scope, &PreparedRequest::new(ListUsers)?);
+
         let mut key_table = KeyTable::default();
         let mut failures = Vec::new();
         for ((number, keys), users) in scope.into_iter().zip(keys).zip(users) {
@@ -53,6 +54,7 @@ impl Action for ListKeys {
                 Err(failure) => failures.push((number, failure)),
             }
         }
+
         if !key_table.servers.is_empty() {
             let rows = key_table.rows(self.word.as_deref().unwrap_or_default());
             session.tally.report("keys", || rows.iter().map(KeyRow::json_data).collect());
@@ -63,6 +65,7 @@ impl Action for ListKeys {
                     .hint("The word is sought in labels only. Omit it to see all keys with their owners.");
             }
         }
+
         for (number, failure) in &failures {
             print_failure(session, COMMAND.name, *number, failure);
         }
@@ -186,13 +189,16 @@ fn format_table(servers: &[usize], rows: &[KeyRow<'_>]) -> String {
     if rows.is_empty() {
         return text;
     }
+
     text.push('\n');
     let header = ["Handle", "Type", "Owner", "Shared with", "Missing on", "Label"].map(str::to_owned);
     let lines: Vec<_> = [header].into_iter().chain(rows.iter().map(KeyRow::cells)).collect();
+
     let mut widths = [0; 6];
     for cells in &lines {
         widths.iter_mut().zip(cells).for_each(|(width, cell)| *width = cell.len().max(*width));
     }
+
     for [columns @ .., label] in &lines {
         for (cell, width) in columns.iter().zip(widths) {
             text.push_str(&format!("{cell:width$}  "));

@@ -78,15 +78,19 @@ impl Action for SyncHsm {
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         let mut sync = SyncRun { session, source, scope, selection: Selection::Everything };
+
         let inventories = sync.gather()?;
         sync.selection = self.selection(sync.session, &inventories, source)?;
+
         let plans = sync.plans(&inventories);
         let count = plans.len();
         let plans = sync.dry_run(plans);
         let is_complete = inventories.missing.is_empty() && plans.len() == count;
+
         print_plans(sync.session, &plans);
         sync.show_preview(&inventories, &plans);
         drop(inventories);
+
         if plans.is_empty() {
             return Err(Stop::Servers);
         }
@@ -94,6 +98,7 @@ impl Action for SyncHsm {
             let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
             return sync.finish(&results, &plans, is_complete);
         }
+
         confirm_with_banner(sync.session)?;
         let results = sync.copy(&plans)?;
         let verified = sync.verify(&results);

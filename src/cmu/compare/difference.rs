@@ -62,15 +62,18 @@ pub(in crate::cmu) fn find_differences(all: &[&Inventory]) -> Vec<Difference> {
 fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
     let users: Vec<Option<&UserFingerprint>> =
         all.iter().map(|inventory| inventory.users.get(name)).collect();
+
     // Fast path: most users are the same everywhere.
     let mut details = users.iter().map(|user| user.and_then(|user| user.details.as_ref()));
     let first = details.next().flatten();
     if first.is_some() && details.all(|other| other == first) {
         return None;
     }
+
     let mut letters = Letters::default();
     let methods = users.iter().flatten().filter_map(|user| Some(user.details.as_ref()?.method));
     let is_comparable = methods.collect::<BTreeSet<_>>().len() < 2;
+
     let states = all.iter().zip(&users).map(|(inventory, user)| {
         let Some(user) = user else {
             return vec![missing_aspect(inventory.users.keys().find(|other| name.has_same_name(other)))];
@@ -84,10 +87,12 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
             if !is_comparable {
                 state.push(aspect("comparable", json!(false), String::new()));
             }
+
             let key = details.quorum_key.map(|key| letters.of("key", &key));
             let text =
                 key.as_ref().map_or("no registered key".to_owned(), |key| format!("registered key {key}"));
             state.push(aspect("quorum_key", json!(key), text));
+
             let text = if details.second_factor { "2FA" } else { "no 2FA" };
             state.push(aspect("second_factor", json!(details.second_factor), text.to_owned()));
             let text = if details.locked { "locked" } else { "not locked" };
@@ -95,6 +100,7 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
         }
         state
     });
+
     let states = states.collect();
     group_by_state(Subject::User(name.clone()), all, states)
 }
@@ -203,6 +209,7 @@ fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) 
         };
         aspect.name == "comparable" || !existing.iter().all(same)
     };
+
     for state in &mut states {
         let is_present = state.len() > 1;
         let mut kept: State = state.iter().filter(|aspect| varies(aspect)).cloned().collect();
@@ -213,6 +220,7 @@ fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) 
             *state = kept;
         }
     }
+
     let mut groups: Vec<(Vec<usize>, State)> = Vec::new();
     for (inventory, state) in all.iter().zip(states) {
         match groups.iter_mut().find(|(_, other)| *other == state) {

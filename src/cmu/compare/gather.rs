@@ -42,6 +42,7 @@ pub(in crate::cmu) fn fetch_inventories(
             Err(failure) => missing.push((*number, failure)),
         }
     }
+
     let family = reference_family(&found, source);
     let unrelated: Vec<_> = found
         .values()
@@ -54,8 +55,10 @@ pub(in crate::cmu) fn fetch_inventories(
         session.tally.failed(number, &failure);
         missing.push((number, failure));
     }
+
     missing.extend(add_keys(session, &mut found)?);
     missing.sort_by_key(|(number, _)| *number);
+
     let only = found
         .values()
         .find(|inventory| !inventory.shows_users())

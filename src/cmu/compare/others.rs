@@ -165,6 +165,7 @@ fn compare_certificates(
         let removal = "a CU destroys it on that cluster, through PKCS #11";
         found.extend(difference.map(|difference| difference.removed_by(removal.to_owned())));
     }
+
     Ok(found)
 }
 
@@ -186,6 +187,7 @@ fn compare_mutual_tls(all: &[(usize, MutualTls)]) -> Vec<OtherDifference> {
         );
         found.extend(difference.map(|difference| difference.removed_by(removal)));
     }
+
     let levels = all.iter().map(|(number, tls)| (*number, if tls.is_enforced { "cluster" } else { "none" }));
     found.extend(OtherDifference::of("mTLS enforcement".to_owned(), levels, |level, _| level.to_owned()));
     found

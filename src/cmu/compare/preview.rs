@@ -106,6 +106,7 @@ impl Preview<'_> {
         if let Some((old, new)) = to.owner(old).zip(from.owner(new)).filter(|(old, new)| old != new) {
             changes.push(format!("changes the owner from {} to {}", old.word(), new.word()));
         }
+
         let before = to.shared_with(old);
         let after = from.shared_with(new);
         for (verb, these, others) in
@@ -115,6 +116,7 @@ impl Preview<'_> {
                 these.iter().filter(|name| !others.contains(name)).map(|name| name.word()).collect();
             changes.extend((!names.is_empty()).then(|| format!("{verb} {}", names.join(", "))));
         }
+
         if (old.attributes, old.marks()) != (new.attributes, new.marks()) {
             changes.push(match labels.on(to.number, old.handle).zip(labels.on(from.number, new.handle)) {
                 Some((old, new)) if old != new => {
@@ -123,6 +125,7 @@ impl Preview<'_> {
                 Some(_) | None => "changes attributes".to_owned(),
             });
         }
+
         if old.m_value != new.m_value {
             changes.push(format!("changes the M value from {} to {}", old.m_value, new.m_value));
         }
@@ -133,6 +136,7 @@ impl Preview<'_> {
                 new.approved_changes()
             ));
         }
+
         changes.join("; ")
     }
 }

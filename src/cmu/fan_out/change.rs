@@ -61,7 +61,9 @@ impl Change {
         if probed.servers().is_empty() {
             return run.finish::<O>(&ChangeOutcome::default());
         }
+
         let request = prepare(run.session, probed.servers()).map_err(|stop| run.note_interrupt(stop))?;
+
         // Repeat the dry run, because signing can take minutes and the signatures themselves may be rejected.
         let agreement = run.dry_run(probed.servers(), &request).after(probed);
         run.commit(agreement, &request)
@@ -81,6 +83,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let differs = user
             .as_ref()
             .is_some_and(|user| password_mismatch_note(session, user, &session.scope()).is_some());
+
         let prompt_state = PromptState {
             on_refusal: session.on_refusal,
             verbosity: session.verbosity,
@@ -97,12 +100,14 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     fn start(&mut self) -> Vec<usize> {
         let scope = self.session.scope();
         self.session.reconnect(&scope);
+
         // Advice precedes the prompt only if all servers reject the change. With one down they cannot, so hint here.
         let has_outage =
             scope.iter().filter_map(|number| self.session.server(*number)).any(|it| !it.is_connected());
         if has_outage && self.session.on_refusal == OnRefusal::Ask {
             hint_at_missing_login(self.session);
         }
+
         if let (Some(heading), None) = (&self.change.heading, self.session.pinned) {
             self.session.console.print(&format!("{heading} on {} nodes\n", scope.len()));
         }
@@ -119,10 +124,12 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             let prepared = self
                 .supervised(async |cluster, supervisor| cluster.prepare(scope, request, supervisor).await);
             let handling = replace(&mut self.prompt_state.unanimous, UnanimousRejection::Prompt);
+
             // No server has accepted, so ignoring them is the same as aborting.
             if handling != UnanimousRejection::Deferred || self.advise_and_prompt() != Choice::Retry {
                 return prepared;
             }
+
             self.prompt_state.has_failed = false;
             self.session.reconnect(scope);
         }
@@ -142,6 +149,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
                 prepared.forget_reservation();
             }
         }
+
         let changed =
             self.supervised(async |cluster, supervisor| cluster.commit(prepared, request, supervisor).await);
         self.finish::<O>(&changed)
@@ -152,8 +160,10 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             let letter = self.change.prompt.safe_letter();
             self.session.console.hint(&format!("To enter a command, first answer {letter}."));
         }
+
         let choice = self.supervised(async |_, supervisor| supervisor.prompt_operator());
         tracing::debug!(?choice, "after a failure on all servers");
+
         if let Some(running) = &mut self.session.running {
             running.is_advised = choice != Choice::Retry;
         }
@@ -171,6 +181,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let prompt_state = &mut self.prompt_state;
         let interrupt = self.session.interrupt.clone();
         let tally = &mut self.session.tally;
+
         self.session.core.watched_with_console(async |cluster, console| {
             let mut supervision = ChangeSupervisor {
                 console,
@@ -202,6 +213,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             .filter(|(_, failure)| !self.change.is_already_done(failure))
             .map(|(number, _)| *number)
             .collect();
+
         let ChangeOutcome { done, unknown, .. } = changed;
         let is_partial = !done.is_empty() && !missing.is_empty();
         if done.is_empty() && unknown.is_empty() && self.session.interrupt.is_raised() {
@@ -212,6 +224,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             for number in missing.iter().chain(unknown) {
                 hint_at_outage(self.session, *number);
             }
+
             let repair_logs_in =
                 missing.iter().chain(unknown).any(|number| needs_login(self.session, *number));
             if self.change.is_own_password && repair_logs_in {
@@ -223,6 +236,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         } else if self.prompt_state.has_failed && done.is_empty() {
             return Err(Stop::Unchanged);
         }
+
         if !self.change.is_replicated {
             warn_of_new_members(self.session, self.change.name, done);
         }
@@ -237,6 +251,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     ) -> String {
         let session = &*self.session;
         let Change { name, repeat_line, verification, .. } = &self.change;
+
         let mut text = String::from("\n");
         for (numbers, state) in
             [(done, "was done on"), (missing, "was NOT done on"), (unknown, "may have been done on")]
@@ -247,12 +262,14 @@ impl<'a, 'b> PendingChange<'a, 'b> {
                 text.push_str(&format!("{name} {state} {}\n", names.join(", ")));
             }
         }
+
         if self.prompt_state.is_stopped && !done.is_empty() {
             text.push_str("Completed changes are not rolled back.\n");
         }
         if !unknown.is_empty() {
             text.extend(verification.as_deref());
         }
+
         for number in missing.iter().chain(unknown) {
             text.push_str(&repair_instructions(session, *number, *number, &self.change.repair_line(*number)));
         }

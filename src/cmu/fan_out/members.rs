@@ -96,6 +96,7 @@ pub(in crate::cmu) fn warn_of_missing_user(
     if !session.wants_diagnostics() {
         return;
     }
+
     let config = session_config(session);
     let Peers { mut listed, unlisted } =
         session.watched(async |cluster| peers(cluster, &config, route.destination).await);
@@ -103,6 +104,7 @@ pub(in crate::cmu) fn warn_of_missing_user(
     if listed.is_empty() && unlisted.is_empty() {
         return;
     }
+
     let users = session.reply(route.source, ListUsers).unwrap_or_default();
     let Some(user) = UserRef::Id(id).find(&users) else { return };
     let copy = format!("syncUser {}", UserRef::naming(user, &users));
@@ -121,6 +123,7 @@ pub(in crate::cmu) fn warn_of_missing_user(
             lines.join(", then ")
         ));
     }
+
     for (dial, has) in unlisted.iter().zip(look_up_user_on_each(session, &unlisted, &name)) {
         let state = match (has, inserted) {
             (Some(false), _) => "is still missing",

@@ -40,6 +40,7 @@ impl Report {
         let mut written = String::new();
         let mut printed = String::new();
         let mut result = Ok(());
+
         for (number, response) in responses {
             let text = match (response, session.server(number)) {
                 (Ok(reply), Some(server)) => show(server, reply),
@@ -63,6 +64,7 @@ impl Report {
                 }
             }
         }
+
         session.console.list(&printed);
         // If no server responded, the file keeps its previous contents.
         if let Some(file) = self.file.filter(|_| !written.is_empty()) {

@@ -95,6 +95,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
             self.print(&format!("This server has done this already.\n{}", (self.success)(server)));
             return Choice::LeaveOut;
         }
+
         let choice = match self.dry_run.decided.remove(&server.number()) {
             Some(choice) => choice,
             None => self.decide(server, failure),
@@ -102,6 +103,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
         if choice == Choice::Retry {
             self.prompt_state.retried.insert(server.number());
         }
+
         if choice == Choice::LeaveOut && self.is_excused(failure) {
             self.tally.excused(server.number(), &self.as_shown(failure));
         } else {
@@ -117,14 +119,17 @@ impl ChangeSupervisor<'_, '_> {
         if !self.is_pinned && self.tally.can_skip(failure) {
             return Choice::LeaveOut;
         }
+
         let same_failures = self.same_failures(server, failure);
         for (_, lines) in &same_failures {
             self.print(lines);
         }
+
         if self.prompt_state.unanimous == UnanimousRejection::Defer && self.is_unanimous(failure) {
             self.prompt_state.unanimous = UnanimousRejection::Deferred;
             return Choice::Stop;
         }
+
         if let Some(advice) = self.futile_retry_advice(server, failure) {
             self.console.borrow_mut().hint(&advice);
         }
@@ -146,6 +151,7 @@ impl ChangeSupervisor<'_, '_> {
             }
             _ => return None,
         };
+
         let letter = self.change.prompt.safe_letter();
         Some(format!("{reason}, so only aborting helps: {letter}, then {next}"))
     }
@@ -183,6 +189,7 @@ impl ChangeSupervisor<'_, '_> {
             let prompt = self.change.prompt;
             let console = &mut **self.console.borrow_mut();
             verbosity.print_unless_quiet(console, "\n");
+
             let answer = match self.prompt_state.on_refusal {
                 OnRefusal::Ask => prompt.ask(console, verbosity, self.tally).unwrap_or(Choice::Stop),
                 OnRefusal::Abort => prompt.answer_with(Choice::Stop, console, verbosity, self.tally),
@@ -192,6 +199,7 @@ impl ChangeSupervisor<'_, '_> {
                 return answer;
             }
         }
+
         self.prompt_state.is_stopped = true;
         Choice::Stop
     }
@@ -200,6 +208,7 @@ impl ChangeSupervisor<'_, '_> {
         if matches!(failure, ServerError::Refused(refusal) if refusal.is_of_repetition()) {
             self.tally.note_repetition();
         }
+
         if self.was_done(failure) {
             self.tally.known(server.number(), Value::Null);
         } else {

@@ -13,6 +13,7 @@ impl Session<'_> {
         if !self.tally.keeps_replies() {
             return;
         }
+
         let scope = match self.pinned {
             None => json!("global"),
             Some(number) => json!({ "server": number }),
@@ -20,8 +21,10 @@ impl Session<'_> {
         let contacts_hsms = COMMANDS.find(command).is_ok_and(|command| command.permission.is_some());
         // A command that contacts HSMs has a row for each server, even if it stopped before sending anything.
         let servers = if contacts_hsms || !self.tally.is_empty() { self.rows() } else { Vec::new() };
+
         let line = redact_complete_line(|line| COMMANDS.redact(line), line);
         let extra = self.tally.take_extra();
+
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
             // The human-readable text is omitted if the rows contain all of its information.
@@ -59,6 +62,7 @@ impl Session<'_> {
             })
         };
         let servers: Vec<Value> = self.cluster.servers().iter().map(row).collect();
+
         self.console.record(&mut |text| {
             let object = json!({
                 "command": "start",

@@ -33,6 +33,7 @@ impl<R: Read, W: Write> Script<R, W> {
         // The line may be a password, and a growing vector would leave copies in memory.
         let mut line = Zeroizing::new(Vec::with_capacity(512));
         let mut length = 0_usize;
+
         loop {
             if waiting == Waiting::Never && self.would_wait() {
                 return RawLine::End;
@@ -42,24 +43,28 @@ impl<R: Read, W: Write> Script<R, W> {
                 self.input.consume(1);
                 continue;
             }
+
             let buffered = self.input.buffer();
             let end = buffered.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
             let part = buffered.get(..end.unwrap_or(buffered.len())).unwrap_or_default();
             // Keep one byte beyond the limit, so that `decode` can tell that the line is too long.
             let capacity = MAX_LINE.saturating_add(1).saturating_sub(line.len());
             line.extend_from_slice(part.get(..capacity).unwrap_or(part));
+
             self.after_return = end.is_some_and(|end| buffered.get(end) == Some(&b'\r'));
             let taken = end.map_or(buffered.len(), |end| end.saturating_add(1));
             self.input.consume(taken);
             if end.is_some() {
                 return decode_line(&line);
             }
+
             // A device such as /dev/zero may never send a line ending.
             length = length.saturating_add(taken);
             if length as u64 > limit::SCRIPT {
                 self.fail_input(&AccessError::TooLarge(limit::SCRIPT).to_string());
             }
         }
+
         if length > 0 && !self.lost && self.signals.caught().is_none() {
             decode_line(&line)
         } else {

@@ -214,6 +214,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             }
             read => read,
         };
+
         match if self.is_halted { RawLine::End } else { read } {
             RawLine::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {

@@ -61,6 +61,7 @@ impl<R: Read, W: Write> Script<R, W> {
         let mut skipped = None;
         let is_answer = self.is_answer;
         let rules = self.passwords.rules.clone();
+
         let keep = |line: &str| {
             if mem::take(&mut is_password) && !rules.as_ref().is_some_and(|it| it.is_whole_command(line)) {
                 // A new password is given twice, so remember it to skip the repetition too.
@@ -70,10 +71,12 @@ impl<R: Read, W: Write> Script<R, W> {
             let is_repeated = skipped.take().is_some_and(|skipped: Zeroizing<String>| *skipped == line);
             !is_repeated && !starts_with_hash(line) && !is_answer(line)
         };
+
         let read = self.next_line_after_prompt(prompt, keep);
         let begun = self.passwords.begun.take();
         self.passwords.is_masked = false;
         self.passwords.is_after_empty = false;
+
         // After a directive that ends the session, the line is another tool's, and is read again.
         self.run_directives();
         if let (RawLine::Line(line), false) = (&read, self.is_halted) {
@@ -114,6 +117,7 @@ impl<R: Read, W: Write> Script<R, W> {
         self.passwords.is_likely = true;
         self.passwords.was_assumed = false;
         let rules = self.passwords.rules.clone();
+
         let is_asked =
             self.passwords.missing != MissingPassword::Fails && matches!(self.origin, Some(Origin::Named(_)));
         let is_assumed = self.passwords.missing == MissingPassword::IsAssumed;
@@ -121,6 +125,7 @@ impl<R: Read, W: Write> Script<R, W> {
         // Show a person the prompt only once. But the sender of a line that has not arrived may be waiting for it.
         let (early, late) = if may_ask && !self.would_wait() { ("", prompt) } else { (prompt, "") };
         let read = self.next_line_after_prompt(early, |line| rules.is_none() || !is_remark(line));
+
         let is_refused = |line: &str| {
             let confirms = ["y", "yes"].iter().any(|yes| line.trim().eq_ignore_ascii_case(yes));
             (is_asked && confirms) || rules.as_ref().is_some_and(|rules| rules.is_whole_command(line))
@@ -145,9 +150,11 @@ impl<R: Read, W: Write> Script<R, W> {
             self.passwords.was_assumed = true;
             return Input::Interrupted;
         }
+
         if may_ask {
             return self.ask_person(prompt);
         }
+
         self.echo("\n");
         match self.echoed_by {
             EchoedBy::Console => self.blame(NOT_A_PASSWORD),

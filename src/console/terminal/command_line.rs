@@ -15,6 +15,7 @@ impl Terminal {
         let mut line = TypedLine::new(Echo::Redacted(self.redact));
         self.write_prompt(prompt);
         self.detector.prompt_shown();
+
         loop {
             let pause = self.has_screen().then_some(HINT_PAUSE);
             match self.read_keys(prompt, &mut line, pause) {

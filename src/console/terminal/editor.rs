@@ -117,6 +117,7 @@ impl LineEditor {
         self.open_history();
         let pump = Pump::start(tty, keys)?;
         self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty, label))?;
+
         let eraser = LabelEraser(label.clone(), Arc::clone(tty));
         self.rustyline.bind_sequence(KeyEvent::from('\t'), EventHandler::Conditional(Box::new(eraser)));
         let revealer = LabelRevealer(label.clone());
@@ -124,8 +125,10 @@ impl LineEditor {
         if let Some((key, eraser)) = PromptEraser::binding(prompt) {
             self.rustyline.bind_sequence(key, eraser);
         }
+
         tty.write(&back_to_prompt(prompt, &typed.visible(), tty.screen().columns));
         let line = self.rustyline.readline_with_initial(prompt, (typed.text(), ""));
+
         self.with_helper(EditorHelper::cancel_redirect)?;
         // Put the terminal back on descriptor 0 and set its modes: rustyline has tried to restore them on the pump's
         // socket.
@@ -134,6 +137,7 @@ impl LineEditor {
         // Stop the pump last, so that it returns every key typed up to now.
         let (interrupted, unread) = pump.stop();
         let input = to_input(line, interrupted, tty);
+
         // The line is now in the row above. The editor has removed the hint only from a line that it returns, and it has
         // not marked one that was abandoned, which a copy of the session must show.
         let label_column = label.take_column();

@@ -60,6 +60,7 @@ impl Terminal {
             if !line.is_empty() && pause.is_some_and(|pause| self.keyboard.is_idle_for(pause)) {
                 return TypingEnd::Pause;
             }
+
             let key = self.keyboard.next();
             self.notice_marked_paste();
             match key {

@@ -101,6 +101,7 @@ impl Action for AesWrapUnwrap {
         if matches!(self.mode, Mode::Unwrap) {
             session.result.follows_from(Origin::Input);
         }
+
         let out = self.out.as_deref().unwrap_or_else(|| self.mode.default_file());
         let warning = iv_warning(self.iv.as_deref())?;
         let input = read(&self.file, self.mode.limit())
@@ -109,6 +110,7 @@ impl Action for AesWrapUnwrap {
         check_writable(out)?;
         check_distinct("-out", out, &self.file)?;
         session.print(warning);
+
         let result = self.result(session, input);
         if result.is_err() && !exists(out) {
             // Leave an empty file, as AWS's KMU does, so that a script that continues finds nothing to mistake for the
@@ -116,6 +118,7 @@ impl Action for AesWrapUnwrap {
             self.write(out, &[])?;
         }
         let result = result?;
+
         self.write(out, &result)?;
         session.result.random("data", &dump(&result));
         let written = format!("\nresult written to file {out}\n");

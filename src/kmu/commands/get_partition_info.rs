@@ -63,6 +63,7 @@ fn show(partition: &PartitionDescription) -> String {
     .iter()
     .map(|(label, value)| field(label, value))
     .collect();
+
     for (service, m_value) in &partition.m_values {
         text.push_str(&field(&format!("MValue[{}]", service.number()), &m_value.to_string()));
     }

@@ -50,6 +50,7 @@ impl Action for GetToken {
         };
         // Check first, so that the nodes do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.node_numbers().len()).map_err(cannot_write)?;
+
         let who = session.cluster.servers().iter().find_map(|server| server.login());
         let name = who.map(|who| who.name.clone()).unwrap_or_default();
         let scope = session.node_numbers();
@@ -61,6 +62,7 @@ impl Action for GetToken {
                 .map(|node| (*node, Err(TokenError::Failed(ServerError::Refused(error.refusal())))))
                 .collect(),
         };
+
         session.record_errors(issued.iter().filter_map(|(node, issued)| match issued {
             Err(TokenError::Failed(failure)) => Some((*node, failure)),
             Err(TokenError::Foreign) | Ok(_) => None,
@@ -70,6 +72,7 @@ impl Action for GetToken {
         let tokens: Vec<Token> = issued.into_iter().filter_map(|(_, issued)| issued.ok()).collect();
         let shown: String = tokens.iter().map(|token| show(&token.about)).collect();
         let text = session.build.returned(CALL, code) + &shown + &session.build.status(&states);
+
         if tokens.is_empty() {
             return Err(Stop::returned(code, text));
         }

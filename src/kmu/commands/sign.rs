@@ -49,10 +49,12 @@ impl Action for Sign {
         let hash = hash(&self.file, mechanism.hash)?;
         // Check first, so that no approvals are spent on a signature that cannot be written.
         check_writable(&self.out)?;
+
         session.result.signs(mechanism.scheme, self.handle);
         let operation = key::Sign { handle: self.handle, mechanism, hash };
         let holders = session.holders(self.handle);
         let scope = if holders.is_empty() { session.node_numbers() } else { holders };
+
         // Signing counts as a change because it consumes approvals, which must happen on every node or on none.
         let responses = match session.change(&scope, operation) {
             Ok(responses) => responses,
@@ -61,6 +63,7 @@ impl Action for Sign {
                 return session.build.finish(CALL, Code::of_none(&rejections), &rejections);
             }
         };
+
         let states = states(&responses);
         let code = Code::of_all(&states);
         let Ok(key::Signature(signature)) = first(responses) else {
@@ -69,6 +72,7 @@ impl Action for Sign {
                 session.build.returned(CALL, code) + &session.build.status(&states),
             ));
         };
+
         let written = write(&self.out, &signature, Readers::Everybody);
         let message = match &written {
             Ok(()) => format!("signature is written to file {}", self.out),

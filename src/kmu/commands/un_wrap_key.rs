@@ -112,6 +112,7 @@ impl Action for UnWrapKey {
         let Self { file, wrapping, mechanism, format, mut template } = *self;
         let bytes = read_file(&file, MAX_FILE)?;
         let nodes = nodes_with(session, &[wrapping]);
+
         match format {
             FileFormat::WithHeader => {
                 let WrappedFile { header, wrapped } =

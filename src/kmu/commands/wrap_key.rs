@@ -82,6 +82,7 @@ impl Action for WrapKey {
         self.check_iv_file(&mechanism)?;
         // Check first, so that no approvals are spent on a key that cannot be written.
         check_writable(&self.out)?;
+
         let key_attributes = attributes(session, self.handle);
         let nodes = nodes_with(session, &[self.handle, self.wrapping]);
         let handle = self.handle;
@@ -93,6 +94,7 @@ impl Action for WrapKey {
             // The DER of a private key is shorter if one of its numbers happens to be.
             session.result.measured("\" length");
         }
+
         let content = match (&self.format, key_attributes) {
             (FileFormat::Bare { iv_file }, _) => bare(wrapped, iv_file.as_deref())?,
             (FileFormat::WithHeader, Some(key)) => with_header(mechanism, key, wrapped)?,
@@ -100,6 +102,7 @@ impl Action for WrapKey {
                 return Err(Stop::failed(line("No HSM described the key; the wrapped key is not written")));
             }
         };
+
         write_public(&self.out, &content)?;
         let written = format!("Wrapped Key written to file \"{}\" length {}", self.out, content.len());
         Ok(line("Key Wrapped.") + &line(&written) + &session.build.returned(CALL, Code::SUCCESS))

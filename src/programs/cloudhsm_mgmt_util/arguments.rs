@@ -229,6 +229,7 @@ pub(super) fn parse() -> Arguments {
             {
                 console::report(&hint);
             }
+
             let lacks_cluster =
                 error.kind() == ErrorKind::MissingRequiredArgument && error.to_string().contains("|CONFIG|");
             if lacks_cluster && let Some(advice) = exec_advice() {
@@ -236,6 +237,7 @@ pub(super) fn parse() -> Arguments {
             } else if words.len() == 1 {
                 console::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
             }
+
             process::exit(error.exit_code())
         }
         Err(error) => console::exit_with_usage(super::PROGRAM, &error),

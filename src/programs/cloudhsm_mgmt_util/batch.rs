@@ -145,18 +145,21 @@ fn collect<T>(
     let mut next = 0;
     let mut cancelled_at = None;
     let mut progress = Progress { is_on: count > 1 && stderr().is_terminal(), width: 0 };
+
     while next < count && cancelled_at.is_none_or(|at: Instant| at.elapsed() < GRACE_PERIOD) {
         if shared.cancellation.is_raised() {
             cancelled_at.get_or_insert_with(Instant::now);
             // Raise the interrupt in every round, because each new command clears it.
             workers.iter().for_each(|worker| worker.interrupt.raise());
         }
+
         match results.recv_timeout(POLL_INTERVAL) {
             Ok(result) => waiting.extend([result]),
             Err(RecvTimeoutError::Timeout) if progress.width > 0 => continue,
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
         }
+
         progress.show("");
         while let Some(done) = waiting.remove(&next) {
             report(next, Ended::Done(done));
@@ -164,6 +167,7 @@ fn collect<T>(
         }
         progress.show(&format!("{} of {count} done", next + waiting.len()));
     }
+
     progress.show("");
     let begun = shared.begun.load(Ordering::SeqCst);
     for index in next..count {

@@ -42,6 +42,7 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
         )
     });
     let clone = clone.unwrap_or_default();
+
     let mode = arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok());
     let login = first_steps(testbed, mode);
     let terminal = match mode {
@@ -50,6 +51,7 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
         Some(TerminalMode::Full | TerminalMode::Plain) => "",
         Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
     };
+
     format!(
         "Development cluster: {hsms} in {program} program, {kept}.\n{clone}{login}help lists the commands.{terminal}\n"
     )

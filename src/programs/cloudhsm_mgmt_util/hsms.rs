@@ -113,12 +113,14 @@ impl Hsms {
                 Ok((play(testbed)?, testbed.origins.unconfirmed()))
             })
         };
+
         // The directives of `--setup` run before any session.
         let set_up_files = AccessLog::start();
         let (mut played, mut unconfirmed) = run(None)?;
         if !played.differs() || set_up_files.take().has_stream {
             return Ok(played);
         }
+
         for _ in 1..MAX_PLAYS {
             let Some(earlier) = unconfirmed else { break };
             if worker.cancellation.is_raised() {

@@ -39,6 +39,7 @@ const PROGRAM: &str = "cloudhsm_mgmt_util";
 pub fn main() -> ExitCode {
     let mut arguments = arguments::parse();
     console::start_log();
+
     let (result, error_code) = match (arguments.subcommand.take(), arguments.generate) {
         (Some(Subcommands::Sign(sign)), _) => (sign.run().map(|()| 0), code::FAILED),
         (Some(Subcommands::Check(check)), _) => (check.run(), code::WRONG),
@@ -58,6 +59,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let completion = CompletionData::default();
     let history = arguments.terminal.history(PROGRAM);
     let verbosity = arguments.verbosity();
+
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let mut console = match verbosity {
         Verbosity::Normal => {
@@ -69,12 +71,14 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         console.set_mode(mode);
     }
     console.expect_pastes(Tool::Console.is_pasted_command());
+
     let files =
         ConfigFiles::load(&arguments.config, arguments.all_members.then(|| arguments.session.limits()))?;
     let testbed = match &files {
         Some(files) => files.testbed(),
         None => dev::start(arguments)?,
     };
+
     let program = Program {
         tool: Tool::Console,
         console,
@@ -86,6 +90,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         script: arguments.file.as_deref(),
         completion,
     };
+
     program.run(testbed, |session| {
         if let (ToolSession::Console(session), Some(files)) = (session, &files) {
             files.warn(session);

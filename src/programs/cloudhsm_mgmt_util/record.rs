@@ -65,12 +65,14 @@ impl RecordArguments {
         let file = TextFile::read(if is_piped { Path::new("/dev/stdin") } else { &self.script })?;
         let name = file.name.clone();
         let invalid = |findings| ProgramError::Recording { name: name.clone(), findings };
+
         match file.saved.kind() {
             Kind::Script => {}
             Kind::Transcript => return Err(invalid(vec![FindingKind::Transcript.into()])),
             Kind::Other => return Err(invalid(vec![FindingKind::NoScript.into()])),
         }
         reject_passwords(&self.hsms, &file).map_err(invalid)?;
+
         let hsms = self.hsms.load()?;
         let mut recorded = None;
         let keep = |_, ended| {
@@ -82,9 +84,11 @@ impl RecordArguments {
         if let Some(signal) = signal? {
             console::exit_by_signal(signal);
         }
+
         let played =
             recorded.ok_or(ProgramError::RecordingInterrupted)?.map_err(|finding| invalid(vec![finding]))?;
         super::print(&SavedText::read(&played.text).text);
+
         let failures =
             played.failures.iter().map(|it| FindingKind::RecordedFailure(it.reason.clone()).at(it.number));
         let findings: Vec<Finding> =
@@ -136,6 +140,7 @@ impl Recording<'_> {
         {
             return Err(error);
         }
+
         let mut played = hsms.run_to_save(self.script, worker, |testbed| {
             for directive in self.directives {
                 testbed.run_directive(directive).map_err(|error| FindingKind::Directive {
@@ -145,6 +150,7 @@ impl Recording<'_> {
             }
             transcript::record_sessions(script, testbed, SessionOptions::default())
         })?;
+
         let mut cluster = hsms.directive(script);
         played.restate(|line| match Directive::in_line(line) {
             // The options may have added a type.
@@ -155,6 +161,7 @@ impl Recording<'_> {
             }
             Some(_) | None => Some(line.to_owned()),
         });
+
         let setup = self.setup.and_then(|path| self.name_setup(path));
         if self.setup.is_some() && setup.is_none() {
             console::report(&format!(

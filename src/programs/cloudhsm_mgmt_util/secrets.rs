@@ -37,6 +37,7 @@ fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
     let mut earlier = commands.flat_map(|value| value.lines().rev()).filter(|line| is_input(line));
     let mut last = earlier.next();
     let mut last_but_one = earlier.next();
+
     let mut rest = value;
     for piece in value.split_inclusive('\n') {
         let line = piece.trim_end_matches(['\r', '\n']);
@@ -49,6 +50,7 @@ fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
         {
             return rest.get(start..);
         }
+
         if is_input(line) {
             last_but_one = last.replace(line);
         }

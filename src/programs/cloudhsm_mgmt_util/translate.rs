@@ -128,9 +128,11 @@ fn conclude(report: &Report, scripts: &[TextFile], translated: u8) -> u8 {
         "new script",
         1,
     ));
+
     let side =
         |(ran, succeeded): (usize, usize)| format!("{} ran, {succeeded} succeeded", counted(ran, "command"));
     console::report(&format!("Old script: {}. New script: {}.", side(report.old), side(report.new)));
+
     let (code, verdict) = if before != after || !report.differences.is_empty() {
         (code::FAILED, "The translation does not do the same as the old script.")
     } else if !report.unproven.is_empty() {

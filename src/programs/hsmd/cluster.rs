@@ -119,12 +119,14 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             let mut options = init::Options::default();
             options.cluster_type = kind.chosen()?;
             options.host = host;
+
             if let Some(file) = from_backup {
                 let mut backup = read_backup(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir, &new, &mut backup, first_node, &options)?;
                 next::warn_of_shared_addresses(&dir, &backup.settings.members);
                 return next::print_start_steps("Created", &dir, Users::OfBackup);
             }
+
             match init::cluster_with(&dir, &new, &options)? {
                 Some(csr) => next::print_csr_steps(&dir, &csr),
                 None => next::print_start_steps("Created", &dir, Users::New),

@@ -74,22 +74,26 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     if options.listen.is_some() && directories.len() > 1 {
         return Err(DaemonError::OneHsmOnly(dir.to_owned(), directories.len()));
     }
+
     process::protect_memory();
     let max_connections = allow_files(&directories)?;
     // Install the handlers first, so that a signal during startup also stops the HSMs cleanly.
     let listen_to = |kind| signal(kind).map_err(DaemonError::Signals);
     let mut terminate = listen_to(SignalKind::terminate())?;
     let mut interrupt = listen_to(SignalKind::interrupt())?;
+
     let metrics = listen_for_metrics(options.metrics).await?;
     let running = start_all(&directories, &options, max_connections).await?;
     if !options.no_replication {
         running.iter().for_each(RunningHsm::start_replication);
     }
+
     let stop = CancellationToken::new();
     start_monitoring(metrics, &running, &stop);
     notify::ready(running.len());
     tracing::info!(target: LOG_TARGET, "ready");
     tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
+
     notify::stopping();
     tracing::info!(target: LOG_TARGET, "stopping");
     stop.cancel();

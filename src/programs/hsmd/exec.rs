@@ -64,6 +64,7 @@ pub(super) fn exec(
     let (program, arguments) = command.split_first().ok_or(HsmdError::NoProgram)?;
     let setup = preparation.read_setup()?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
     let mut supervisor = Supervisor::start()?;
+
     let violations = Arc::default();
     let plan =
         ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
@@ -84,8 +85,10 @@ pub(super) fn exec(
         Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
         None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
     };
+
     let exit_code =
         supervisor.run(&mut child).map_err(|cause| HsmdError::Spawn { program: program.clone(), cause });
+
     for choice in testbed.untaken() {
         report(&format!("hsmd: warning: never taken: {choice}"));
     }

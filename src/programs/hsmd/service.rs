@@ -81,6 +81,7 @@ pub(super) fn run(service: ServiceArguments) -> Result<(), HsmdError> {
         subnets,
         check: only_check,
     } = service;
+
     if let Some(Command::Backup { dir, cluster }) = command {
         return print(&format!("{}\n", back_up(&dir, cluster)?));
     }
@@ -88,6 +89,7 @@ pub(super) fn run(service: ServiceArguments) -> Result<(), HsmdError> {
         check(listen)?;
         return print("ok\n");
     }
+
     let pace = Duration::from_secs(pace);
     let subnets = subnets.into_iter().collect();
     let account = account::Options { pace, port, ports: hsm_ports, subnets, ..account::Options::default() };

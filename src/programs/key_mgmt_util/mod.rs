@@ -69,6 +69,7 @@ impl Arguments {
         let mut line = with_bare_dev(arguments(password));
         let mut arguments = Self::parse_line(&line);
         line.truncate(line.len().saturating_sub(arguments.words.len()));
+
         let own = &mut arguments.words;
         let command = own.split_off(own.iter().position(|word| word == SINGLE).unwrap_or(own.len()));
         if own.iter().any(|word| word == NO_HISTORY) {
@@ -79,6 +80,7 @@ impl Arguments {
             own.pop_if(|word| ORIGINAL_NAMES.contains(&word.as_str()));
         }
         own.extend(command);
+
         match arguments.words.as_slice() {
             // Options may follow the configuration file, as in the console. Without the file, clap finds them.
             [config, rest @ ..]
@@ -183,6 +185,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     if session.kmu_build.is_none() {
         session.kmu_build = build_from_env()?;
     }
+
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let history = arguments.terminal.history(PROGRAM);
@@ -199,8 +202,10 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     if is_typed {
         console.expect_pastes(Tool::Keys.is_pasted_command());
     }
+
     let Target { testbed, minimum_nodes, listed } = open(arguments, config)?;
     session.minimum_nodes.get_or_insert(minimum_nodes);
+
     let program = Program {
         tool: Tool::Keys,
         console,
@@ -212,6 +217,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         script: if let Source::File(path) = &source { Some(path) } else { None },
         completion: CompletionData::default(),
     };
+
     let begin = |session: &mut ToolSession<'_>| {
         let ToolSession::Keys(session) = session else { return None };
         if let Some((path, config)) = &listed {
@@ -271,6 +277,7 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
     if config.is_some() && arguments.dev.is_given() {
         return Err(KeyToolError::TwoClusters);
     }
+
     let unknown = |at: usize| {
         let (before, rest) = words.split_at(at);
         let word = usage::shown(Tool::Keys, before, rest.first().map_or("", String::as_str));
@@ -283,6 +290,7 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
     {
         return Err(unknown(0));
     }
+
     match rest {
         [] => Ok((config, Source::Session)),
         [first, command @ ..] if first == SINGLE => {
@@ -308,6 +316,7 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolE
         return Ok(Target { testbed, minimum_nodes: 1, listed: None });
     }
     let is_default = config.is_none();
+
     let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
     let config =
         KeyConfig::load(path).map_err(|cause| KeyToolError::Config { path: path.to_owned(), cause })?;
@@ -316,6 +325,7 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolE
     if is_default {
         console::warn(PROGRAM, other_cluster_warning(&config).as_slice());
     }
+
     let dials: Vec<Dial> = match &config {
         KeyConfig::Client(client) => {
             let runtime = Builder::new_current_thread().enable_all().build()?;
@@ -324,6 +334,7 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolE
         }
         KeyConfig::Console(config) => config.servers().map(Dial::new).collect::<Result<_, _>>()?,
     };
+
     let minimum_nodes = config.minimum_nodes();
     let listed = match config {
         KeyConfig::Client(_) => None,

@@ -76,11 +76,13 @@ fn add_row(costs: &mut [u64], weight: Weight, fits: &[Option<Fit>]) -> Vec<Move>
         Weight::Ordinary => (UNPAIRED_SHOWN, UNPAIRED_PRINTED),
         Weight::Heading => (UNPAIRED_HEADING, UNPAIRED_PRINTED),
     };
+
     let mut moves = vec![Move::SkipShown; costs.len()];
     let Some((at_end, costs)) = costs.split_last_mut() else { return moves };
     let mut diagonal = *at_end;
     *at_end += unpaired_shown;
     let mut right = *at_end;
+
     for ((cost, fit), step) in costs.iter_mut().zip(fits).zip(&mut moves).rev() {
         let pair = match fit {
             Some(Fit::Exact) => diagonal,
@@ -90,6 +92,7 @@ fn add_row(costs: &mut [u64], weight: Weight, fits: &[Option<Fit>]) -> Vec<Move>
         let skip_shown = *cost + unpaired_shown;
         let skip_printed = right + unpaired_printed;
         diagonal = *cost;
+
         // The first of equal choices wins, which pairs each line as early as possible.
         (*cost, *step) = if pair <= skip_shown && pair <= skip_printed {
             (pair, Move::Pair)

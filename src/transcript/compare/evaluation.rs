@@ -101,12 +101,14 @@ impl Evaluation {
                 }
             }
         }
+
         for group in outputs.chunk_by(|(_, one), (_, other)| one.command == other.command) {
             let index = group.first().and_then(|(_, output)| output.command);
             self.judge_silent(log, index.unwrap_or_default());
             let command = index.and_then(|index| log.commands.get(index));
             let outputs: Vec<&Output> = group.iter().map(|(_, output)| *output).collect();
             let mut differs = false;
+
             for ((at, output), changes) in group.iter().zip(self.compare(log, command, &outputs)) {
                 if differ(&changes) {
                     differs = true;
@@ -116,12 +118,14 @@ impl Evaluation {
                     *slot = changes;
                 }
             }
+
             if let Some(command) = command
                 && index == Some(self.judged)
             {
                 self.judge(command, &outputs, differs);
             }
         }
+
         self.judge_silent(log, log.commands.len());
     }
 
@@ -160,12 +164,14 @@ impl Evaluation {
             Some(_) => Omissions::Marked,
         };
         let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
+
         let mut compared = Vec::new();
         for output @ Output { expected, printed, hints: advice, .. } in outputs {
             if self.strictness() == Strictness::Exact {
                 compared.push(self.comparison.changes(expected, printed, unstable));
                 continue;
             }
+
             let hsms = if self.form.shows_excerpts() { self.hsms.as_slice() } else { &[] };
             let rest = hints::blanked(expected, printed, advice, hsms);
             let changes = if !self.form.shows_excerpts() {
@@ -238,10 +244,12 @@ impl Evaluation {
         {
             self.has_command = true;
         }
+
         let is_success = command.result.outcome.is_success();
         if is_success && !differs {
             return;
         }
+
         let expected: String = outputs.iter().map(|output| output.expected.as_str()).collect();
         let printed: String = outputs.iter().map(|output| output.printed.as_str()).collect();
         if is_success {
@@ -250,6 +258,7 @@ impl Evaluation {
             }
             return;
         }
+
         let kind = if self.form.shows_excerpts() && is_hidden_failure(command, outputs) {
             if command.source == Source::Hidden
                 || command.unanswered.is_some()
@@ -266,6 +275,7 @@ impl Evaluation {
         } else {
             FailureKind::Expected
         };
+
         if kind == FailureKind::Regression {
             self.first_regression.get_or_insert(command.number);
             self.findings.extend(shell_hint(command));

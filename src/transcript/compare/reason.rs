@@ -22,6 +22,7 @@ pub(super) fn reason(command: &Command, printed: &str) -> String {
         let line = printed.lines().find(|line| shows_failure(line, command.line()));
         return line.map_or("the command failed", str::trim).to_owned();
     };
+
     if let Some((tool, line)) = &command.typed
         && error.kind == ErrorKind::UnknownCommand
         && let Some(word) = line.expose().split_whitespace().next()
@@ -35,6 +36,7 @@ pub(super) fn reason(command: &Command, printed: &str) -> String {
             tool.name()
         );
     }
+
     if matches!(command.typed, Some((Tool::Console, _)))
         && error.kind != ErrorKind::Execution
         && Tool::Cli.accepts(command.line())

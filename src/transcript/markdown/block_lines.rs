@@ -46,6 +46,7 @@ impl Reader {
                 lines.push((span.index, margin.to_owned(), text.to_owned()));
             }
         }
+
         // The session is indented as far as its first prompt.
         let first_input = lines.iter().find(|(.., text)| LineKind::of(text.trim_start()).is_typed());
         let Some((_, outer, first)) = first_input.or(lines.first()) else { return };
@@ -61,6 +62,7 @@ impl Reader {
             is_at_start: true,
             first_input: first_input.map(|(index, ..)| *index),
         };
+
         let mut joined = joined_lines(code).into_iter().peekable();
         let mut marked = 0..0;
         for (index, _, text) in &lines {
@@ -75,6 +77,7 @@ impl Reader {
             if marked.contains(index) {
                 continue;
             }
+
             if mode == Mode::Script {
                 self.read_script_line(*index, text, Source::Script);
             } else {
@@ -85,6 +88,7 @@ impl Reader {
                 self.note_caption(*index);
             }
         }
+
         self.continued = None;
         self.end_script();
     }
@@ -121,6 +125,7 @@ impl Reader {
         }
         let continues_above = block.mode == Mode::Output && block.is_at_start && !kind.is_lead();
         let role = if continues_above { Role::Sequel } else { Role::Session }(block.margin.clone());
+
         match kind {
             LineKind::Directive => return self.read_directive(index, &text, role),
             LineKind::Comment => return self.set(index, Step::new(kind, text), role),
@@ -147,6 +152,7 @@ impl Reader {
             LineKind::Output if self.is_output(&text, block) => self.report_stray(index, line, Place::Output),
             LineKind::Output => return self.report_stray(index, line, block.code.place()),
         }
+
         if continues_above && kind != LineKind::Output && !matches!(kind, LineKind::Command(_)) {
             self.is_in_session = true;
         }

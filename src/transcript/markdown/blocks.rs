@@ -122,10 +122,12 @@ impl<'t> Region<'t> {
                 span.margin = self.file.get(span.index).map_or(0, |line| line.len());
             }
         }
+
         let outer = Region::new(self.file, outer);
         let mut parsed = outer.parse();
         elements.extend(outer.prose(&parsed));
         elements.append(&mut parsed.elements);
+
         for (lines, mut block) in parsed.blocks {
             if may_nest
                 && block.info.is_none()
@@ -146,6 +148,7 @@ impl<'t> Region<'t> {
                 elements.push(Element::Code(block));
             }
         }
+
         elements.sort_by_key(Element::start);
         elements
     }
@@ -156,6 +159,7 @@ impl<'t> Region<'t> {
         if headers.is_empty() {
             return Vec::new();
         }
+
         let parsed = self.parse();
         let is_code = parsed.code_lines(self);
         let mut notes: Vec<(usize, Range<usize>)> = Vec::new();
@@ -169,6 +173,7 @@ impl<'t> Region<'t> {
             {
                 continue;
             }
+
             let indentation = width(self.line(header)) + INDENT;
             let is_body =
                 |at: &usize| self.line(*at).trim().is_empty() || width(self.line(*at)) >= indentation;
@@ -233,6 +238,7 @@ impl<'t> Region<'t> {
                 _ => {}
             }
         }
+
         self.read_jsx_comments(&mut parsed);
         parsed
     }

@@ -45,6 +45,7 @@ impl Region<'_> {
                 comments.push(start..start + open.len() + length + close.len());
             }
         }
+
         let lines =
             |it: &Range<usize>| self.index(self.line_of(it.start)) + 1..self.index(self.line_of(it.end - 1));
         let inner_lines: Vec<Range<usize>> = comments.iter().map(lines).collect();
@@ -52,6 +53,7 @@ impl Region<'_> {
         parsed.html_blocks.retain(|block| !covers(&inner_lines, self.index(block.start)));
         parsed.elements.retain(|element| !covers(&inner_lines, element.start()));
         parsed.comments.retain(|comment| !covers(&comments, comment.start));
+
         for comment in comments {
             self.read_comment(comment.start + open.len()..comment.end - close.len(), parsed);
             parsed.comments.push(comment);

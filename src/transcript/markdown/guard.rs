@@ -24,6 +24,7 @@ impl Reader {
         let mut is_below_prompt = false;
         // Below a tool's start, though, a reader types its commands.
         let mut started: Option<Tool> = None;
+
         for Joined { indices, text } in joined_lines(block) {
             let lines = self.layout.lines.get(indices.clone()).unwrap_or_default();
             let prompted = shell_command(text.trim_start());
@@ -32,6 +33,7 @@ impl Reader {
                 is_below_prompt = false;
                 continue;
             }
+
             if prompted.is_some() {
                 is_below_prompt = true;
                 started = line.split_whitespace().find_map(tool_of_program);
@@ -41,6 +43,7 @@ impl Reader {
             {
                 continue;
             }
+
             let number = indices.start + 1;
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
                 self.page.note_lost(number, Gap::OTHER_CLUSTER);

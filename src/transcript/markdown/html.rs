@@ -33,6 +33,7 @@ impl Renderer {
         let mut lines = Vec::new();
         let mut pieces = line.split('<');
         let mut text = pieces.next().unwrap_or_default().to_owned();
+
         for piece in pieces {
             let is_tag =
                 |(tag, _): &(&str, &str)| tag.starts_with(|it: char| it.is_ascii_alphabetic() || it == '/');
@@ -40,6 +41,7 @@ impl Renderer {
                 text.extend(["<", piece]);
                 continue;
             };
+
             let name =
                 tag.trim_start_matches('/').split([' ', '/']).next().unwrap_or_default().to_ascii_lowercase();
             let is_among = |tags: &str| tags.split(' ').any(|known| name == known);
@@ -56,6 +58,7 @@ impl Renderer {
             }
             text.push_str(rest);
         }
+
         lines.push((plain(&text), self.context(outer)));
         lines
     }

@@ -101,6 +101,7 @@ impl Values {
         for it in stated {
             sources.stated.entry(variable(&it.name)).or_default().push(it);
         }
+
         let mut values = Self::default();
         let mut typed = String::new();
         for (index, line) in layout.lines.iter_mut().enumerate().filter(|(_, line)| line.step.kind.is_step())
@@ -110,6 +111,7 @@ impl Values {
             }
             values.fill_input(index, line, &mut typed, &sources, errors);
         }
+
         for (index, line) in
             layout.lines.iter_mut().enumerate().filter(|(_, it)| it.step.kind == LineKind::Output)
         {
@@ -120,6 +122,7 @@ impl Values {
                 is_used.then(|| literal(&value))
             });
         }
+
         values.choose_passwords(layout, &sources, errors);
         let mut known = HashSet::new();
         values.hidden.retain(|hidden| known.insert((hidden.text.clone(), hidden.lines.clone())));
@@ -175,6 +178,7 @@ impl Values {
             if found.is_none() && is_path(placeholder) {
                 return None;
             }
+
             self.placeholders.insert(placeholder.to_owned());
             let is_new = self.variables.insert(variable(placeholder));
             let Some((value, lines)) = found else {
@@ -186,6 +190,7 @@ impl Values {
             if is_new && value.contains(['\n', '\r']) {
                 errors.push(FindingKind::LineBreak(name).at(index + 1));
             }
+
             let text = match above {
                 Some(above) => quoted(&value, &format!("{above}{}", before.trim_start_matches('>'))),
                 None => value.clone(),
@@ -219,6 +224,7 @@ impl Values {
                     }
                     _ => None,
                 };
+
                 if password.is_none()
                     && !own().any(|(_, it)| it.step.kind == LineKind::Input)
                     && let Some(at) = shown
@@ -228,6 +234,7 @@ impl Values {
                 line.step.password = password.map(Secret::new);
                 self.passwords.extend(line.step.password.clone());
             }
+
             rest = below;
             index += 1;
         }

@@ -23,6 +23,7 @@ impl Region<'_> {
         let mut html_blocks = parsed.html_blocks.iter().peekable();
         let mut elements = Vec::new();
         let mut group: Vec<Stray> = Vec::new();
+
         for (((at, line), is_code), context) in visible.split('\n').enumerate().zip(is_code).zip(contexts) {
             while html_blocks.next_if(|block| block.end <= at).is_some() {}
             let is_html = html_blocks.peek().is_some_and(|block| block.contains(&at));
@@ -44,11 +45,13 @@ impl Region<'_> {
                     None => {}
                 }
             }
+
             if is_code || line.contains("</pre>") || self.line(at).contains("#!") || (is_blank && !is_html) {
                 elements.extend(grouped(&mut group));
             }
         }
         elements.extend(grouped(&mut group));
+
         let is_preformatted = |lines: &&Range<usize>| self.line(lines.start).trim_start().starts_with("<pre");
         let preformatted = parsed.html_blocks.iter().filter(is_preformatted);
         elements.extend(

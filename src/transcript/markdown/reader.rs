@@ -96,6 +96,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         std::mem::replace(&mut line.saved, usual)
     };
     let saved: Vec<String> = layout.lines.iter_mut().map(respell).collect();
+
     let mut reader = Reader {
         layout,
         page,
@@ -113,11 +114,13 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         script: ScriptState::default(),
         is_in_file: false,
     };
+
     for element in elements {
         reader.read(element);
     }
     reader.drop_pending();
     reader.mark_open_password_prompts();
+
     let Reader { mut layout, mut page, turns, .. } = reader;
     page.has_session = !turns.is_empty();
     page.left_out.sort_by_key(|(number, _)| *number);
@@ -125,6 +128,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     for (line, saved) in layout.lines.iter_mut().zip(saved) {
         line.saved = saved;
     }
+
     // Without a session, no player would report these.
     if let Some(index) =
         layout.lines.iter().position(|line| !page.has_session && line.step.kind.is_scripted_input())
@@ -133,6 +137,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
             FindingKind::Unplayed { reason: UnplayedReason::NotPlayed, line: UNUSED_INPUT.to_owned() };
         page.errors.push(unused.at(index + 1));
     }
+
     let turns = turns.finish(layout.lines.len());
     (layout, turns, page)
 }
@@ -145,6 +150,7 @@ impl Reader {
         if self.skips(&element) {
             return;
         }
+
         match element {
             Element::Container(_, elements) => {
                 for element in elements {
@@ -273,10 +279,12 @@ impl Reader {
         if let Some(error) = block.info.as_deref().and_then(|info| stray::find(info, Place::Prose)) {
             self.fail(block.start, error);
         }
+
         if mode == Mode::Session && !self.is_session(block) {
             self.leave_out(block);
             return self.find_lost_steps(block);
         }
+
         if mode == Mode::Output && !begins_anew(block) {
             // The output is that of the nearest command above it, whether that runs or not.
             if self.last_skipped > self.last_command.max(self.last_lost) {
@@ -287,6 +295,7 @@ impl Reader {
                 return self.fail(index, FindingKind::OutputOfLostStep(lost + 1));
             }
         }
+
         let has_start =
             block.text.lines().any(|line| banner::tool(line).is_some()) || has_command_prompt(block);
         if mode == Mode::Output && self.turns.is_empty() && !self.is_in_session && !has_start {
@@ -295,6 +304,7 @@ impl Reader {
         if block.info.is_some() {
             self.page.has_fenced_session = true;
         }
+
         self.read_lines(block, mode);
         let gaps = self.gaps_in(block);
         self.page.gaps.extend(gaps);

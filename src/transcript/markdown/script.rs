@@ -57,11 +57,13 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
             is_for_shell: false,
         });
     }
+
     let after_prompt = shell_command(line).map(str::trim_start);
     let text = after_prompt.unwrap_or(line);
     if let Some(invocation) = Invocation::parse(text) {
         return read_invocation(&invocation, text);
     }
+
     let is_for_shell = after_prompt.is_some();
     let names_login =
         words(text).iter().any(|word| LOGIN_VARIABLES.contains(&word.split('=').next().unwrap_or(word)));
@@ -72,10 +74,12 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
         _ if is_for_shell && needs_shell(text) => return Err(FindingKind::NeedsShell),
         _ => {}
     }
+
     // The program may follow another one.
     if text.split_whitespace().any(|word| Tool::named(word).is_some()) && Tool::intended(text).is_none() {
         return Err(FindingKind::NeedsShell);
     }
+
     let sample = with_sample_values(text);
     // `$ find .` is not short for `findAllKeys`.
     if is_for_shell && named_tool(&sample).is_none() {

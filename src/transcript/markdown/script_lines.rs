@@ -36,6 +36,7 @@ impl Reader {
             }
             (_, None) => self.script_step(index, line, source),
         };
+
         let Some(step) = step else { return };
         if !is_continued(step.kind, &step.text) {
             self.continued = None;

@@ -185,6 +185,7 @@ mod tests {
         ] {
             assert!(in_prose(line).is_some(), "{line}");
         }
+
         for line in [
             "`aws-cloudhsm>quit` ends it, and so does `^D`",
             "The prompt is aws-cloudhsm> here.",
@@ -202,6 +203,7 @@ mod tests {
         ] {
             assert_eq!(in_prose(line), None, "{line}");
         }
+
         assert_eq!(find("<server>name</server>", Place::Code), None);
         assert_eq!(find("  - Command: listUsers", Place::Yaml), None);
     }

@@ -108,6 +108,7 @@ pub(super) fn record_with(
     let check_directives =
         || Evaluation::new(&[], Form::Session, Strictness::Exact).check_directives(&journal);
     let mut has_skipped_prompts = false;
+
     for mut section in sections(&lines) {
         section.start_at_first_fault();
         journal.log().current = None;
@@ -115,6 +116,7 @@ pub(super) fn record_with(
             journal.comment(number, line, &mut stage);
             check_directives()?;
         }
+
         journal.log().begin_session();
         let body = section.body();
         let mut recorder =
@@ -130,9 +132,11 @@ pub(super) fn record_with(
         }
         check_directives()?;
     }
+
     if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
+
     let form = if has_skipped_prompts { Form::Script } else { Form::Session };
     let mut evaluation = Evaluation::new(&[], form, Strictness::Exact);
     let mut played = Playback::of_run(&journal, &mut evaluation, testbed);

@@ -91,6 +91,7 @@ impl<'s, S: Stage> Sessions<'s, S> {
         let variables = self.player.borrow().login_variables();
         // A single command is a program of its own, beside the tool's session.
         let is_single = !variables.is_empty();
+
         let mut session = match self.open.iter().position(|(open, _)| *open == tool && !is_single) {
             Some(at) => Some(self.open.remove(at).1),
             None => self.start(turn, console, options, is_single)?,
@@ -98,6 +99,7 @@ impl<'s, S: Stage> Sessions<'s, S> {
         if let Some(ToolSession::Cli(session)) = &mut session {
             session.variables = variables;
         }
+
         if let Some(mut session) = session {
             self.testbed.resume_session(tool);
             self.journal.run_commands(session.shell(), options.on_error, self.testbed);
@@ -111,6 +113,7 @@ impl<'s, S: Stage> Sessions<'s, S> {
                 }
             }
         }
+
         let has_stopped = self.journal.log().has_stopped;
         self.close(|open| has_stopped || next.is_none_or(|next| next.ends(open)));
         Ok(())
@@ -155,13 +158,16 @@ impl<'s, S: Stage> Sessions<'s, S> {
             PinUse::ForLogin if form.may_omit_answers() => PinUse::Ignored,
             pin => pin,
         };
+
         // A clone may have been added since the last session.
         let dials = self.testbed.dials(Tool::Console, None).map_err(Finding::unusable)?;
         self.player.borrow_mut().evaluation.hsms =
             dials.into_iter().flat_map(|it| [it.name, it.hostname]).collect();
+
         let mark = self.journal.mark();
         let mut session = self.testbed.open(turn.target, console, options).map_err(Finding::unusable)?;
         let has_started = self.testbed.start_up(&mut session, options, pin);
+
         // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
         if head.iter().any(|line| line.contains(banner::COMMAND_LIST)) {
             self.journal.print(&kmu::list());

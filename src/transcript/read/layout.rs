@@ -67,6 +67,7 @@ impl Layout {
         let margin = prompts.map(indentation).min_by_key(|margin| margin.len()).unwrap_or_default();
         let steps = Step::of_lines(layout.lines.iter().map(|line| dedented(&line.saved, margin)));
         let ends = session_ends(&steps);
+
         let mut is_inside = false;
         for ((line, step), is_end) in layout.lines.iter_mut().zip(steps).zip(ends) {
             let text = dedented(&line.saved, margin);
@@ -74,6 +75,7 @@ impl Layout {
             if kind.is_typed() || banner::tool(text).is_some() || step.compares_file() {
                 is_inside = true;
             }
+
             // Beside an indented session, text at the left edge is the author's, also between two commands.
             let is_outdented = !margin.is_empty() && indentation(&line.saved).is_empty() && !text.is_empty();
             let is_played = match kind {
@@ -91,6 +93,7 @@ impl Layout {
                 | LineKind::Input
                 | LineKind::Unrecognized => true,
             };
+
             if is_played {
                 line.step = step;
                 line.role = Role::Session(margin.to_owned());
@@ -99,6 +102,7 @@ impl Layout {
                 is_inside = false;
             }
         }
+
         extend_prose(layout.lines.iter_mut());
         extend_prose(layout.lines.iter_mut().rev());
         layout

@@ -43,6 +43,7 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
     let lines = lines(changes);
     let mut masked = HashMap::new();
     let mut text = String::new();
+
     for hunk in hunks(&lines).into_iter().filter_map(|hunk| lines.get(hunk)) {
         if text.is_empty() {
             text = format!("--- {name}\n+++ {name} as played\n");
@@ -56,6 +57,7 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
             (Some(_), false) => format!(" ({LEGEND})"),
         };
         text.extend([header(hunk), heading.unwrap_or_default(), legend, "\n".to_owned()]);
+
         for line in hunk {
             let shown =
                 masked.entry(line.text).or_insert_with(|| mask(line.text.trim_end_matches('\n'))).clone();

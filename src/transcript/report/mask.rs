@@ -47,6 +47,7 @@ impl Mask {
         let mut searched = HashSet::new();
         // A password may follow its flag in the next line.
         let text = text.replace("\r\n", "\n").replace("\\\n>", " ").replace("\\\n", " ");
+
         for line in text.lines() {
             if answers_due > 0
                 && line.split_whitespace().count() == 1
@@ -59,6 +60,7 @@ impl Mask {
                 Some(_) => 0,
                 None => 0.max(answers_due - 1),
             };
+
             // Each server prints the same lines.
             if !searched.insert(line) {
                 continue;
@@ -78,6 +80,7 @@ impl Mask {
             }
             suspects.extend(words);
         }
+
         // Any word of an invalid line or of prose may be a password, unless a command shows that it is a name.
         for word in suspects {
             if !mask.public.contains(word) {
@@ -290,6 +293,7 @@ mod tests {
             let shown = mask.line(line);
             assert!(!shown.contains("123"), "{shown}");
         }
+
         for line in [
             "loginHSM success on server 0(127.0.1.1)",
             "         1\t\tCO\t\tadmin                           \t NO               0\t\t  NO",

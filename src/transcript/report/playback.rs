@@ -52,12 +52,14 @@ impl Playback {
         evaluation.advance(&log);
         let compared = mem::take(&mut evaluation.compared);
         let form = evaluation.form;
+
         let mut unplayed = mem::take(&mut log.unplayed);
         unplayed.extend(never_fired(&log));
         let mut findings = mem::take(&mut log.findings);
         findings.append(&mut evaluation.findings);
         findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
         findings.extend(activation_hint(&log, form));
+
         // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
         let bindings = &evaluation.comparison.bindings;
         let mut wildcards = Wildcards::new(bindings, &log.origins.stable());

@@ -15,6 +15,7 @@ impl Layout {
         let ending = self.lines.first().map(|line| line.ending).filter(|ending| !ending.is_empty());
         let mut file = Restored { ending: ending.unwrap_or("\n"), ..Restored::default() };
         let mut lines = self.lines.iter();
+
         for change in mem::take(&mut played.changes) {
             match &change {
                 Change::Added(text) => {
@@ -30,6 +31,7 @@ impl Layout {
                 }
             }
         }
+
         for line in lines {
             file.push(line, false);
         }

@@ -64,10 +64,12 @@ pub(super) fn retranslate(mut first: Translation, options: &Options) -> Result<T
     if has_branches || has_several_clusters || !preparation::is_cluster_known(&first, options) {
         return Ok(first);
     }
+
     let prepared = PreparedCluster::new(&first, options)?;
     let scratch = tempdir()?;
     with_scratch(scratch.path(), || {
         let runs = old::run(&first, &prepared)?;
+
         let commands = first
             .sources
             .iter_mut()
@@ -98,6 +100,7 @@ pub fn check(translation: &Translation, options: &Options) -> Result<Report, Pro
     let old_files = tempdir()?;
     let new_files = tempdir()?;
     let runs = with_scratch(old_files.path(), || old::run(translation, &before))?;
+
     let mut report = Report::default();
     for ((script, session, translated), runs) in translation.all_sessions().zip(runs) {
         let mut results = new::run(translation, (session, translated), &after, new_files.path())?.into_iter();
@@ -107,6 +110,7 @@ pub fn check(translation: &Translation, options: &Options) -> Result<Report, Pro
             else {
                 continue;
             };
+
             let old = run.map(|run| run.failure);
             report.count(old.as_ref(), &results);
             let failure = results.into_iter().flatten().next();
@@ -126,6 +130,7 @@ pub fn check(translation: &Translation, options: &Options) -> Result<Report, Pro
             }
         }
     }
+
     let describe = |prepared, files: &Path| Ok::<_, io::Error>(inventory(prepared) + &output_files(files)?);
     report.clusters = [describe(&before, old_files.path())?, describe(&after, new_files.path())?];
     Ok(report)

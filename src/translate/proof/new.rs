@@ -28,6 +28,7 @@ pub(super) fn run(
 ) -> Result<Vec<Option<String>>, ProofError> {
     let cli = env::current_exe()?.with_file_name(Tool::Cli.name());
     let programs = cli.parent().filter(|_| cli.is_file()).ok_or(ProofError::NoCli)?;
+
     let config = prepared
         .testbed
         .cli_config((!translated.is_cross_cluster).then_some(Site::Original))?
@@ -46,6 +47,7 @@ pub(super) fn run(
         .filter(|(name, _)| is_identifier(name));
     let values = values.chain(configs.map(|variable| (variable.name.as_str(), &config))).chain(overrides);
     let assignments: String = values.map(|(name, value)| format!("{name}={}\n", quoted(value))).collect();
+
     let call = call(session, translated, "");
     let mut script = NamedTempFile::new()?;
     write!(
@@ -53,6 +55,7 @@ pub(super) fn run(
         "{assignments}export PATH CLOUDHSM_CONFIG_FILENAME {SCRATCH}\n{}{call}",
         translation.prelude(&call)
     )?;
+
     let last = prepared.values.keys().filter_map(|name| name.parse::<u8>().ok()).max().unwrap_or_default();
     let arguments =
         (1..=last).map(|number| prepared.values.get(&number.to_string()).cloned().unwrap_or_default());
@@ -65,6 +68,7 @@ pub(super) fn run(
     if results.len() == expected {
         return Ok(results);
     }
+
     // A line without a result was rejected, and the remaining results cannot be matched to their lines.
     let reason = String::from_utf8_lossy(&output.stderr);
     let reason = reason

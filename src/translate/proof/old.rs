@@ -49,6 +49,7 @@ fn run_session(
     let console = Script::new(input.as_bytes(), io::sink(), session.tool.redact(), EchoedBy::Console);
     let mut console = console.skipping_answers(session.tool.is_answer());
     let caution = if session.is_confirmed { Caution::Taken } else { Caution::Asked };
+
     let work = |mut shell: Option<&mut dyn Shell>| {
         let mut step = || {
             let hsm = prepared.testbed.snapshots().into_iter().next()?;
@@ -68,6 +69,7 @@ fn run_session(
         shell.into_iter().for_each(Shell::say_goodbye);
         runs
     };
+
     let site = (!translated.is_cross_cluster).then_some(Site::Original);
     Ok(prepared.testbed.session(
         (session.tool, site),

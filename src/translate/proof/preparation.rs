@@ -88,6 +88,7 @@ impl PreparedCluster {
             };
             self.values.extend(value.map(|value| (variable.name.clone(), value)));
         }
+
         let commands = translation.all_sessions().flat_map(|(_, session, _)| &session.commands);
         let texts = commands.flat_map(|command| command.inputs.iter().chain([&command.line]));
         let texts = texts.chain(state.passwords.iter().map(|(_, password)| password));
@@ -107,16 +108,19 @@ impl PreparedCluster {
                 self.values.entry((*name).to_owned()).or_insert(value);
             }
         }
+
         for ((user_type, name), password) in &state.assumed_users {
             let known = self.testbed.password_of(*user_type, &self.text(name));
             for (variable, known) in password.iter().flat_map(|item| expansions(item)).zip(known) {
                 self.values.entry(variable.name.to_owned()).or_insert_with(|| known.expose().to_owned());
             }
         }
+
         let handles = state.assumed_keys.iter().flat_map(|(handle, _)| expansions(handle));
         for (variable, handle) in handles.zip(FIRST_INDEX..) {
             self.values.entry(variable.name.to_owned()).or_insert_with(|| handle.to_string());
         }
+
         for (count, name) in names.iter().enumerate() {
             self.values.entry((*name).to_owned()).or_insert_with(|| format!("invented_{count}"));
         }
@@ -143,14 +147,17 @@ impl PreparedCluster {
                 format!("{old} {user_type} {name} {password}")
             });
         }
+
         if !translation.state.assumed_keys.is_empty() {
             lines.push(format!("createUser CU {OWNER} password1"));
         }
+
         let servers = translation.state.variables.iter().filter_map(|variable| match variable.origin {
             Origin::Cluster(server) => u32::try_from(server).ok()?.checked_sub(nodes),
             Origin::Password(..) | Origin::File(_) | Origin::Config(_) => None,
         });
         lines.extend(servers.max().map(|last| format!("#! clone {}", last.saturating_add(1))));
+
         // An invalid user is simply missing on both clusters, and the commands that need it report that.
         lines.iter().for_each(|line| drop(self.testbed.set_up(line)));
         Ok(self.testbed.set_up("")?)

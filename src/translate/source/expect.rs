@@ -111,6 +111,7 @@ impl Interpreter {
         if chars.next_if_eq(&'{').is_some() {
             return take_until(chars, '}').filter(|text| !text.contains('{') && !text.ends_with('\\'));
         }
+
         let is_quoted = chars.next_if_eq(&'"').is_some();
         let mut word = String::new();
         while let Some(character) =

@@ -127,6 +127,7 @@ impl Source {
         let text: String =
             text.replace("\r\n", "\n").replace('\r', "\n").lines().flat_map(|line| [line, "\n"]).collect();
         let mut source = Self::default();
+
         let interpreter = text
             .lines()
             .next()
@@ -138,6 +139,7 @@ impl Source {
         let has = |is: fn(&str) -> bool| {
             text.lines().map(str::trim_start).any(|line| !line.starts_with('#') && is(line))
         };
+
         if let Some((number, _)) = numbered(&text).find(|(_, line)| line.contains([MARKS[0], MARKS[1], '\0']))
         {
             source.mark(number, "a control or private-use character");
@@ -154,10 +156,12 @@ impl Source {
         } else {
             source.read_command_file(&text);
         }
+
         if source.sessions.iter().map(|session| session.commands.len()).sum::<usize>() > MAX_COMMANDS {
             source = Self::default();
             source.mark(1, TOO_LONG);
         }
+
         let has_commands =
             source.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
         if !has_commands && source.marked.is_empty() {

@@ -16,6 +16,7 @@ struct Evidence {
 pub(super) fn read(text: &str, source: &mut Source) {
     let mut started = None;
     let mut evidence = Evidence::default();
+
     for (number, line) in numbered(text) {
         if source.takes_directive(number, line) {
             continue;
@@ -46,6 +47,7 @@ pub(super) fn read(text: &str, source: &mut Source) {
             }
         }
     }
+
     for session in &mut source.sessions {
         session.returns_status = false;
         session.commands.retain(|command| !source.marked.contains_key(&command.number));

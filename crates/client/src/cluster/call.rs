@@ -87,12 +87,14 @@ impl Cluster {
         let login = request.login.clone();
         let since = request.since;
         let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;
+
         let round = match (K::IS_COMMIT, reservation) {
             (false, Some(Reservation::Release)) => Some("release"),
             (false, _) => Some("dry run"),
             (true, _) => is_commit.then_some("commit"),
         };
         let log = RequestLog::start(request.name, round);
+
         self.send(
             number,
             Outgoing {
@@ -115,11 +117,13 @@ impl Cluster {
         let limits = self.limits;
         let interrupt = self.interrupt.clone();
         let pending = self.pending();
+
         let exchange = async move {
             let (link, dial) = match taken {
                 Ok(taken) => taken,
                 Err(error) => return (None, Err(error)),
             };
+
             // An HSM closes the connection on a request that it cannot decode, and the login would be lost.
             if link.version() < since {
                 return (Some(link), Err(ServerError::Refused(Refusal::OlderRelease)));
@@ -130,6 +134,7 @@ impl Cluster {
             if interrupt.is_raised() && (is_commit || grace.is_zero()) {
                 return (Some(link), Err(ServerError::Interrupted));
             }
+
             // On every failure below the link is dropped with its connection.
             let deadline = Instant::now() + grace;
             let completed = tokio::select! {
@@ -140,11 +145,13 @@ impl Cluster {
                     return (None, Err(ServerError::interrupted(no_response(&"interrupted"))));
                 }
             };
+
             match completed {
                 Ok((link, response)) => (Some(link), Ok(response)),
                 Err(error) => (None, Err(no_response(&error))),
             }
         };
+
         Box::pin(async move {
             let (link, result) = exchange.await;
             if let Some(log) = log {

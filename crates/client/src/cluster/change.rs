@@ -135,6 +135,7 @@ impl Cluster {
                 supervisor.dry_run_completed(server, result.as_ref().copied());
             }
         }
+
         let mut prepared = PreparedChange { reserved, ..PreparedChange::default() };
         let mut is_vetoed = false;
         for (number, result) in scope.iter().copied().zip(results) {
@@ -154,6 +155,7 @@ impl Cluster {
                 }
             }
         }
+
         // After a veto nothing is committed, but by now the supervisor has received every server's result.
         if is_vetoed { PreparedChange::default() } else { prepared }
     }
@@ -181,12 +183,15 @@ impl Cluster {
                 self.prepare_reserving(&prepared.servers, request, supervisor, Reservation::Retake).await;
             prepared = renewed.after(prepared);
         }
+
         let PreparedChange { servers, missing, .. } = prepared;
         let mut outcome = ChangeOutcome { missing, ..ChangeOutcome::default() };
+
         // Giving up early would only leave the outcome in doubt.
         let wait_policy = replace(&mut self.wait_policy, WaitPolicy::Full);
         let results = self.commit_reserved(&servers, request).await;
         self.wait_policy = wait_policy;
+
         // The commits were sent concurrently, so `Stop` can no longer prevent any of them. Even after an interrupt, the
         // operator must learn the outcome on each server.
         for (number, result) in servers.into_iter().zip(results) {
@@ -218,11 +223,13 @@ impl Cluster {
                 Ok(reply) => return Ok(reply),
                 Err(error) => error,
             };
+
             let choice = match self.servers.get(number) {
                 Some(server) => supervisor.failed(server, &error),
                 None => Choice::Stop,
             };
             tracing::debug!(server = number, ?choice, "after a failure");
+
             if matches!(error, ServerError::NoAnswer(_)) {
                 // Only a success ends the doubt. The lost call may still be under way and succeed after the server has
                 // refused a later one.
@@ -231,6 +238,7 @@ impl Cluster {
             if choice != Choice::Retry {
                 return Err((in_doubt.unwrap_or(error), choice));
             }
+
             result = self.retry::<O, K>(number, request, supervisor).await;
         }
     }
@@ -246,16 +254,19 @@ impl Cluster {
         // A call without a response has dropped its link.
         let mut reconnected = self.reconnect(&[number]).await.pop().map(|(_, outcome)| outcome);
         let result = self.call_one::<O, K>(number, request).await;
+
         let resumed = match result {
             Err(ServerError::Refused(Refusal::NotLoggedIn)) => self.resume_login(number).await,
             _ => Ok(None),
         };
+
         if let (Ok(Some(_)), Some(ReconnectOutcome::Trusted { was })) = (&resumed, &mut reconnected) {
             *was = None;
         }
         if let (Some(outcome), Some(server)) = (reconnected, self.servers.get(number)) {
             supervisor.reconnected(server, outcome);
         }
+
         let (Some(user), Some(server)) = (resumed?, self.servers.get(number)) else { return result };
         supervisor.logged_in_again(server, &user);
         self.call_one::<O, K>(number, request).await

@@ -220,9 +220,11 @@ impl Cluster {
                 (number, tokio::spawn(opening.instrument(debug_span!("connect", server = number))))
             })
             .collect();
+
         for (number, mut opening) in opening {
             let Some(server) = self.servers.get_mut(number) else { continue };
             before(server);
+
             let interrupted = || OpenOutcome::Failed("interrupted".to_owned());
             let opened = tokio::select! {
                 biased;
@@ -235,6 +237,7 @@ impl Cluster {
                     interrupted()
                 }
             };
+
             let opened = opened.within(self.pinned.as_ref());
             after(server, &opened);
             server.set_connection(opened);
@@ -324,11 +327,13 @@ impl Cluster {
     ) -> Result<Vec<ServerResult<Vec<O::Reply>>>, PrepareError> {
         let first = PreparedRequest::new(first)?;
         let mut read: Vec<ServerResult<Vec<_>>> = scope.iter().map(|_| Ok(Vec::new())).collect();
+
         let calls = scope
             .iter()
             .enumerate()
             .map(|(at, number)| indexed(at, self.call::<O, Execute>(*number, &first)));
         let mut calls: FuturesUnordered<_> = calls.collect();
+
         while let Some((at, completed)) = calls.next().await {
             let result = self.complete(completed.decode::<O, Execute>());
             let Some((number, pages)) = scope.get(at).zip(read.get_mut(at)) else { continue };
@@ -347,6 +352,7 @@ impl Cluster {
                 Err(error) => *pages = Err(error),
             }
         }
+
         Ok(read)
     }
 

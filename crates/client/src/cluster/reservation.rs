@@ -25,8 +25,10 @@ impl Cluster {
         if !request.is_ordered {
             return (self.dry_run(scope, request).await, None);
         }
+
         let start = Instant::now();
         let mut backoff = Duration::from_millis(4);
+
         loop {
             let sent = Instant::now();
             let results = self.dry_run_with(scope, request, reservation).await;
@@ -39,10 +41,12 @@ impl Cluster {
             if held.len() == scope.len() {
                 return (results, Some(sent));
             }
+
             // After an interrupt, another call would cost the connection. The reservation is left to expire.
             if !self.interrupt.is_raised() {
                 self.dry_run_with(&held, request, Reservation::Release).await;
             }
+
             let is_contended = results.contains(&Err(ServerError::Refused(Refusal::Reserved)));
             if !is_contended
                 || start.elapsed() > self.limits.call

@@ -48,6 +48,7 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
         if lists.iter().flat_map(|(_, members)| members).any(|member| dial.is_at(member)) {
             continue;
         }
+
         match members::request_members(cluster, number).await {
             // A server that is configured by its host name is recognised only by its response.
             Ok(members) if lists.iter().any(|(_, known)| *known == members) => {}
@@ -55,6 +56,7 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
             Err(reason) => tracing::debug!(number, reason, "the members are not known"),
         }
     }
+
     let is_single = lists.len() == 1;
     let mut unlisted = Vec::new();
     for (source, members) in lists {
@@ -66,6 +68,7 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
             clusters,
         }));
     }
+
     unlisted
 }
 

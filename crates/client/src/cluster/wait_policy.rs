@@ -36,9 +36,11 @@ impl Cluster {
             WaitPolicy::AfterFirst(limit) => (limit, false),
             WaitPolicy::AtMost(limit) => (limit, true),
         };
+
         let mut calls: Vec<Result<RawCall, CallFuture>> = calls.into_iter().map(Err).collect();
         let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(limit)));
         let mut is_set = false;
+
         std::future::poll_fn(|context| {
             for call in &mut calls {
                 if let Err(Poll::Ready(raw)) = call.as_mut().map_err(|future| future.poll_unpin(context)) {
@@ -46,6 +48,7 @@ impl Cluster {
                     *call = Ok(raw);
                 }
             }
+
             if calls.iter().all(Result::is_ok) {
                 return Poll::Ready(());
             }
@@ -55,6 +58,7 @@ impl Cluster {
             if is_running { timer.poll_unpin(context) } else { Poll::Pending }
         })
         .await;
+
         let mut leave_behind = |number: usize, future: CallFuture| {
             if let Some(server) = self.servers.get_mut(number) {
                 server.overdue = Some(tokio::spawn(future.map(RawCall::late)));

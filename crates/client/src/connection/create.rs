@@ -65,6 +65,7 @@ impl Connection {
             if keys.iter().all(|key| key.is_pinned) {
                 return Ok(keys);
             }
+
             let is_provisional = keys.iter().all(|key| key.identity.is_some());
             let has_fallback = is_provisional && has_retry && self.can_fail_over();
             let timeout = has_fallback.then_some(self.settings().failover_timeout);
@@ -74,6 +75,7 @@ impl Connection {
                 objects => break (keys, objects?),
             }
         };
+
         let minimum = self.settings().copies;
         let mut commit = Commit::new(&[]);
         let mut reached = 0;
@@ -84,6 +86,7 @@ impl Connection {
             if reached < minimum {
                 continue;
             }
+
             let results = self.insert(&mut commit, &objects).await?;
             match commit.verdict(minimum) {
                 Verdict::TooFewCopies => reached = commit.holders().len(),
@@ -99,6 +102,7 @@ impl Connection {
                 }
             }
         }
+
         self.roll_back(&keys).await.and(Err(Error::TooFewCopies(reached)))
     }
 
@@ -163,6 +167,7 @@ impl Connection {
         };
         let is_slow = matches!(&create.source, KeySource::Generate(generate) if needs_primes(generate.spec));
         let policy = if is_slow { RetryPolicy::AfterFailure } else { RetryPolicy::Failover };
+
         match self.fail_over(from, &creation_request(from, create, create.clone())?, policy).await {
             // The fallback below cannot set the properties that protocol version 10 or a later one has added.
             Err(Error::Refused(Refusal::OlderRelease)) if create.properties.since() < TENTH => {}
@@ -174,6 +179,7 @@ impl Connection {
                 ));
             }
         }
+
         // HSMs of earlier releases create a token key first, and restrict it afterwards.
         let one = |(creator, handle)| (creator, vec![handle]);
         let (creator, handles) = match create.source.clone() {
@@ -183,6 +189,7 @@ impl Connection {
             KeySource::Derive(derive) => one(self.create_once(from, create, derive).await?),
         };
         let keys: Vec<_> = handles.into_iter().map(|handle| key(creator, handle, None)).collect();
+
         for (key, properties) in keys.iter().zip(&create.properties) {
             for property in properties {
                 if let Err(error) = self.restrict(creator, key.handle, property.clone()).await {

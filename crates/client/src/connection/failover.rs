@@ -57,6 +57,7 @@ impl Connection {
     ) -> Result<(usize, O::Reply), Error> {
         let mut errors = BTreeMap::<usize, ServerError>::new();
         let mut in_doubt = None;
+
         for effort in schedule::passes(policy).iter().copied() {
             match effort {
                 ProbeEffort::Routine => self.refresh().await,
@@ -65,6 +66,7 @@ impl Connection {
             let members = in_doubt.map_or_else(|| self.rotated_members(), |member| vec![member]);
             let candidates = self.candidates(keys, members);
             errors.retain(|member, _| candidates.iter().any(|candidate| candidate.member == *member));
+
             for attempt in schedule::attempts(candidates, policy, effort, self.settings().failover_timeout) {
                 let renewed = request.renewed()?;
                 let error = match self.attempt(attempt, renewed.as_ref().unwrap_or(request)).await {
@@ -72,6 +74,7 @@ impl Connection {
                     Some(Err(error)) => self.check_failover(attempt.member, error)?,
                     None => self.absence_error(attempt.member),
                 };
+
                 let is_in_doubt =
                     policy == RetryPolicy::SameMember && matches!(error, ServerError::NoAnswer(_));
                 in_doubt = is_in_doubt.then_some(attempt.member);
@@ -80,10 +83,12 @@ impl Connection {
                     break;
                 }
             }
+
             if let refused @ Error::Refused(_) = self.call_error(keys, &errors) {
                 return Err(refused);
             }
         }
+
         Err(self.call_error(keys, &errors))
     }
 

@@ -76,6 +76,7 @@ impl Connection {
         // they are only fenced, and a fence follows the change.
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         let scope: Vec<_> = holders.keys().copied().collect();
+
         for (number, users) in self.send_round(&scope, &PreparedRequest::new(ListUsers)?).await {
             match users {
                 Ok(users) => {
@@ -88,6 +89,7 @@ impl Connection {
                 Err(error) => results.push((number, Err(error))),
             }
         }
+
         let mut is_needed = false;
         for ((is_done, id), scope) in groups {
             let share = request_for(&[key], ShareKey { handle: key.handle, users: vec![id], sharing })?;
@@ -96,12 +98,14 @@ impl Connection {
                 (false, true) => self.change_remaining(&scope, &share).await,
                 (false, false) => self.change_on(&scope, &share, Coverage::Reachable).await?,
             };
+
             is_needed |= !of_group.is_empty();
             is_changed |= is_needed;
             let fenced = scope.iter().filter(|number| of_group.iter().all(|(other, _)| other != *number));
             results.extend(fenced.map(|number| (*number, Ok(()))));
             results.extend(of_group);
         }
+
         Ok(is_needed)
     }
 

@@ -140,11 +140,13 @@ impl Connection {
             Some(until) => timeout_at(until.into(), next).await.ok(),
             None => Some(next.await),
         };
+
         let Some((number, ProbeOutcome { detached, outcome, elapsed })) = finished else { return false };
         self.probes.remove(&number);
         if let Some(mut detached) = detached {
             self.cluster.swap_connection(number, &mut detached);
         }
+
         let observation = match outcome {
             Ok(()) => Observation::Responded,
             Err(ServerError::Refused(Refusal::LoginEnded)) => {
@@ -167,6 +169,7 @@ impl Connection {
                 Observation::Failed(other.to_string())
             }
         };
+
         self.shared.state().membership.record(number, observation);
         true
     }

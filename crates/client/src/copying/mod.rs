@@ -207,10 +207,12 @@ fn requests<K: Copyable>(
 ) -> Result<Inserts<K>, PrepareError> {
     let mut taken = Vec::new();
     let mut requests = Vec::new();
+
     for (at, destination) in destinations.iter_mut().enumerate() {
         if !destination.accepts_more(after_failure) {
             continue;
         }
+
         let mut sent = Vec::new();
         let mut copies = Vec::new();
         for (id, row) in ids.iter().zip(rows) {
@@ -227,11 +229,13 @@ fn requests<K: Copyable>(
                 }
             }
         }
+
         if let Some(insert) = K::insert(copies) {
             requests.push((destination.number, PreparedRequest::new(insert)?));
             taken.push((at, sent));
         }
     }
+
     Ok((taken, requests))
 }
 

@@ -125,12 +125,14 @@ impl BlockCipher {
         let count = blocks.len().div_ceil(self.mechanism.block()) as u128;
         self.blocks_left =
             self.blocks_left.checked_sub(count).ok_or(InputError::CounterOverflow(self.direction))?;
+
         // The spare capacity is for the final block, which the caller may append.
         let mut output = Vec::with_capacity(blocks.len().saturating_add(self.mechanism.block()));
         let first_len = if self.padding == Padding::Pkcs7 { PADDED_CHUNK } else { MAX_DATA };
         let mut position = Position::First;
         let mut later = Position::More;
         let mut rest = blocks;
+
         while !rest.is_empty() {
             let length = if position == Position::First { first_len } else { MAX_MORE_DATA };
             let (chunk, after) = rest.split_at(length.min(rest.len()));
@@ -150,6 +152,7 @@ impl BlockCipher {
             }
             position = later;
         }
+
         Ok(output)
     }
 }

@@ -289,6 +289,7 @@ impl Mode {
             CipherAlgorithm::RsaPkcs => rsa(CipherMechanism::RsaPkcs),
             CipherAlgorithm::RsaOaep(hash) => rsa(CipherMechanism::RsaOaep(hash)),
         };
+
         if let (Self::Gcm(gcm, _), Direction::Encrypt) = (&mode, direction) {
             check_aad(gcm)?;
         }

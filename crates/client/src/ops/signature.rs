@@ -139,11 +139,13 @@ impl Connection {
                 return Ok(self.send(&[&key], Authenticate { key: key.handle, mechanism, data }).await?.0);
             }
         };
+
         // `RsaPss` signs faster. Verification cannot use it, because it accepts any salt length.
         if matches!(mechanism.scheme, SignScheme::RsaPssWithSalt(salt) if usize::from(salt) == mechanism.hash.bytes())
         {
             mechanism.scheme = SignScheme::RsaPss;
         }
+
         let request = Sign { handle: key.handle, mechanism, hash };
         let order_len = signature_len / 2;
         // The rule against weak hashes applies only if the caller has named a hash function.
@@ -152,6 +154,7 @@ impl Connection {
         } else {
             Restrictions::new(self.settings(), self.cluster_type()).check_hash(request, order_len)?
         };
+
         let Signature(signature) = self.send(&[&key], request).await?;
         match (mechanism.scheme, ecdsa_format) {
             (SignScheme::Ecdsa, EcdsaFormat::Fixed) => {
@@ -169,6 +172,7 @@ impl Connection {
     pub async fn verify(&mut self, verifier: Verifier, last: &[u8], signature: &[u8]) -> Result<(), Error> {
         let State { key, message, signature_len, ecdsa_format } = verifier.0;
         let payload = message.finish(last, signature_len)?;
+
         let has_valid_len = match payload {
             // DER adds a few bytes or drops leading zeros. A much longer signature would not fit in a request.
             Payload::Signature(SignMechanism { scheme: SignScheme::Ecdsa | SignScheme::Dsa, .. }, _) => {
@@ -179,6 +183,7 @@ impl Connection {
         if !has_valid_len {
             return Err(Error::Refused(Refusal::BadSignature));
         }
+
         match payload {
             Payload::Mac(mechanism, data) => {
                 self.send(&[&key], VerifyCode { key: key.handle, mechanism, data, code: signature.to_vec() })

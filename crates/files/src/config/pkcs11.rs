@@ -177,6 +177,7 @@ impl Pkcs11Config {
                 ..Options::default()
             },
         };
+
         Self {
             clusters: vec![Entry { kind: hsm1(), cluster }],
             logging: Log::default(),
@@ -319,9 +320,11 @@ mod tests {
             }"#,
         )
         .unwrap();
+
         assert_eq!(config.logging.file(), Some(Path::new("/run/a.log")));
         let cluster = config.clusters().next().unwrap();
         assert!(!cluster.needs_two_copies());
+
         let servers = cluster.servers();
         let addresses: Vec<_> =
             servers.iter().map(|server| (server.hostname.as_str(), server.port)).collect();

@@ -61,6 +61,7 @@ impl AuditRecord {
         writeln!(to, "Opcode : {}", self.opcode)?;
         writeln!(to, "Session Handle : {}", self.session)?;
         writeln!(to, "Response : {code}:{meaning}")?;
+
         match (&self.user, self.key) {
             // AWS logs the sharing of a key like this, without naming the key.
             (None, Some(_)) if self.is_share() => writeln!(to, "Log type : UNKNOWN_LOG_TYPE (5)"),

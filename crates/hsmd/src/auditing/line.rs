@@ -98,6 +98,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         (0, _) => KeyField::Public,
         (private, _) => KeyField::PublicOf(KeyHandle(private)),
     });
+
     let record = AuditRecord {
         sequence: line.sequence,
         time: line.usecs,

@@ -112,6 +112,7 @@ impl Segment {
     pub fn read(path: &Path, mut on_head: impl FnMut(&AuditHead)) -> Result<Self, SegmentError> {
         let mut file = BufReader::new(File::open(path).map_err(unreadable(path))?);
         let mut number = 0_usize;
+
         let mut next = || {
             number = number.saturating_add(1);
             let in_line = |reason| unreadable(path)(AccessError::Line(number, Box::new(reason)));
@@ -119,6 +120,7 @@ impl Segment {
             line.map(|line| (line, number)).ok_or_else(|| SegmentError::Cut(path.to_owned()))
         };
         let not_a_line = |number| SegmentError::NotALine(path.to_owned(), number);
+
         let (header, _) = next()?;
         let from = match serde_json::from_str(&header) {
             Ok(Boundary::From { sequence, link: hash }) => {
@@ -126,9 +128,11 @@ impl Segment {
             }
             Ok(Boundary::To { .. }) | Err(_) => return Err(not_a_line(1)),
         };
+
         let mut first = None;
         let mut to = from.clone();
         on_head(&to);
+
         loop {
             let (line, number) = next()?;
             if let Some(record) = line::read(&line) {
@@ -137,6 +141,7 @@ impl Segment {
                 on_head(&to);
                 continue;
             }
+
             return match serde_json::from_str(&line) {
                 Ok(Boundary::To { sequence, link }) if head(sequence, &link).as_ref() == Some(&to) => {
                     match next() {

@@ -63,6 +63,7 @@ pub fn encrypt(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<W
             (EncryptingKey::cbc(cipher_key()?)?, EncryptionContext::Iv64(FixedLength::from(*iv)))
         }
     };
+
     check_block_alignment(mechanism, data)?;
     let mut bytes = data.to_vec();
     if !bytes.is_empty() {
@@ -111,6 +112,7 @@ pub fn decrypt(
             (DecryptingKey::cbc(cipher_key()?)?, DecryptionContext::Iv64(FixedLength::from(*iv)))
         }
     };
+
     check_block_alignment(mechanism, &encrypted.bytes)?;
     let mut data = Zeroizing::new(encrypted.bytes.clone());
     if !data.is_empty() {

@@ -71,6 +71,7 @@ impl Core {
         store.commit(&[&events])?;
         hsm.apply_all(&events);
         published.publish(&hsm, &members);
+
         let path = store.path().map(Path::to_owned);
         Ok(Self {
             hsm,
@@ -103,6 +104,7 @@ impl Core {
             self.serve_one(job, &mut batch);
         }
         self.finish(batch);
+
         let due = self.unauthenticated.take_due(self.published.clock.now());
         self.write_audit(due);
     }
@@ -164,6 +166,7 @@ impl Core {
         let hsm = batch.next.as_ref().unwrap_or(&self.hsm);
         let env = self.published.env(&self.members, &attempt);
         let mut decision = hsm.decide(&attempt.request, attempt.round, attempt.caller, &env);
+
         // A change that waits for the store is decided again. It must not use up a chosen handle or user ID twice.
         if self.recovery.is_none() {
             self.published.renumber(hsm, &attempt, &env, &mut decision);
@@ -171,11 +174,13 @@ impl Core {
         let timestamps = hsm.timestamps(&attempt.request, &decision, env.now);
         decision.events.extend(timestamps);
         self.published.count_violations(hsm, &attempt, &decision);
+
         let Decision { verdict, mut events, by_stranger } = decision;
         if let (Some(command), Some(address)) = (by_stranger, self.open.get(&attempt.caller)) {
             self.unauthenticated.count(command, *address);
         }
         batch.apply_challenges(&mut self.hsm, &mut events);
+
         // An HSM that cannot commit must not agree in the dry run: the change would then start on the others.
         let agrees = attempt.round == Round::Rehearse
             && attempt.request.effect() == Effect::Change
@@ -194,6 +199,7 @@ impl Core {
             Some(_) => Err(Refusal::StoreFailure),
             None => rule(hsm, self.published.clock.now()),
         };
+
         match decided {
             Ok(events) => batch.add(&self.hsm, events, Responder::Transact(sender)),
             // The caller may have stopped waiting.
@@ -206,9 +212,11 @@ impl Core {
         let Some(stored) = stored else {
             return self.recovery.iter_mut().for_each(StoreRecovery::attempt_failed);
         };
+
         // The failed commit may have reached the disk or not, so the stored state replaces the one in memory.
         self.hsm = self.hsm.resumed(*stored);
         self.is_published = false;
+
         let Some(recovery) = self.recovery.take() else { return };
         self.published.is_store_failed.store(false, Ordering::SeqCst);
         tracing::info!(hsm_id = %self.hsm.identity().hsm_id, "the store works again");
@@ -221,11 +229,13 @@ impl Core {
         let stored = decided.iter_mut().map(|decision| mem::take(&mut decision.stored));
         let durable =
             next.is_none_or(|next| self.commit(stored.filter(|events| !events.is_empty()).collect(), next));
+
         // Publish before responding: a client may follow up on another connection, which reads the published state.
         if !self.is_published {
             self.published.publish(&self.hsm, &self.members);
             self.is_published = true;
         }
+
         // What was decided after a change that did not become durable was decided on a state that never existed, so it
         // is refused, even if it only reads.
         let mut is_valid = true;
@@ -243,6 +253,7 @@ impl Core {
         if self.recovery.is_some() {
             return self.unauthenticated.put_back(due);
         }
+
         let mut batch = Batch::default();
         batch.add(&self.hsm, self.hsm.tallied(&due, self.published.clock.now()), Responder::Nobody);
         self.finish(batch);
@@ -272,6 +283,7 @@ impl Core {
         if changes.is_empty() {
             return true;
         }
+
         let changes = &changes.iter().map(Vec::as_slice).collect::<Vec<_>>();
         let written = self.store.with(|store| store.commit(changes).map(|()| store.compact(next)));
         let (is_durable, failure) = match written {
@@ -280,6 +292,7 @@ impl Core {
             Some(Err(error)) => (false, Some(error.to_string())),
             None => (false, Some("it panicked".to_owned())),
         };
+
         if is_durable {
             self.counters.count(changes);
         }

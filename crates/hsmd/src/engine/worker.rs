@@ -54,6 +54,7 @@ impl Worker {
             Work::Random => return self.run_inline(Work::Random, None, None),
             work => work,
         };
+
         let (hash_permit, permit) = match work {
             Work::HashPassword | Work::CheckPassword(_) => {
                 let hash_permit = HASH_QUEUE.acquire(Requester::of(request, hashes)).await?;
@@ -70,6 +71,7 @@ impl Worker {
             | Work::Compute(_)
             | Work::Attest(_) => (None, Some(permit(&self.permits).await?)),
         };
+
         let worker = self.clone();
         let password = request.password().cloned();
         let salt = request.subject().map(|(user_type, name)| self.vault.salt(user_type, name));

@@ -91,8 +91,10 @@ pub fn write_bundle_with_sockets(
     if hsm_directories(out).is_ok() {
         return Err(BundleError::HoldsSecrets(out.to_owned()));
     }
+
     let ca = files::read_regular(hsm.join(CA), files::limit::CONFIG).map_err(unreadable(&hsm.join(CA)));
     let ca = ca.map_err(DirectoryError::from)?;
+
     let mut members = read_settings(&hsm)?.members;
     for (member, socket) in members.iter_mut().zip(sockets) {
         member.hostname = socket.ip().to_string();
@@ -101,11 +103,13 @@ pub fn write_bundle_with_sockets(
     if let (OtherBundle::Keep, Some(file)) = (other, foreign_file(out, &hsm, &members)) {
         return Err(BundleError::OtherCluster(file));
     }
+
     let (console, applications) = configs(&members, Path::new("."));
     let failed = |error| BundleError::Io(out.to_owned(), error);
     fs::create_dir_all(out).map_err(failed)?;
     let names = [CA, CONFIG, CLIENT_CONFIG].into_iter().chain(SDK5_CONFIGS);
     let new: Vec<_> = names.map(|name| out.join(name)).filter(|path| !path.exists()).collect();
+
     replace_shared(&out.join(CA), &ca)?;
     // `key_mgmt_util` accepts the console's format under the name that it reads by default.
     [CONFIG, CLIENT_CONFIG].iter().try_for_each(|name| replace_shared_json(&out.join(name), &console))?;

@@ -83,6 +83,7 @@ fn create_clone(
     if !(1..=MAX_NODES).contains(&new.nodes) {
         return Err(InitError::Nodes(new.nodes));
     }
+
     let source = &backup.settings.members;
     let next_free = source.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default();
     let first = first_node.unwrap_or(next_free);
@@ -93,11 +94,13 @@ fn create_clone(
     if let Some(taken) = source.iter().find(|member| node_ids.contains(&member.node_id)) {
         return Err(InitError::NodeTaken(taken.node_id, next_free));
     }
+
     let mut members = members(new, options)?;
     members.iter_mut().for_each(|member| member.node_id = member.node_id.saturating_add(first));
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let manufacturer = certify(&hsms, backup)?;
+
     create_directory_as(options.durability, dir, |staging, destination| {
         for (number, ((member, identity), hardware)) in
             members.iter().zip(hsms).zip(&manufacturer.hardware).enumerate()
@@ -110,6 +113,7 @@ fn create_clone(
             write_files(&directory, &settings, backup, &manufacturer, hardware)?;
             create_store(&directory, backup, |source| source.clone_as(identity))?;
         }
+
         let ca = backup.files.get(CA).map(|ca| ca.as_slice());
         write(&staging.join(CA), ca.unwrap_or_default())?;
         Ok(write_configs(staging, &members, destination)?)

@@ -132,10 +132,12 @@ pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<O
     if !(1..=MAX_NODES).contains(&new.nodes) {
         return Err(InitError::Nodes(new.nodes));
     }
+
     let members = members(new, options)?;
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let pki = make_pki(&hsms, new.vouching)?;
+
     create_directory_as(options.durability, dir, |staging, destination| {
         let family = new_family()?;
         for ((member, identity), hardware) in members.iter().zip(&hsms).zip(&pki.hardware) {
@@ -149,6 +151,7 @@ pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<O
             };
             fill(&directory, &hsm, &members, new, &pki, &family)?;
         }
+
         write_configs(staging, &members, destination)?;
         match &pki.owner {
             OwnerPki::Ca { ca, ca_key, .. } => {
@@ -158,6 +161,7 @@ pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<O
             OwnerPki::Csr(csr) => write_for_owner(staging, &hsms, csr, &pki),
         }
     })?;
+
     Ok(match new.vouching {
         CaChoice::MadeHere => None,
         CaChoice::SignsCsr => Some(dir.join(file_for_owner(&hsms, CSR_SUFFIX))),
@@ -179,8 +183,10 @@ pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost
         password_hash,
         vouching: CaChoice::MadeHere,
     };
+
     let identity = identity(new.names, node_id)?;
     let pki = make_pki(std::slice::from_ref(&identity), new.vouching)?;
+
     create_directory(dir, |staging, destination| {
         if let (Some(hardware), OwnerPki::Ca { ca_key, .. }) = (pki.hardware.first(), &pki.owner) {
             fill(

@@ -141,6 +141,7 @@ pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterErro
         Some(entry) => entry.member.clone(),
         None => roster.record_removal(name)?,
     };
+
     roster.write_lists(&member, Change::Remove)?;
     // If the removal is being repeated, a newer member may have the address by now.
     if !roster
@@ -150,6 +151,7 @@ pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterErro
     {
         edit_configs(cluster, &member, Change::Remove)?;
     }
+
     let renamed = cluster.join(format!("{name}.removed"));
     if directory.is_dir() {
         // Make it a separate cluster in case it is started again: it may hold users and keys that are deleted
@@ -159,6 +161,7 @@ pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterErro
         drop(set_members(&directory, std::slice::from_ref(&member)));
         fs::rename(&directory, &renamed).map_err(|error| WriteError::Unwritable(renamed.clone(), error))?;
     }
+
     roster.reload()?;
     let elsewhere = roster.directories().filter(|other| !other.is_dir()).collect();
     Ok(MembershipChange {
@@ -295,6 +298,7 @@ fn assign_address(
     let ports_on = |host: &str| -> Vec<u16> {
         members.iter().filter(|member| member.hostname == host).map(|member| member.port).collect()
     };
+
     let addresses = members.iter().filter_map(|member| member.hostname.parse::<Ipv4Addr>().ok());
     let has_own_addresses = !bound.is_unspecified() && ports_on(&last.hostname).len() == 1;
     let hostname = match (&new.host, addresses.max().filter(|_| has_own_addresses)) {
@@ -305,6 +309,7 @@ fn assign_address(
         (None, None) => Some(last.hostname.clone()),
     };
     let hostname = hostname.ok_or_else(|| RosterError::NoAddress(last.clone()))?;
+
     let taken = ports_on(&hostname);
     let next_port = taken.iter().max().map_or(Some(last.port), |highest| highest.checked_add(1));
     let port = new.port.or(next_port).ok_or_else(|| RosterError::NoAddress(last.clone()))?;
@@ -312,6 +317,7 @@ fn assign_address(
     if taken.contains(&port) {
         return Err(RosterError::AddressTaken(member));
     }
+
     let binds_own_address = has_own_addresses && member.hostname.parse::<Ipv4Addr>().is_ok();
     let options =
         Options { host: (!binds_own_address).then(|| member.hostname.clone()), ..Options::default() };
@@ -349,6 +355,7 @@ mod tests {
             };
             let members: Vec<_> = others.split(' ').map(member).collect();
             let new = NewMember { host: host.map(str::to_owned), port, ..NewMember::default() };
+
             let assigned = match assign_address(9, &new, &members, bound.parse().unwrap()) {
                 Ok((member, listen)) => format!("{}:{} {listen}", member.hostname, member.port),
                 Err(error) => error.to_string(),

@@ -140,12 +140,15 @@ mod tests {
         let backup = Backup::of(&path("cluster/hsm0")).unwrap();
         // A clone may even have the same addresses.
         clone_cluster(&path("clone"), &new(), &backup, None).unwrap();
+
         let own = membership(&path("cluster/hsm0"));
         let proof = |name: &str| membership(&path(name)).proof(Digest::default(), &[1; 32]).unwrap();
+
         let mut right = proof("cluster/hsm1");
         assert!(own.accepts(&right, &[1; 32]));
         assert!(!own.accepts(&right, &[2; 32]), "another connection");
         assert!(!own.accepts(&own.proof(Digest::default(), &[1; 32]).unwrap(), &[1; 32]), "itself");
+
         for other in ["foreign/hsm1", "clone/hsm1"] {
             let Proof { mut info, signature } = proof(other);
             assert!(
@@ -156,8 +159,10 @@ mod tests {
             info.node_id = 1;
             assert!(!own.accepts(&Proof { info, signature }, &[1; 32]), "{other} poses as another");
         }
+
         right.info.node_id = 7;
         assert!(!own.accepts(&right, &[1; 32]), "no such member");
+
         assert!(own.has_key(&membership(&path("cluster/hsm1")).certificate));
         assert!(!own.has_key(&membership(&path("foreign/hsm1")).certificate));
     }

@@ -251,6 +251,7 @@ impl Exchange<'_> {
             unmasked.filter(|offered| offered.as_ref().map_or(true, fits)).collect::<Result<Vec<_>, _>>()
         });
         let mut offered = unmasked.await.ok_or(ExchangeError::Stopping)?.map_err(ExchangeError::Refused)?;
+
         let (sender, receiver) = oneshot::channel();
         let change = move |hsm: &Hsm, now| {
             // The engine runs this closure exclusively, so no commit can come between the check and the events. A
@@ -262,6 +263,7 @@ impl Exchange<'_> {
             let _ = sender.send(BatchOutcome { decided, taken: taken.len(), waiting, unordered });
             Ok(events)
         };
+
         self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
         receiver.await.map_err(|_| ExchangeError::Stopping)
     }

@@ -60,6 +60,7 @@ async fn run_exchanges(group: &PeerGroup, replica: &Replica) {
         group.exchange_with(replica, member).await;
         sleep(PAUSE).await;
     }
+
     let mut next = group.membership.others.iter().cycle();
     let mut due = Instant::now() + group.pause();
     loop {
@@ -67,12 +68,14 @@ async fn run_exchanges(group: &PeerGroup, replica: &Replica) {
             () = sleep_until(due) => true,
             () = group.hinted.notified() => false,
         };
+
         let hinted = std::mem::take(&mut group.peers().hints);
         let others = group.membership.others.iter();
         for member in others.filter(|member| hinted.contains(&member.node_id)) {
             sleep(PAUSE).await;
             group.exchange_with(replica, member).await;
         }
+
         if is_due {
             let member = group.missed().or_else(|| next.next());
             if let Some(member) = member.filter(|member| !hinted.contains(&member.node_id)) {
@@ -104,6 +107,7 @@ impl PeerGroup {
         let node = member.node_id;
         let mut peers = self.peers();
         let peer = peers.peer(node);
+
         let outcome = match result {
             Ok(outcome) => outcome,
             Err(error) => {
@@ -113,6 +117,7 @@ impl PeerGroup {
                 return;
             }
         };
+
         if peer.recover() {
             tracing::info!(%hsm_id, node, "replication from this member works again");
         }
@@ -120,6 +125,7 @@ impl PeerGroup {
         if taken > 0 {
             tracing::info!(%hsm_id, node, keys = taken, "keys brought up to date");
         }
+
         let is_new =
             |(handle, reason): &(&KeyHandle, &Option<Refusal>)| peer.behind.get(handle) != Some(reason);
         let waiting: Vec<_> = behind.iter().filter(is_new).collect();
@@ -127,6 +133,7 @@ impl PeerGroup {
             let reason = reason.map(Refusal::text);
             tracing::warn!(%hsm_id, node, key = %handle, reason, "a newer key waits");
         }
+
         let changed: Vec<_> = unordered.difference(&peer.unordered).collect();
         for handle in changed.iter().take(MAX_LOGGED_KEYS) {
             tracing::warn!(%hsm_id, node, key = %handle, "changed on both HSMs: it stays as it is, as they may be different keys");
@@ -136,6 +143,7 @@ impl PeerGroup {
             let changed = unordered.len();
             tracing::warn!(%hsm_id, node, waiting, changed, "more keys wait, or were changed on both HSMs");
         }
+
         peer.behind = behind;
         peer.unordered = unordered;
     }

@@ -98,6 +98,7 @@ impl PeerGroup {
         let reserved = replica.engine.reservations.reserved(|resource| request.copies(resource));
         // This avoids `view`, which hashes all keys again after each change: an exchange has hundreds of requests.
         let hsm = replica.engine.snapshot().await?;
+
         match request {
             PeerRequest::Buckets => {
                 Some(PeerResponse::Buckets(self.view(&replica.engine).await?.buckets.clone()))

@@ -34,6 +34,7 @@ pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result
     if let FaultRequest::Fired(spec) = &request {
         return gate.fired(spec).map(Vec::from_iter).map_err(|error| error.to_string());
     }
+
     if let FaultRequest::CheckChoice(choice) = request {
         if !hsm.engine.has_numbering() {
             return Err(NO_NUMBERING.to_owned());
@@ -41,6 +42,7 @@ pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result
         let state = hsm.engine.snapshot().await.ok_or(STOPPED)?;
         state.check_choice(choice).map_err(|error| error.to_string())?;
     }
+
     if let FaultRequest::Inject(spec, id) = request {
         let fault = spec.parse::<FaultSpec>().map_err(|error| error.to_string())?.what;
         let id = if fault.counts_requests() { gate.remember(spec, id) } else { id };
@@ -58,5 +60,6 @@ pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result
             FaultKind::ClockAhead(time) => gate.clock.advance(time),
         }
     }
+
     Ok(gate.unfired())
 }

@@ -128,24 +128,30 @@ impl RunningHsm {
         let StartOptions { listen, clock, max_connections: file_limit } = start;
         let HsmDirectory { settings, store, hsm, key, certificates, vault } = opened;
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+
         let address = listen.unwrap_or(settings.listen);
         let client_ca = settings.client_ca.as_ref().map(|file| directory.join(file));
         let tls = Tls::new(directory, &key, &certificates, client_ca.as_deref())?;
         let hasher = Hasher::new(settings.password_hash)?;
+
         let unusable = |error| RunError::Listen(address, error);
         let listener = server::listen(address).map_err(unusable)?;
         let address = listener.local_addr().map_err(unusable)?;
         let second_address = client_address(address, &settings.members);
+
         let hsm_id = hsm.identity().hsm_id.clone();
         warn_if_unmanageable(&hsm, &certificates);
+
         let Settings { members, max_connections, without_login, max_idle_seconds, .. } = settings;
         let max_connections = file_limit.map_or(max_connections, |limit| limit.min(max_connections));
         let attester = Attester::new(&key).map_err(TlsError::from)?;
         let interval = settings.follow_keys_seconds.map(|seconds| Duration::from_secs(seconds.into()));
         let part = Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
         part.set_name(read_cluster_name(directory)?);
+
         let gate = Gate::new(clock.clone());
         let (engine, engine_task) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
+
         let max_connections = usize::try_from(max_connections).unwrap_or(1);
         let shared = Arc::new(Shared {
             hsm_id: hsm_id.clone(),
@@ -163,6 +169,7 @@ impl RunningHsm {
             gate,
             part: Arc::new(part),
         });
+
         let weak = Arc::downgrade(&shared);
         let stop = CancellationToken::new();
         let control = serve_control_socket(directory, &shared, &stop);
@@ -170,6 +177,7 @@ impl RunningHsm {
         let extra_listeners = Vec::new();
         let mut running =
             Self { hsm_id, address, shared: weak, stop, serving, extra_listeners, engine_task, control };
+
         if let Some(Err(error)) = second_address.map(|address| running.listen_also(address)) {
             tracing::warn!(hsm_id = %running.hsm_id, "{error}; clients use port {PORT}");
         }

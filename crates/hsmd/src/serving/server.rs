@@ -68,16 +68,19 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
     let tasks = TaskTracker::new();
     let abandon = CancellationToken::new();
     let mut accepted = 0_u32;
+
     while let Some((tcp, client)) = listener.accept(&stop).await {
         accepted = accepted.wrapping_add(1);
         if accepted.is_multiple_of(ACCEPT_BATCH) {
             yield_now().await;
         }
+
         // Take the permit before TLS begins, because the handshake is the most expensive part of a
         // connection.
         let permit = tokio::select! { permit = permit(&shared) => permit, () = stop.cancelled() => break };
         let tracked = shared.strangers.admit(client.ip());
         let admission = shared.gate.admit();
+
         let shared = Arc::clone(&shared);
         let stop = stop.clone();
         let abandon = abandon.clone();
@@ -87,6 +90,7 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
             drop(permit);
         });
     }
+
     listener.close();
     tasks.close();
     if timeout(DRAIN_TIMEOUT, tasks.wait()).await.is_err() {
@@ -125,6 +129,7 @@ async fn connection(
     if let Err(error) = set_options(&tcp) {
         tracing::debug!(%client, %error, "could not set the connection's options");
     }
+
     let evicted = tracked.eviction_token();
     let handshake = tokio::select! {
         biased;
@@ -133,6 +138,7 @@ async fn connection(
         () = stop.cancelled() => return,
         done = start_tls(tcp, &tracked, admission.connection_fault, shared) => done,
     };
+
     let Some(handshake) = handshake else { return };
     match handshake {
         Ok(Ok(stream)) => {

@@ -92,6 +92,7 @@ pub(super) async fn serve(
     let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
     let has_certificate = shared.tls.clients.trusts(chain);
     let is_anonymous = !has_certificate && !shared.tls.is_member(chain);
+
     let mut frames = frames(stream, MAX_HELLO);
     let evicted = tracked.eviction_token();
     let caller = tokio::select! {
@@ -99,10 +100,12 @@ pub(super) async fn serve(
         () = hang_up.cancelled() => return Ok(()),
         () = evicted.cancelled() => return Err(SessionError::Evicted),
     };
+
     let Caller::Client(version) = caller else {
         let served = hang_up.run_until_cancelled(serve_member(&mut frames, tracked, shared, stop));
         return served.await.unwrap_or(Ok(()));
     };
+
     let Some(session) = shared.engine.open(client).await else { return Ok(()) };
     let clients = shared.engine.trusted_clients();
     let served = tokio::select! {
@@ -113,6 +116,7 @@ pub(super) async fn serve(
         served = serve_calls(&mut frames, tracked, shared, Client { session, version, has_certificate }, stop) => served,
     };
     shared.engine.close(session).await;
+
     // A failing server sends no `close_notify`.
     if hang_up.is_cancelled() || matches!(served, Err(SessionError::Fault)) {
         return Ok(());
@@ -138,6 +142,7 @@ async fn serve_member(
         }
         () = evicted.cancelled() => return Err(SessionError::Evicted),
     };
+
     tracked.logged_in();
     tokio::select! {
         served = replication::serve_peer(frames, &replica, member) => Ok(served?),
@@ -153,6 +158,7 @@ async fn exchange_hello(
     shared.gate.online().await;
     let hello = timeout(shared.limits.hello, frames.next()).await.map_err(|_| SessionError::NoHello)?;
     let hello: Hello = frame::decode(&hello.ok_or(SessionError::HungUp)??)?;
+
     let version = match hello.version {
         replication::PEER => FIRST,
         version @ FIRST..VERSION => version,
@@ -166,6 +172,7 @@ async fn exchange_hello(
         _ => frame::encode(&welcome)?,
     };
     frames.send(welcome).await?;
+
     frames.set_limit(MAX_CALL);
     match hello.version {
         FIRST..=VERSION => Ok(Caller::Client(version)),
@@ -184,6 +191,7 @@ async fn serve_calls(
     let mut hashes = RecentHashes::default();
     let mut reserved = None;
     let mut listed = ListedMembers::default();
+
     loop {
         let frame = tokio::select! {
             frame = next_call(frames, shared, tracked) => frame?,
@@ -192,6 +200,7 @@ async fn serve_calls(
         let Some(frame) = frame else { return Ok(()) };
         let (call, mut terms) = frame::decode_call(&frame)?;
         let fault = trigger_fault(frames, &terms, shared).await?;
+
         // Unauthenticated clients must not be able to block others with reservations.
         if tracked.time_left(shared.without_login).is_none() {
             shared.engine.reservations.announce(&call.request);
@@ -204,6 +213,7 @@ async fn serve_calls(
         let name = call.request.name();
         // Clients of the second version announce version 1. Their requests show what they support.
         let version = version.max(call.request.since());
+
         tracked.set_stage(Stage::Calling);
         let mut response = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
             Err(Refusal::ClientCertificateNeeded)
@@ -215,11 +225,13 @@ async fn serve_calls(
         {
             replication.mark_unordered(page);
         }
+
         tracked.set_stage(Stage::Waiting);
         shared.requests.count(name, &response);
         track_login(&response, frames, tracked);
         let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
+
         let response = listed.encode(&as_known_to(version, response), version, &shared.engine)?;
         let sent = timeout(shared.limits.call, respond(frames, response, fault, shared)).await;
         sent.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
@@ -269,6 +281,7 @@ async fn respond(
     if let Some(fault) = fault {
         return damage::respond(fault, frames, &frame).await.ok_or(SessionError::Fault);
     }
+
     // Decide this before the client can act on the response, for example by injecting the next fault.
     let closes = shared.gate.closes_after_response();
     #[cfg(target_os = "linux")]
@@ -277,6 +290,7 @@ async fn respond(
         // deterministic.
         rustix::net::sockopt::set_tcp_cork(frames.get_mut().get_ref().0, true).map_err(io::Error::from)?;
     }
+
     frames.send(frame).await?;
     if closes { Err(SessionError::Fault) } else { Ok(()) }
 }
@@ -297,11 +311,13 @@ async fn next_call(
             tracked.timed_out();
             return Err(SessionError::NoLogin(shared.without_login));
         }
+
         let max_idle = shared.max_idle.filter(|_| left.is_none());
         let idle_left = max_idle.map(|limit| limit.saturating_sub(idle_since.elapsed()));
         if let (Some(limit), Some(Duration::ZERO)) = (max_idle, idle_left) {
             return Err(SessionError::Idle(limit));
         }
+
         let limit = [left, idle_left].into_iter().flatten().fold(shared.limits.call, Duration::min);
         let has_begun = frames.has_begun();
         match timeout(limit, frames.next()).await {
@@ -335,6 +351,7 @@ async fn execute_with_reservation<'a>(
     reserved: &mut Option<ReservationGuard<'a>>,
 ) -> Response {
     shared.gate.throttle(&call.request)?;
+
     let before = reserved.take().filter(|_| call.round != Round::Rehearse);
     let now = match (before.filter(|before| before.is_for(&call.request)), terms.reservation) {
         (Some(before), _) => match before.redeem() {
@@ -350,6 +367,7 @@ async fn execute_with_reservation<'a>(
         (None, Some(Reservation::Release)) => return Ok(None),
         (None, None) => None,
     };
+
     let response = execute(call, &terms.keys, shared, session, hashes).await;
     *reserved = now.filter(|_| response == Ok(None));
     response
@@ -367,6 +385,7 @@ async fn execute(
     let Call { round, request } = call;
     let request = Arc::new(request);
     let mut worked = None;
+
     for _ in 0..MAX_ATTEMPTS {
         shared.engine.reservations.wait_if_login(&request).await;
         let attempt =
@@ -384,6 +403,7 @@ async fn execute(
             }
         }
     }
+
     // The password changed during every comparison.
     Err(Refusal::LoginFailure)
 }

@@ -63,12 +63,15 @@ unsafe extern "C" fn sign(
                 original.map_or(ptr::null_mut(), |original| original(digest, length, k_inverse, r, key))
             });
         };
+
         if !k_inverse.is_null() || !r.is_null() {
             return Err(OperationError::Unsupported("ECDSA with a deterministic or precomputed nonce"));
         }
+
         // SAFETY: OpenSSL passes `length` bytes.
         let digest = unsafe { input_slice(digest, length) };
         let der = host.with_session(|session| session.sign(&reference, SignScheme::Ecdsa, digest))?;
+
         let der_length = c_long::try_from(der.len()).unwrap_or_default();
         // SAFETY: the length is at most that of the bytes.
         let signature = unsafe { (libcrypto.d2i_ECDSA_SIG)(ptr::null_mut(), &mut der.as_ptr(), der_length) };

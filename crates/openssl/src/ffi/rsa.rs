@@ -47,14 +47,17 @@ unsafe extern "C" fn sign(
                 original.map_or(-1, |original| original(length, input, output, rsa, padding))
             });
         };
+
         let scheme = match padding {
             RSA_PKCS1_PADDING => SignScheme::RsaPkcs,
             RSA_NO_PADDING => SignScheme::RsaRaw,
             _ => return Err(OperationError::Unsupported("this RSA padding")),
         };
+
         // SAFETY: OpenSSL passes `length` bytes. They are no longer borrowed when the output, which may overlap, is written.
         let data = unsafe { input_slice(input, length) };
         let signature = host.with_session(|session| session.sign(&reference, scheme, data))?;
+
         let written =
             c_int::try_from(signature.len()).ok().filter(|_| signature.len() == reference.public.len());
         let written = written.ok_or(client::Error::BadResponse)?;
@@ -109,6 +112,7 @@ pub(super) unsafe extern "C" fn generate(
         let d = number(&placeholder(reference.handle))?;
         // Zeros, as in a reference file.
         let [p, q, dp, dq, q_inverse] = [zero()?, zero()?, zero()?, zero()?, zero()?];
+
         // SAFETY: OpenSSL passes a valid key, which takes the numbers. The calls fail only for null numbers.
         unsafe {
             (libcrypto.RSA_set0_key)(rsa, n.into_raw(), e.into_raw(), d.into_raw());

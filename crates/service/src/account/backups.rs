@@ -37,6 +37,7 @@ impl Core {
         let directory = self.paths.hsm(cluster_id, hsm);
         let path = self.paths.backup(&id);
         let running = self.supervisor.snapshot(hsm).await;
+
         let result = blocking(move || {
             let result = match running {
                 Some(hsm) => Backup::with(&directory, hsm),
@@ -47,10 +48,12 @@ impl Core {
             Ok(backup)
         });
         let backup = result.await?;
+
         if cluster.phase == Phase::Initialized && backup.hsm.is_activated() {
             // The activation may have gone unnoticed so far, and this HSM may be about to be deleted.
             self.activate(cluster_id).await;
         }
+
         let record = state::Backup {
             region: cluster.region.clone(),
             cluster: cluster_id.clone(),
@@ -113,10 +116,12 @@ impl Core {
             return Err(ApiError::InvalidRequest(reason));
         }
         let tags = to_tags(input.tag_list)?.unwrap_or_else(|| source.tags.clone());
+
         let id: BackupId = generate_id(&state, "backup-")?;
         let from = self.paths.backup(&input.backup_id);
         let to = self.paths.backup(&id);
         blocking(move || BackupFiles::read(&from)?.write(&to)).await?;
+
         let copy = CopyOrigin { at: now, region: region.clone(), backup: input.backup_id.clone() };
         let never_expires = false;
         let gone_at = None;
@@ -136,6 +141,7 @@ impl Core {
             state.backups.insert(id, backup);
         })
         .await?;
+
         let destination_backup = DestinationBackup {
             create_timestamp: Timestamp(source.created),
             source_region: source.region.clone(),
@@ -154,6 +160,7 @@ impl Core {
         let moment = self.moment();
         let is_listed = |backup: &&state::Backup| backup.region == *region && input.shared != Some(true);
         let mut found: Vec<_> = state.backups.iter().filter(|(_, backup)| is_listed(backup)).collect();
+
         for (field, values) in input.filters.iter().flat_map(Filters::iter) {
             let is_any = |text: &str| values.iter().any(|value| value == text);
             let is_wanted: &dyn Fn(&(&BackupId, &state::Backup)) -> bool = match field {
@@ -175,6 +182,7 @@ impl Core {
             };
             found.retain(is_wanted);
         }
+
         let sort_key = match input.sort_ascending {
             Some(true) => SortKey::oldest_first,
             Some(false) | None => SortKey::newest_first,

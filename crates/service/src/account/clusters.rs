@@ -39,11 +39,13 @@ impl Core {
         };
         let mode = mode(&input.hsm_type, input.mode, source.as_ref().map(|(_, backup)| backup))?;
         let tags = to_tags(input.tag_list)?.unwrap_or_default();
+
         let net = free_net(&state, self.options.port)?;
         let initial = match &source {
             Some((backup_id, backup)) => self.seed_from_backup(&id, backup_id, &backup.family).await?,
             None => InitialState { phase: Phase::Uninitialized, certificate: None, family: id.clone() },
         };
+
         let now = self.now();
         let cluster = Cluster {
             region,
@@ -65,12 +67,14 @@ impl Core {
             net,
             hsms: BTreeMap::new(),
         };
+
         let state = self
             .commit(|state| {
                 state.used.extend([id.to_string(), cluster.security_group.clone()]);
                 state.clusters.insert(id.clone(), cluster);
             })
             .await?;
+
         let created = self.cluster_output(&state, &id)?.cluster;
         // AWS omits these members here; they first appear in DescribeClusters.
         Ok(ClusterOutput { cluster: model::Cluster { security_group: None, tag_list: None, ..created } })
@@ -146,6 +150,7 @@ impl Core {
         // Read the time first, so that every HSM that is reported as ACTIVE has been started by the next line.
         let moment = self.moment();
         self.start_due().await?;
+
         let state = self.state();
         let mut found: Vec<(&ClusterId, &Cluster)> =
             state.clusters.iter().filter(|(_, cluster)| cluster.region == *region).collect();
@@ -158,6 +163,7 @@ impl Core {
             };
             found.retain(is_wanted);
         }
+
         // Deleted clusters sort last: scripts take the first entry, even after deleting a cluster and creating another.
         let sort_key = |id, cluster: &Cluster| {
             let is_deleted = cluster.phase == Phase::Deleted;
@@ -167,6 +173,7 @@ impl Core {
                 SortKey::oldest_first(cluster.created, id)
             }
         };
+
         let found = found.into_iter().map(|(id, cluster)| (sort_key(id, cluster), (id, cluster)));
         let (items, next_token) =
             page(found.collect(), input.next_token.as_ref(), input.max_results.map_or(25, UpTo::get))?;

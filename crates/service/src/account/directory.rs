@@ -50,6 +50,7 @@ impl Paths {
             ErrorKind::AlreadyExists => failed(Errno::NOTDIR.into()),
             _ => failed(error),
         })?;
+
         // Use absolute paths, which stay valid if the working directory changes.
         let paths = Self(dir.canonicalize().map_err(failed)?);
         let file = paths.0.join(FILE);
@@ -59,12 +60,14 @@ impl Paths {
         if is_new && entries.any(|entry| is_foreign(&entry.file_name().to_string_lossy())) {
             return Err(OpenError::Foreign(dir.to_owned()));
         }
+
         let lock = OpenOptions::new().create(true).append(true).mode(0o600).open(paths.0.join(LOCK));
         let lock = lock.map_err(failed)?;
         lock.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => OpenError::InUse(dir.to_owned()),
             TryLockError::Error(error) => failed(error),
         })?;
+
         for name in [CLUSTERS, BACKUPS] {
             create_private_directory(&paths.0.join(name)).map_err(failed)?;
         }

@@ -54,6 +54,7 @@ impl Core {
             return Err(ApiError::invalid("Specify HsmType or BackupRetentionPolicy."));
         }
         self.ensure_idle(&id, cluster)?;
+
         let retention_days = days.unwrap_or(cluster.retention_days);
         let Some(wanted) = input.hsm_type.filter(|wanted| *wanted != cluster.hsm_type) else {
             let changed = self.commit(|state| {
@@ -63,6 +64,7 @@ impl Core {
             });
             return self.cluster_output(&*changed.await?, &id);
         };
+
         let step = step_to(&id, cluster, &wanted, self.now())?;
         let change = TypeChange { state: &state, id: &id, cluster, wanted, retention_days };
         let state = match step {
@@ -111,10 +113,12 @@ impl Core {
         let replacements = self.replacements(state, cluster)?;
         let replaced: Vec<&HsmId> =
             cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()).map(|(id, _)| id).collect();
+
         // Stop the HSMs first, so that the backup contains every change that they acknowledged.
         for hsm_id in &replaced {
             self.supervisor.stop(hsm_id).await;
         }
+
         let done = async {
             let (backup_id, record, _) = self.back_up(state, (id, cluster), &newest).await?;
             self.restore(id, &replacements, content).await?;
@@ -138,6 +142,7 @@ impl Core {
             .await
         };
         let done = done.await;
+
         // Start the new HSMs if the commit succeeded, and the old ones otherwise.
         let new_ids = replacements.iter().map(|hsm| &hsm.id);
         let to_start: Vec<&HsmId> = if done.is_ok() { new_ids.collect() } else { replaced };
@@ -208,6 +213,7 @@ pub(super) fn mode(
     if name != HSM1 && name != HSM2M {
         return Err(ApiError::InvalidRequest(format!("HsmType {hsm_type} is not one of {HSM1}, {HSM2M}.")));
     }
+
     let mode = match wanted.or(source.map(|backup| backup.mode)) {
         Some(mode) => mode,
         None if name == HSM1 => ClusterMode::Fips,
@@ -219,6 +225,7 @@ pub(super) fn mode(
     if name == HSM1 && mode == ClusterMode::NonFips {
         return Err(ApiError::InvalidRequest(format!("HsmType {HSM1} has mode FIPS only.")));
     }
+
     let Some(backup) = source else { return Ok(mode) };
     if backup.mode != mode {
         let reason = format!("The backup is of a cluster in mode {}.", name_of(&backup.mode));

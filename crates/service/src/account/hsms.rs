@@ -54,9 +54,11 @@ impl Core {
         let id = input.cluster_id.clone();
         let cluster = state.cluster(region, &id)?;
         self.ensure_accepts_hsm(&id, cluster)?;
+
         let new = self.new_hsm(&state, cluster, input)?;
         let hsm_id = new.id.clone();
         let record = new.record.clone();
+
         let provisioned = self.provision(&state, (&id, cluster), new).await;
         let directory = self.paths.hsm(&id, &hsm_id);
         let started = match provisioned {
@@ -72,17 +74,20 @@ impl Core {
         {
             return self.undo_creation(&hsm_id, ApiError::internal(refusal.text())).await;
         }
+
         // Provisioning took time, and the `--pace` period starts only now.
         let record = Hsm { created: self.now(), ..record };
         if self.is_joining(&record) {
             // The HSM is known to start. Maintenance starts it again when the period ends.
             self.supervisor.stop(&hsm_id).await;
         }
+
         let committed = self.commit(|state| add(state, &id, (hsm_id.clone(), record), backup)).await;
         let state = match committed {
             Ok(state) => state,
             Err(error) => return self.undo_creation(&hsm_id, error).await,
         };
+
         self.update_members(&id, &state).await;
         self.supervisor.start_replication(&hsm_id);
         self.created(&state, &id, &hsm_id)
@@ -132,6 +137,7 @@ impl Core {
         let directory = self.paths.hsm(id, &new.id);
         let own = self.member(new.record.node_id, new.record.address);
         let password_hash = self.options.password_hash;
+
         if cluster.phase == Phase::Uninitialized {
             let provisioned = blocking(move || {
                 create_private_directory(&cluster_directory).map_err(ApiError::internal)?;
@@ -139,6 +145,7 @@ impl Core {
             });
             return provisioned.await.map(|()| None);
         }
+
         let (new_backup, backup) = match self.newest(id, cluster).await {
             Some(newest) => {
                 let (backup_id, record, backup) = self.back_up(state, (id, cluster), &newest).await?;
@@ -146,6 +153,7 @@ impl Core {
             }
             None => (None, self.seed(id).await?),
         };
+
         let mut members = self.members(cluster);
         members.push(own);
         let provisioned = blocking(move || {

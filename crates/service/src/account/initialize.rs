@@ -23,6 +23,7 @@ impl Core {
         let id = &input.cluster_id;
         let cluster = state.cluster(&region, id)?;
         let hsm_id = self.uninitialized(id, cluster)?;
+
         let signed = SignedCertificates {
             certificate: PemInput::named("SignedCert", input.signed_cert.as_str()),
             trust_anchor: PemInput::named("TrustAnchor", input.trust_anchor.as_str()),
@@ -32,6 +33,7 @@ impl Core {
         let path = directory.clone();
         // Validate before stopping the HSM, so that a bad request does not interrupt it.
         let signed = blocking(move || check(&path, signed)).await?;
+
         self.supervisor.stop(&hsm_id).await;
         let path = directory.clone();
         let installed = blocking(move || initialize(&path, &signed).map_err(ApiError::internal)).await;
@@ -42,8 +44,10 @@ impl Core {
             // Maintenance keeps retrying.
             tracing::warn!(%hsm_id, reason, "the HSM does not start after the cluster's initialization");
         }
+
         let now = self.now();
         let state = self.commit(|state| mark_initialized(state, id, &directory, now)).await?;
+
         let cluster = state.cluster(&region, id)?;
         let mut moment = self.moment();
         moment.now = now;

@@ -31,6 +31,7 @@ pub(super) fn free_address(
 ) -> Result<Ipv4Addr, ApiError> {
     let subnet = subnet(cluster, zone);
     let taken: BTreeSet<Ipv4Addr> = cluster.hsms.values().map(|hsm| hsm.address).collect();
+
     let Some(wanted) = wanted else {
         let free = |address: &Ipv4Addr| !taken.contains(address) && is_free(*address, port);
         let found = HOSTS.map(|host| address(subnet, host)).find(free);
@@ -42,6 +43,7 @@ pub(super) fn free_address(
         };
         return found.ok_or_else(none);
     };
+
     let requested: Ipv4Addr = wanted
         .as_str()
         .parse()
@@ -53,6 +55,7 @@ pub(super) fn free_address(
             format!("IP address {requested} is not in the subnet of {zone}: use one of {first} to {last}.");
         return Err(ApiError::InvalidRequest(reason));
     }
+
     if taken.contains(&requested) || !is_free(requested, port) {
         return Err(ApiError::InvalidRequest(format!(
             "IP address {requested} is already in use (port {port})."

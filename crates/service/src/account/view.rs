@@ -63,6 +63,7 @@ impl Core {
         let state = cluster.state(moment);
         let hsms = cluster.in_order().into_iter().map(|hsm| self.describe_hsm(id, cluster, hsm, moment));
         let hsms = hsms.collect::<Result<Vec<_>, _>>()?;
+
         Ok(cluster::Cluster {
             backup_policy: "DEFAULT",
             backup_retention_policy: BackupRetentionPolicy {
@@ -128,6 +129,7 @@ impl Core {
                 Some(parse(&hsm.address.to_ipv6_mapped().to_string(), IpV6Address::parse)?)
             }
         };
+
         Ok(hsm::Hsm {
             availability_zone: hsm.zone.clone(),
             cluster_id: cluster_id.clone(),

@@ -57,6 +57,7 @@ fn call(request: &Parts, path: &str) -> Result<Route, RouteError> {
     let rpc = path.strip_prefix(OPERATIONS);
     let protocol = if rpc.is_some() { Protocol::Cbor } else { Protocol::Json };
     let rejected = |error| RouteError { protocol, error };
+
     // The protocol requires this check: a proxy might authorize the header's operation while this service runs the
     // path's.
     let target =
@@ -66,6 +67,7 @@ fn call(request: &Parts, path: &str) -> Result<Route, RouteError> {
             "A CBOR request must not have the header {name}."
         ))));
     }
+
     let name = match rpc {
         Some(name) => Some(name).filter(|_| header(request, "smithy-protocol") == "rpc-v2-cbor"),
         None if path == "/" => header(request, "x-amz-target").strip_prefix(TARGETS),
@@ -73,6 +75,7 @@ fn call(request: &Parts, path: &str) -> Result<Route, RouteError> {
     };
     let operation = name.filter(|_| request.method == Method::POST).and_then(Operation::parse);
     let operation = operation.ok_or_else(|| rejected(HttpError::UnknownOperation))?;
+
     // This prevents cross-site requests: a web page can send form and text content to a loopback address without a CORS
     // preflight.
     if !has_content_type(protocol, header(request, CONTENT_TYPE.as_str())) {

@@ -118,6 +118,7 @@ mod tests {
             error,
             "1 validation error detected: Value null at 'hsmType' failed to satisfy constraint: Member must not be null"
         );
+
         let error =
             validation_error(&json!({"HsmType": "hsm1.medium", "SubnetIds": ["subnet-0e358c43", "x"]}));
         assert_eq!(
@@ -125,6 +126,7 @@ mod tests {
             "1 validation error detected: Value 'x' at 'subnetIds.2.member' failed to satisfy constraint: Member must \
              satisfy regular expression pattern: subnet-[0-9a-fA-F]{8,17}"
         );
+
         let error = validation_error(&json!({"HsmType": "hsm1.medium", "SubnetIds": []}));
         assert!(
             error.ends_with(
@@ -132,12 +134,14 @@ mod tests {
             ),
             "{error}"
         );
+
         for (member, values) in [("Mode", "FIPS, NON_FIPS"), ("NetworkType", "IPV4, DUALSTACK")] {
             let error =
                 validation_error(&json!({"HsmType": "hsm1.medium", "SubnetIds": subnets, member: "x"}));
             let constraint = format!("constraint: Member must satisfy enum value set: [{values}]");
             assert!(error.ends_with(&constraint), "{error}");
         }
+
         let tag = json!({"Key": "a\u{e9}b", "Value": "<"});
         let error =
             validation_error(&json!({"HsmType": "hsm1.medium", "SubnetIds": subnets, "TagList": [tag]}));

@@ -108,6 +108,7 @@ impl Planner<'_> {
         let source = self.source;
         let destination = self.destination;
         let mut count = destination.user_count();
+
         for (name, user) in &source.users {
             let theirs = destination.users.get(name);
             match self.user_action(name, user, theirs) {
@@ -125,6 +126,7 @@ impl Planner<'_> {
                 Err(reason) => self.skip_user(name, SkipReason::Conflict(reason)),
             }
         }
+
         let extra = destination.users.keys().filter(|name| !source.users.contains_key(name));
         for name in extra {
             self.skip_user(name, SkipReason::OnlyOnDestination);
@@ -141,11 +143,13 @@ impl Planner<'_> {
         let (Some(ours), theirs) = (&user.details, theirs.map(|user| user.details.as_ref())) else {
             return Ok(None);
         };
+
         let taken = |other: &UserFingerprint| {
             other.details.as_ref().is_some_and(|other| other.quorum_key == ours.quorum_key)
         };
         let is_taken = ours.quorum_key.is_some()
             && self.destination.users.iter().any(|(other, user)| other != name && taken(user));
+
         match theirs {
             Some(Some(theirs)) if is_equal(ours, theirs) => {
                 let is_locked = !ours.locked && theirs.locked;
@@ -175,6 +179,7 @@ impl Planner<'_> {
         let planned = self.plan.users.iter().map(|(_, name, _)| name.clone()).collect::<Vec<_>>();
         names.extend(planned.iter());
         let mut count = destination.keys.len();
+
         for key in source.keys.iter().filter(|key| source.owner(key).is_some_and(&is_selected)) {
             match self.key_action(key, theirs.get(&key.handle).copied(), &names) {
                 Ok(None) => {}
@@ -191,6 +196,7 @@ impl Planner<'_> {
                 Err(reason) => self.skip_key(key.handle, SkipReason::Conflict(reason)),
             }
         }
+
         for key in destination.keys.iter().filter(|key| destination.owner(key).is_some_and(&is_selected)) {
             if !source_handles.contains(&key.handle) {
                 self.skip_key(key.handle, SkipReason::OnlyOnDestination);
@@ -208,6 +214,7 @@ impl Planner<'_> {
         let source = self.source;
         let destination = self.destination;
         let owner = source.owner(key);
+
         if let Some(theirs) = theirs {
             if theirs.value != key.value {
                 return Err("another key has this handle on the destination: repair it manually".to_owned());
@@ -223,6 +230,7 @@ impl Planner<'_> {
                 return Err("the destination's copy has an approved change that the source lacks".to_owned());
             }
         }
+
         let users = owner.into_iter().chain(source.shared_with(key));
         let absent: BTreeSet<String> =
             users.filter(|name| !names.contains(name)).map(ToString::to_string).collect();

@@ -13,6 +13,7 @@ pub(super) fn account(name: &str, page: &Page, played: &Playback, is_verbose: bo
         (0, "skipped part", ""),
     ];
     let mut list = String::new();
+
     // A command without its prompt may stand in the output of `help`. Only the run tells it from the help's text.
     let lost = played
         .findings
@@ -34,6 +35,7 @@ pub(super) fn account(name: &str, page: &Page, played: &Playback, is_verbose: bo
             list.push_str(&format!("{name}:{number}: left out: {what}\n"));
         }
     }
+
     let kinds = counts
         .iter()
         .filter(|(count, ..)| *count > 0)

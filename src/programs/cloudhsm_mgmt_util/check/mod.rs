@@ -116,10 +116,12 @@ impl CheckArguments {
         if !self.values.iter().all(|argument| argument.contains('=')) {
             return Err(ProgramError::MalformedVariable);
         }
+
         // Each job has a cluster, with both ends of its connections.
         hsmd::process::allow_all_files();
         let found: Arc<[Found]> = search::find(&self.transcripts).into();
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
+
         let junit = self.junit.clone();
         // A report on standard output must be all that is there, or nothing could parse it.
         let print: fn(&str) =
@@ -133,6 +135,7 @@ impl CheckArguments {
         if let Some(path) = &junit {
             junit::supersede(path, &cases);
         }
+
         let hsms = match self.hsms.load() {
             Ok(hsms) => hsms,
             Err(error) => {
@@ -142,6 +145,7 @@ impl CheckArguments {
                 return write_junit(&cases).and(Err(error));
             }
         };
+
         let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
         let jobs = if self.hsms.is_configured() { 1 } else { jobs };
         let count = found.len();
@@ -153,6 +157,7 @@ impl CheckArguments {
             (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
             (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
         });
+
         let written = write_junit(&cases);
         print(&case::summary(&cases));
         if let Some(signal) = signal? {
@@ -167,6 +172,7 @@ impl CheckArguments {
         let start = Instant::now();
         let case = Case::new(&found.path, Verdict::NotRun);
         let mut checked = Checked { case, account: String::new(), reports: String::new(), update: None };
+
         if let Some((verdict, finding)) = &found.verdict {
             checked.case.conclude(*verdict, vec![finding.clone()]);
         } else if let Some(name) = stopped_by.get() {
@@ -183,6 +189,7 @@ impl CheckArguments {
             checked.reports = reports;
             checked.case.time = start.elapsed();
         }
+
         // Later files may rely on what an invalid one would have done.
         if checked.case.has_stopped() || (checked.case.verdict == Verdict::Invalid && hsms.needs_care()) {
             stopped_by.get_or_init(|| checked.case.name.clone());
@@ -245,6 +252,7 @@ impl CheckArguments {
                 if !runbook.has_sessions() {
                     return Ok(Playback::default());
                 }
+
                 let may_be_copied = !runbook.is_recording() && !self.hsms.is_configured();
                 if may_be_copied {
                     self.replay_as_either(hsms, file, &prepared, worker)
@@ -262,6 +270,7 @@ impl CheckArguments {
             (None, Kind::Script) => Err(FindingKind::Script.into()),
             (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
         };
+
         played.map_err(|error| {
             // The commands above the directive have run, and later files may rely on those below it.
             let stops = matches!(error.kind, FindingKind::Directive { .. })

@@ -43,11 +43,13 @@ pub(super) fn findings(played: &Playback) -> Vec<Finding> {
             FailureKind::Expected => {}
         }
     }
+
     findings.extend(unplayed(played));
     if let Some((number, command)) = played.first_difference() {
         findings.push(FindingKind::Differs(command).at(number));
     }
     findings.extend(played.findings.iter().cloned());
+
     if !played.has_run && played.unplayed.is_empty() {
         let kind = match played.commands {
             0 => FindingKind::NoCommand,
@@ -84,6 +86,7 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
     let needs_consent = mode == Mode::Update
         && has(&|kind| matches!(kind, FindingKind::Failed(_)))
         && !has(&|kind| *kind == FindingKind::NoPlaceForFailure);
+
     let verdict = if has_severity(Severity::Error) {
         Verdict::Invalid
     } else if !has_severity(Severity::Failure) && !has_severity(Severity::Difference) {
@@ -95,6 +98,7 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
     } else {
         Verdict::Updated
     };
+
     let has_failure = has(&|kind| matches!(kind, FindingKind::Failed(_) | FindingKind::RecordedFailure(_)));
     let has_warned = has(&|kind| *kind == FindingKind::WarnedAtRun);
     findings.retain(|finding| match finding.kind.severity() {
@@ -105,6 +109,7 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::Kept | Verdict::Updated),
         Severity::Explanation => verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failure),
     });
+
     if needs_consent {
         findings.push(FindingKind::NewlyFails.into());
     }
@@ -121,6 +126,7 @@ mod tests {
         let differs = || FindingKind::Differs(String::new()).at(2);
         let failed = || FindingKind::Failed(String::new()).at(2);
         let hint = || FindingKind::NotActivated("").at(1);
+
         for (findings, verdicts, reported) in [
             (vec![], [Verdict::Passed; 3], [0; 3]),
             (vec![hint(), FindingKind::UncomparedOutput.at(9)], [Verdict::Passed; 3], [1; 3]),

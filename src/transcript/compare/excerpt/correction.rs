@@ -17,6 +17,7 @@ impl Alignment<'_> {
         let fit = |shown: usize, printed: usize, bindings: &mut Bindings| {
             self.fit(self.shown.get(shown)?, self.printed.get(printed)?, bindings)
         };
+
         // A listing repeats most of its lines.
         let mut known: HashMap<_, Fits> = HashMap::new();
         let pairs = align(&weights, self.printed.len(), |shown| {
@@ -25,6 +26,7 @@ impl Alignment<'_> {
             Rc::clone(known.entry((line.part.text, line.is_misplaced)).or_insert_with(|| fits.collect()))
         });
         let Some(mut pairs) = pairs else { return false };
+
         // Each pair was tried alone. Together, they may give two values to one name.
         pairs.retain(|(shown, printed)| fit(*shown, *printed, bindings).is_some());
         pairs.push((self.shown.len(), self.printed.len()));
@@ -33,6 +35,7 @@ impl Alignment<'_> {
             self.correct_gap(start.0..shown, start.1..printed);
             start = (shown + 1, printed + 1);
         }
+
         // A row below the wrong server's heading must not be "corrected" by adding that same row again.
         for line in self.shown.iter_mut().filter(|line| line.is_misplaced) {
             line.is_unmatched = true;
@@ -62,16 +65,19 @@ impl Alignment<'_> {
             }
             return;
         }
+
         // Lines above the first ellipsis and below the last one have fixed places.
         let Range { start: first, end } = self.floating;
         for at in stale.iter().copied().filter(|at| *at < first) {
             self.replace(at, printed.next());
         }
+
         for at in stale.iter().copied().rev().filter(|at| *at >= end) {
             // The author may have meant a line further up, and only forgotten the last ellipsis.
             let last = printed.next_back();
             self.replace_or_refuse(at, last.filter(|last| self.resembles(at, *last)));
         }
+
         for at in stale.into_iter().filter(|at| (first..end).contains(at)) {
             let successor = self.successor(at, printed.clone());
             self.replace_or_refuse(at, successor);
@@ -128,6 +134,7 @@ impl Alignment<'_> {
             let parts = line.added_below.iter().filter_map(|at| self.printed.get(*at));
             with_blank_lines(parts.copied(), printed).into_iter().map(|part| comparison.addition(part))
         };
+
         let mut shown = self.shown.iter();
         let mut changes: Vec<Change> = Vec::new();
         // Lines at the beginning go right above the first shown line, if there is one.
@@ -135,6 +142,7 @@ impl Alignment<'_> {
         if self.shown.len() == 1 {
             changes.append(&mut leading);
         }
+
         let mut unmatched = Vec::new();
         let mut index = 0;
         for part in expected {

@@ -94,6 +94,7 @@ impl Excerpt<'_> {
         let expected = expected_parts(self.expected, Strictness::AsSaved);
         let variations = Variations::new(self.hsms, self.unrepeatable, self.expected, printed);
         let start = Part::default();
+
         let fits = |printed: &str, comparison: &mut Comparison| {
             let parts = printed_parts(printed, Strictness::AsSaved);
             let mut alignment = self.alignment(&start, &expected, &parts, &variations);
@@ -105,15 +106,18 @@ impl Excerpt<'_> {
         if fits(printed, comparison) {
             return (unchanged(self.expected), Vec::new());
         }
+
         let joined = unstable.iter().filter(|value| !self.unrepeatable.is_spelled_out(value, self.expected));
         let printed = comparison.as_worded(self.expected, printed, &joined.cloned().collect::<Vec<_>>());
         if fits(&printed, comparison) {
             return (unchanged(self.expected), Vec::new());
         }
+
         let parts = printed_parts(&printed, Strictness::AsSaved);
         let mut alignment = self.alignment(&start, &expected, &parts, &variations);
         alignment.mark_misplaced_rows(&mut comparison.bindings);
         self.omit_success_lines(&mut alignment);
+
         let mut findings = Vec::new();
         // A `...` would hide a failure that no line names.
         let may_end_early = self.omissions != Omissions::Marked || shows_failure(self.expected, "");
@@ -138,6 +142,7 @@ impl Excerpt<'_> {
                 );
             }
         }
+
         if !alignment.correct(&mut comparison.bindings) {
             findings.push((0, FindingKind::TooLongToAlign));
             if alignment.floating.is_empty() {
@@ -145,6 +150,7 @@ impl Excerpt<'_> {
             }
             alignment.give_up();
         }
+
         let (changes, unmatched) = alignment.into_changes(&expected, &parts, comparison);
         findings.extend(unmatched.into_iter().map(|index| (index, FindingKind::Unmatched)));
         (changes, findings)

@@ -14,6 +14,7 @@ impl Alignment<'_> {
         if tables.len() < 2 || self.floating.is_empty() {
             return;
         }
+
         // The tables that the last heading may mean, and whether an ellipsis has followed it.
         let mut own = Vec::new();
         let mut is_floating = false;
@@ -25,6 +26,7 @@ impl Alignment<'_> {
                 is_floating = true;
                 continue;
             }
+
             let meant: Vec<_> =
                 tables.iter().filter(|table| is_in(table.get(..1).unwrap_or_default())).collect();
             if !meant.is_empty() || !is_row(line.part) {

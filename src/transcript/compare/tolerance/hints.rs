@@ -55,9 +55,11 @@ pub(crate) fn blanked<'e>(
     if candidates.is_empty() {
         return expected.into();
     }
+
     let printed: Vec<String> = with_earlier_wording(expected, printed).lines().map(wording).collect();
     let mut lines: Vec<&str> = expected.lines().collect();
     let mut texts: Vec<String> = lines.iter().map(|line| wording(line)).collect();
+
     for sentence in candidates.iter().flat_map(|sentence| &sentence.wordings) {
         let Some((start, length)) = find(&texts, sentence, hsms) else { continue };
         // A line that was printed, too, is compared as output.
@@ -69,6 +71,7 @@ pub(crate) fn blanked<'e>(
             text.clear();
         }
     }
+
     if expected.lines().eq(lines.iter().copied()) {
         return expected.into();
     }

@@ -48,6 +48,7 @@ impl<S: Stage> Player<S> {
                 LineKind::Unanswered | LineKind::Input | LineKind::Unrecognized => None,
                 _ => strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end())),
             };
+
             if let Some(typed) = typed {
                 // A terminal may leave blanks after the backslash, where it has erased the state.
                 let typed =
@@ -135,6 +136,7 @@ impl<S: Stage> Player<S> {
         {
             return self.noting_refusal(prompt, input);
         }
+
         let is_shown = |at: &usize| {
             self.kind(*at) == LineKind::Unanswered
                 && strip_prompt(self.line_at(*at), prompt.trim_end()).is_some()
@@ -144,6 +146,7 @@ impl<S: Stage> Player<S> {
             self.consume(at, Timing::InSession);
             self.keep(at..at + 1);
         }
+
         match scripted {
             _ if self.journal.log().has_failed_directive() => Input::Ended,
             // Readers do not see a hidden answer, so it does not count as showing that the command was declined.
@@ -213,6 +216,7 @@ impl<S: Stage> Console for Player<S> {
         if prompt == CONTINUATION_PROMPT {
             return self.read_input(prompt, LineKind::Continuation).unwrap_or(Input::Ended);
         }
+
         self.prompt = Some(prompt.to_owned());
         self.exhausted_at = None;
         let tool = tool_of(prompt.trim_end());
@@ -221,6 +225,7 @@ impl<S: Stage> Console for Player<S> {
             self.text().borrow_mut().extend([prompt, "^D\n"]);
             return Input::Ended;
         };
+
         if let Input::Given(line) = &input
             && is_command_input(prompt, line)
         {

@@ -267,6 +267,7 @@ impl<S: Stage> Player<S> {
         // A banner may follow a shell command, and a file may contain one.
         let has_command = self.journal.log().current().is_some_and(|command| command.typed.is_some());
         let has_confirmation = self.journal.log().current().is_some_and(|command| command.has_confirmation);
+
         let mut output_end = self.next;
         let mut is_after_comment = false;
         let mut is_after_shell = false;

@@ -27,6 +27,7 @@ impl<'t> ShellScript<'t> {
         if command.named_child_count() != nodes.len() || !redirections.iter().all(is_plain) {
             return Err(UNSUPPORTED_ARGUMENTS);
         }
+
         let values: Vec<String> = nodes
             .iter()
             .map(|node| word(self.text(*node)))
@@ -35,10 +36,12 @@ impl<'t> ShellScript<'t> {
         let has_sudo = values.first().is_some_and(|first| first == "sudo");
         let program = values.get(usize::from(has_sudo)).and_then(|program| self.resolved(program));
         program.ok_or("the path of the program varies")?;
+
         let arguments = values.get(if has_sudo { 2.. } else { 1.. }).unwrap_or_default();
         let single = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Keys);
         let (options, single) = arguments.split_at(single.unwrap_or(arguments.len()));
         let mut session = self.session(tool, options)?;
+
         let mut call = ToolCall { words: command.byte_range(), has_sudo, document: None };
         let inputs: Vec<_> = redirections
             .into_iter()
@@ -82,6 +85,7 @@ impl<'t> ShellScript<'t> {
             .filter(|node| node.kind() == "heredoc_redirect" && pipe.prev_sibling().is_none());
         let end = document.unwrap_or(pipe).prev_sibling().ok_or(UNSUPPORTED_INPUT)?.end_byte();
         let producer = self.by_end.get(&end).ok_or(UNSUPPORTED_INPUT)?;
+
         let values: Vec<String> = words(*producer)
             .iter()
             .map(|node| word(self.text(*node)))
@@ -90,6 +94,7 @@ impl<'t> ShellScript<'t> {
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
         let is_plain = pipe_before(*producer).is_none()
             && own_redirections(*producer).len() == usize::from(document.is_some());
+
         let typed = match (values.as_slice(), document) {
             _ if !is_plain => return Err(UNSUPPORTED_INPUT),
             (["cat"], Some(document)) => {
@@ -108,6 +113,7 @@ impl<'t> ShellScript<'t> {
             }
             _ => return Err(UNSUPPORTED_INPUT),
         };
+
         if typed.contains('\\') {
             return Err("a backslash that echo or printf may interpret");
         }

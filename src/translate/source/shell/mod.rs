@@ -61,6 +61,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     if nodes.iter().filter(|node| node.kind() == "command").count() > MAX_COMMANDS {
         return source.mark(1, TOO_LONG);
     }
+
     let script = ShellScript::new(text, nodes);
     let is_misread = |node: &&Node<'_>| {
         node.is_error()
@@ -72,6 +73,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
         let line = text.lines().count().min(*lines(*node).start());
         return source.mark(line, "this cannot be read as shell syntax. If it is another language, run it with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE");
     }
+
     let calls = understood_calls(&script, position, source);
     let mut shell = Shell::default();
     let is_unconditional = |node: Node<'_>| {
@@ -86,6 +88,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
                 && node.prev_sibling().is_none_or(|item| !matches!(item.kind(), "&&" | "||"))
         })
     };
+
     shell.has_branches = !calls.iter().all(|(command, _)| is_straight(*command));
     shell.constants = script
         .assigned
@@ -98,6 +101,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
         .filter(|node| !source.marked.contains_key(lines(**node).start()))
         .map(Node::byte_range)
         .collect();
+
     source.sessions = calls.into_iter().map(|(_, session)| session).collect();
     source.shell = Some(shell);
 }
@@ -242,6 +246,7 @@ impl<'t> ShellScript<'t> {
                 && pipe_before(node).is_none()
                 && self.follow_output(node, &mut outputs, 0).is_some()
         };
+
         let is_leftover = |node: &Node<'t>| {
             let text = self.text(*node);
             let names_tool = match node.kind() {

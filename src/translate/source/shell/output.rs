@@ -42,6 +42,7 @@ impl<'t> ShellScript<'t> {
             if is_later || node.kind() == "heredoc_redirect" {
                 continue;
             }
+
             outputs.add(self.written(node))?;
             if let Some(pipe) = pipe_after(node) {
                 let before = self.commands.partition_point(|next| next.start_byte() < pipe.end_byte());
@@ -51,6 +52,7 @@ impl<'t> ShellScript<'t> {
                 outputs.add(names.iter().copied().filter(|name| !self.text(*name).starts_with('-')))?;
                 self.follow_output(next, outputs, depth)?;
             }
+
             match node.kind() {
                 "command_substitution" | "process_substitution" => return None,
                 "function_definition" => self.follow_callers(self.field(node, "name")?, outputs, depth)?,
@@ -93,6 +95,7 @@ impl<'t> ShellScript<'t> {
             }
         };
         let keys: BTreeSet<String> = files.iter().filter_map(key).collect();
+
         let is_harmless = |node: Node<'_>| {
             let name = words(node).first().map(|name| self.text(*name));
             matches!(name, Some("tee" | "rm" | "touch" | "chmod" | "echo" | "printf"))
@@ -103,6 +106,7 @@ impl<'t> ShellScript<'t> {
                     .iter()
                     .any(|old| text.contains(old))
         };
+
         let inputs = self
             .nodes
             .iter()

@@ -13,10 +13,12 @@ pub(super) fn blank(text: &str) -> (String, Vec<(usize, WarningKind)>) {
     let mut blanked = String::with_capacity(text.len());
     let mut found = Vec::new();
     let mut previous = Previous::Other;
+
     while let Some(rest) = text.get(blanked.len()..).filter(|rest| !rest.is_empty()) {
         let at = blanked.len();
         let (token, length) = token(rest);
         let word = rest.get(..length).unwrap_or(rest);
+
         match (token, previous) {
             (Token::Comment, _) => {
                 found.push((at, WarningKind::Comment));
@@ -35,6 +37,7 @@ pub(super) fn blank(text: &str) -> (String, Vec<(usize, WarningKind)>) {
         }
         blanked.push_str(word);
     }
+
     (blanked, found)
 }
 

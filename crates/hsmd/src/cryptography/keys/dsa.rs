@@ -44,6 +44,7 @@ fn check(parameters: Option<AnyRef<'_>>, y: Option<UintRef<'_>>) -> Result<(), I
     let [p, q, g] = parameters.sequence(|reader| -> der::Result<[UintRef<'_>; 3]> {
         Ok([reader.decode()?, reader.decode()?, reader.decode()?])
     })?;
+
     let has_width_of_p =
         |number: UintRef<'_>| number.as_bytes().len().div_ceil(8) == p.as_bytes().len().div_ceil(8);
     let sizes = (bits(p), bits(q));
@@ -53,14 +54,17 @@ fn check(parameters: Option<AnyRef<'_>>, y: Option<UintRef<'_>>) -> Result<(), I
     {
         return Err(InvalidKeyError);
     }
+
     let [p, q, g] = [p, q, g].map(number);
     if y.is_some_and(|y| number(y) >= p) {
         return Err(InvalidKeyError);
     }
+
     // The library checks that a public value is in the subgroup. Reuse that check for the generator.
     let components =
         Components::from_components(p.clone(), q.clone(), g.clone()).map_err(|_| InvalidKeyError)?;
     let is_generator = VerifyingKey::from_components(components, g).is_ok();
+
     // The primality tests are slowest, so they come last.
     let is_group = is_generator && is_prime(Flavor::Any, &q) && is_prime(Flavor::Any, &p);
     if is_group { Ok(()) } else { Err(InvalidKeyError) }

@@ -193,6 +193,7 @@ fn other_callers_are_rejected() {
         let error = client.sends().unwrap_err();
         assert!(error.starts_with(sentence), "{error}");
     };
+
     refused(Client { sent_body: "{ }", ..client() }, mismatch);
     refused(Client { added: vec![HOST], ..client() }, mismatch);
     refused(Client { access_key: "AKIDOTHER", ..client() }, unknown);
@@ -234,12 +235,14 @@ fn a_recorded_request_is_good_for_a_quarter_of_an_hour() {
         "InvalidSignatureException: Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date \
          from HTTP: '20150831' != '20150830', from '20150830T123600Z'."
     );
+
     let other_date = |date| Client { signed: vec![HOST, TARGET, ("x-amz-date", date)], ..client() };
     for date in ["", "2015-08-30", "20150830T126000Z", "99991231T235959Z+", "Sun, 30 Aug 2015 12:36:00 GMT"] {
         let sentence =
             format!("IncompleteSignatureException: Date must be in ISO-8601 'basic format'. Got '{date}'");
         assert!(error(other_date(date)).starts_with(&sentence), "{date}");
     }
+
     for (date, day) in [("00000101T000000Z", "00000101"), ("99991231T235959Z", "99991231")] {
         let far = error(Client { day, ..other_date(date) });
         assert!(far.starts_with("InvalidSignatureException: Signature"), "{far}");
