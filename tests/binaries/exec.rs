@@ -33,7 +33,7 @@ fn a_signal_ends_the_program_and_the_cluster_is_deleted() {
 fn a_program_that_handles_a_signal_keeps_its_cluster_and_chooses_its_exit_code() {
     let cli = env!("CARGO_BIN_EXE_cloudhsm-cli");
     let (mut exec, _) =
-        start(&format!("trap '{cli} user list; exit 7' TERM; READY; while :; do sleep 0.1; done"));
+        start(&format!("trap '\"{cli}\" user list; exit 7' TERM; READY; while :; do sleep 0.1; done"));
     exec.signal("-TERM");
     assert!(exec.wait().with_code(7).stdout.contains(r#""username": "app""#));
 }
