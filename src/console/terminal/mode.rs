@@ -7,7 +7,7 @@ use clap::ValueEnum;
 /// Selects when line editing, completion, paging and early validation are enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum TerminalMode {
-    /// From the first editing key, paste, or line typed by hand; safe for expect scripts
+    /// From the first editing key, and under a shell also from a paste or a line typed by hand; safe for expect scripts
     #[default]
     Auto,
     /// From the start

@@ -80,7 +80,7 @@ Replay transcripts and show the lines that differ
 A transcript is a saved session of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli, or a Markdown page that shows one. \
 check types the text after each prompt, and compares the rest with the output. Each file gets a new test cluster. On a \
 lasting cluster, check stops at the first difference. It also refuses a deletion there if an earlier command was left \
-out, or if the page has switched clusters.
+out, or if the page has switched clusters. Without --strict, some omissions above a deletion only get a warning.
 
 Examples:
   cloudhsm_mgmt_util check --strict runbooks
