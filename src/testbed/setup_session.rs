@@ -47,11 +47,13 @@ impl SetupSession {
         // Combine the testbed's protection with this thread's, for the session's own thread.
         let protection = testbed.protection.apply(Protection::current);
         let origins = testbed.origins.clone();
+
         let (lines, received) = channel::<String>();
         let (waiting, waits) = channel();
         let thread = thread::spawn(move || {
             let unread = received.recv().unwrap_or_default().into_bytes().into();
             let input = Input { unread, lines: received, waits: waiting };
+
             let tracer = origins.tracer();
             let mut effects = Vec::new();
             let mut error = None;
@@ -61,10 +63,12 @@ impl SetupSession {
                 effects.extend(result.effects);
                 error = result.error;
             };
+
             let work = || run(sites, tool, input, &mut printed, observe);
             let (status, reports) = console::capture_reports(|| protection.apply(work));
             Ended { status, printed, reports, effects, error }
         });
+
         Self { login, lines, waits, thread }
     }
 
