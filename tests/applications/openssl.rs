@@ -51,7 +51,10 @@ fn signs_with_every_key_type_hash_and_padding(interface: &str) {
 
 /// The files of an earlier release have the handles 7 and 8, which belong to other keys here.
 fn finds_a_key_by_its_public_key(interface: &str) {
-    let script = r#"earlier=$PROJECT/tests/earlier/680d9d7-references
+    let script = r#"earlier=references
+        # key_mgmt_util takes no path with a space, which that of the checkout may have.
+        cp -r "$PROJECT/tests/earlier/680d9d7-references" "$earlier"
+        cp "$PROJECT/tests/keys/rsa-3072.pem" "$earlier"
         new_key rsa
         new_key P-256
         keys IsValidKeyHandlefile -f rsa.pem | grep 'has key handle: 7'
@@ -60,7 +63,7 @@ fn finds_a_key_by_its_public_key(interface: &str) {
             fails_with 'cloudhsm:.*key not found:.*app has no private key.*another cluster' hsm dgst -sign "$file" data
             fails_with 'has invalid key handle' keys IsValidKeyHandlefile -f "$file"
         done
-        import_key "$PROJECT/tests/keys/rsa-3072.pem" old-rsa
+        import_key "$earlier/rsa-3072.pem" old-rsa
         import_key "$earlier/ec-key.pem" old-ec
         signs "$earlier/rsa.pem" old-rsa
         signs "$earlier/ec.pem" old-ec

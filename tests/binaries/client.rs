@@ -10,7 +10,7 @@ const READY: &str = "libevmulti_init: Ready !\n";
 
 /// A typical published start script. `$0` is the program, and `$1` its configuration.
 const START_SCRIPT: &str = "\
-$0 $1 > $2 2>&1 &
+\"$0\" $1 > $2 2>&1 &
 daemon=$!
 until grep -q 'libevmulti_init: Ready !' $2; do sleep 0.1; done
 kill $daemon
