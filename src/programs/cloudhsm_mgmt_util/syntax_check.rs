@@ -79,7 +79,7 @@ impl SessionState {
                 self.mode.set(Mode::Global);
             }
             Some(other) if other.begins_session() && self.mode.get() == Mode::Server => {
-                self.mode.set(Mode::Either)
+                self.mode.set(Mode::Either);
             }
             Some(_) | None => {}
         }
