@@ -307,8 +307,8 @@ fn a_failed_write_is_reported_once() {
 #[test]
 fn a_missing_path_with_a_tilde_gets_a_hint_in_every_tool() {
     let home = tempfile::tempdir().unwrap();
-    std::fs::write(home.path().join("pw"), "password\n").unwrap();
-    std::fs::write(home.path().join("script"), "listUsers\n").unwrap();
+    fs::write(home.path().join("pw"), "password\n").unwrap();
+    fs::write(home.path().join("script"), "listUsers\n").unwrap();
     let key = "#! setup createUser CU a password1\nlogin --username a --role crypto-user --password password1\n\
         key generate-asymmetric-pair ec --curve secp256r1 --public-label p --private-label q";
     for line in [

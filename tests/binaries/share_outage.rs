@@ -1,7 +1,7 @@
 //! During an outage, `shareKey` by ID changes only the shares of the user who was meant.
 
 use testutils::process::{Exited, Process, console, run, utf8};
-use testutils::random::Random;
+use testutils::random::SeededRandom;
 
 /// ID 4 is bob on both servers. ID 5 is dan on server 0, and eve on server 1, where dan has 6.
 const DIVERGED: &str = "\
@@ -76,7 +76,7 @@ fn outages_that_release_1_4_recorded_pass() {
 #[test]
 fn only_the_user_who_had_the_id_gains_or_loses_the_key() {
     for seed in 0..24 {
-        let mut random = Random::new(seed, "users");
+        let mut random = SeededRandom::new(seed, "users");
         let mut names = || {
             let mut left = vec!["ann", "bob", "cat"];
             [3, 2, 1].map(|count| left.remove(random.below(count)))
