@@ -38,8 +38,8 @@ const TABLE: &[(&str, Row)] = &[
             "Cluster quorum: 2 on server 0",
         ),
     ),
-    ("CreateKeys", Case("cloudhsm-cli key generate-symmetric aes --label new --key-length-bytes 16", ONE)),
-    ("DeleteKey", Case("cloudhsm-cli key delete --filter attr.label=key", ONE)),
+    ("CreateKeys", Case("cli key generate-symmetric aes --label new --key-length-bytes 16", ONE)),
+    ("DeleteKey", Case("cli key delete --filter attr.label=key", ONE)),
     ("SetAttribute", Case("cu 'server 0' 'setAttribute 6 3 other'", ONE)),
     ("ShareKey", Case("cu 'server 0' 'shareKey 6 bob 1'", ONE)),
     ("StoreCertificate", Case("store_certificate", "Certificate \"ca\": ")),
@@ -66,15 +66,16 @@ const TABLE: &[(&str, Row)] = &[
     ("EndSessions", Exempt("sessions belong to one HSM")),
 ];
 
-const SETUP: &str = "createUser CO carol password1\ncreateUser CU bob password1\ncreateUser CU app password1\n\
+const SETUP: &str = "createUser CO carol password1\ncreateUser CU app password1\ncreateUser CU bob password1\n\
     loginHSM CU app password1\ngenSymKey -t 31 -s 32 -l key\n";
 
-/// Functions for a cluster of one HSM and its clone. Only the console reaches the clone.
+/// Functions for a cluster of one HSM and its clone. Only the console uses both at once.
 const PRELUDE: &str = r##"ca=$CLOUDHSM_CLUSTER_DIR/customerCA.crt
 console() { printf '%s\n' "$@" | cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" --yes; }
 co() { console 'loginHSM CO admin password1' "$@"; }
 cu() { console 'loginHSM CU app password1' "$@"; }
-admin() { CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cloudhsm-cli "$@"; }
+cli() { cloudhsm-cli --cluster-id original "$@"; }
+admin() { CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cli "$@"; }
 register() {
     console "loginHSM CO $1 password1" "$2" "#! sign --officer $1 --public-key $1.pub $1.token" \
         "registerQuorumPubKey CO $1 $1.token $1.token.sig $1.pub"

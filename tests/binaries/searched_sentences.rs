@@ -13,7 +13,7 @@ fn check(name: &str, text: &str, variables: &[(&str, &str)]) -> Exited {
 #[test]
 fn a_setup_reports_the_bare_error_of_cloudhsm_cli() {
     let log = run(&mut console(&["--dev", "1"]), "#! setup user delete --username x --role admin\n").stderr;
-    assert!(log.contains("--role admin: User does not exist"), "{log}");
+    assert!(log.contains("set-up command failed: User does not exist"), "{log}");
 }
 
 #[test]

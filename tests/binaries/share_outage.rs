@@ -81,7 +81,8 @@ fn only_the_user_who_had_the_id_gains_or_loses_the_key() {
             let mut left = vec!["ann", "bob", "cat"];
             [3, 2, 1].map(|count| left.remove(random.below(count)))
         };
-        let (first, second) = (names(), names());
+        let first = names();
+        let second = names();
         let meant = random.below(3);
         let is_down = seed % 2 == 0;
         let sharing = seed / 2 % 2;

@@ -78,7 +78,7 @@ fn a_single_command_takes_the_terminal_for_its_prompt() {
     cluster.play(&users).with_code(0);
     let [program, config] = [program_path("key_mgmt_util"), cluster.config()];
     let mut session =
-        shell(&format!("{} {} singlecmd loginHSM -u CU -s alice -hpswd", utf8(&program), utf8(&config)));
+        shell(&format!("{} {} singlecmd loginHSM -u CU -s alice -hpswd", quoted(&program), utf8(&config)));
     session.wait_for("Enter password: ");
     session.send("sesame01\r");
     assert!(session.wait_for_end().success(), "{}", session.everything());

@@ -22,7 +22,8 @@ fn hints_follow_failures_from_the_first_command_and_change_nothing_else() {
     assert_eq!(paste(&[("TERM", "")]), plain);
     let hints = [
         "hint: 4 tries are left, then PRECO admin is locked out\r\n",
-        "hint: Log in first: loginHSM CU USER-NAME -hpswd\r\n",
+        "hint: The HSM is not activated yet (see help loginHSM): loginHSM PRECO admin -hpswd, then changePswd PRECO \
+         admin -hpswd\r\n",
         "",
         "",
     ];

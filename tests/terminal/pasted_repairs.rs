@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::family::{Family, PASSWORDS, USERS, histories};
-use testutils::process::{PROMPT, assert_installed, program_path, utf8};
+use testutils::process::{quoted, PROMPT, assert_installed, program_path, utf8};
 use testutils::terminal::{Session, without_status};
 
 use crate::operator::has_failed;
@@ -79,7 +79,7 @@ impl Person {
         session.wait_for("shell$ ");
         let [east, west] = family.clusters.each_ref().map(Cluster::config);
         let program = program_path("cloudhsm_mgmt_util");
-        session.send(&format!("{} {} {}\r", utf8(&program), utf8(&east), utf8(&west)));
+        session.send(&format!("{} {} {}\r", quoted(&program), utf8(&east), utf8(&west)));
         session.wait_for(PROMPT);
         assert!(session.has_bracketed_paste(), "a terminal would not mark the first paste");
         let mut person = Self { session };

@@ -69,7 +69,8 @@ fn complete_all(shell: &[&str], preparation: &str) {
         // After Tab, Ctrl-A turns the line into the argument of a command that prints it.
         session.send(&format!("{typed}\tx'\x01printf '%s:%s\\n' completed '\r"));
         session.wait_for("completed:");
-        assert_eq!(session.wait_for("\r\n"), format!("{typed}{added}x"));
+        // zsh ends an option that takes a value with `=`.
+        assert_eq!(session.wait_for("\r\n").replace('=', " "), format!("{typed}{added}x"));
         session.wait_for("42");
     }
 }

@@ -31,9 +31,9 @@ fn earlier_wordings_pass_and_no_others() {
 
 #[test]
 fn the_help_of_the_last_release_passes() {
-    // The help of 5da890ca is the same, byte for byte.
+    // The help of 5da890ca is the same, byte for byte. That of 41859902 differs in one page.
     let recording = "tests/earlier/f065bcb2-help.transcript";
-    let checked = run(&mut console(&["check", recording]), "");
+    let checked = run(&mut console(&["check", recording, "tests/earlier/41859902-help.transcript"]), "");
     assert!(
         checked.code == Some(0),
         "{}{}\nUsers' transcripts have this help, too. Leave {recording} as it is, and add each page that differs to \

@@ -1,4 +1,4 @@
-//! Rehearsals and maintenance beside an installation, or on a cluster that lasts.
+//! Test runs and maintenance beside an installation, or on a cluster that lasts.
 
 use std::{env, fs};
 
@@ -72,8 +72,8 @@ fn configure_suggests_a_cluster_only_where_that_loses_nothing() {
 fn what_is_added_to_a_cluster_belongs_to_the_owner_of_its_hsms() {
     let script = r#"hsmd cluster init --dir c --nodes 2 >&2
         [ "$(id -u)" -ne 0 ] || chown -R 1234:5678 c/*
-        hsmd cluster add-member c >&2
-        hsmd cluster remove-member c hsm0 >&2
+        hsmd cluster add-member --dir c >&2
+        hsmd cluster remove-member --dir c hsm0 >&2
         id=$(hsmd zeroize c/hsm1 | grep -o 'hsm-[a-z0-9]*')
         echo "$id" | hsmd zeroize c/hsm1 >&2
         test -e c/removed.json -a -e c/hsm2/hsmd.json -a -e c/hsm0.removed/cluster.name
