@@ -71,11 +71,13 @@ fn configure_suggests_a_cluster_only_where_that_loses_nothing() {
 #[test]
 fn what_is_added_to_a_cluster_belongs_to_the_owner_of_its_hsms() {
     let script = r#"hsmd cluster init --dir c --nodes 2 >&2
+        cloudhsm-cli --dev-dir c cluster activate --password password1 >&2
         [ "$(id -u)" -ne 0 ] || chown -R 1234:5678 c/*
         hsmd cluster add-member --dir c >&2
         hsmd cluster remove-member --dir c hsm0 >&2
         id=$(hsmd zeroize c/hsm1 | grep -o 'hsm-[a-z0-9]*')
         echo "$id" | hsmd zeroize c/hsm1 >&2
+        hsmd cluster initialize --dir c/hsm1 --member c/hsm2 >&2
         test -e c/removed.json -a -e c/hsm2/hsmd.json -a -e c/hsm0.removed/cluster.name
         find c/* ! -uid "$(stat -c %u c/hsm1)" -o ! -gid "$(stat -c %g c/hsm1)""#;
     let ended = shell(&[], script);

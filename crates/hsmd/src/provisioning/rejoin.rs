@@ -14,6 +14,7 @@ use crate::storage::directory::{
     DirectoryError, HsmDirectory, STORE, ZEROIZED, numbered_directories, read_cluster_name,
 };
 use crate::storage::next_store::{NextStoreError, create_next_store};
+use crate::storage::ownership::HsmOwner;
 use files::{ReadError, unreadable};
 
 /// An error from copying a cluster's users and keys into an HSM.
@@ -49,6 +50,7 @@ pub(super) fn rejoin(path: &Path, own: &HsmDirectory, member: Option<&Path>) -> 
     let Some(donor) = donor.filter(|donor| donor.hsm.is_activated()) else { return Ok(()) };
     let (hsm, record) = own.hsm.rejoined(&donor.hsm_for(path)?, Clock::default().now());
     let new = create_next_store(path, &own.store, &hsm, &record)?;
+    HsmOwner::of(path).give(&new);
     Ok(fs::rename(new, path.join(STORE)).map_err(unreadable(&path.join(STORE)))?)
 }
 
