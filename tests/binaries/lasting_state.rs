@@ -95,7 +95,7 @@ fn a_file_that_is_both_named_and_found_runs_once() {
     for (arguments, summary) in [
         ("steps/a.transcript steps", "1 transcript passed\n"),
         ("steps/ ./steps/a.transcript", "1 transcript passed\n"),
-        (". steps/a.transcript", "1 transcript passed\n"),
+        (". steps/a.transcript steps", "1 transcript passed\n"),
         ("steps steps", "2 transcripts passed\n"),
         ("steps/a.transcript steps steps/a.transcript", "2 transcripts passed\n"),
     ] {

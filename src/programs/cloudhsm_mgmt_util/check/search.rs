@@ -21,22 +21,22 @@ pub(super) struct Found {
 /// its first position. Only naming it or its directory again repeats it.
 pub(super) fn find(paths: &[PathBuf]) -> Vec<Found> {
     let named = paths.iter().filter(|path| !path.is_dir()).map(|path| location(path)).collect();
-    let mut counts = HashMap::<PathBuf, (usize, usize)>::new();
+    let mut mentions = HashMap::<PathBuf, usize>::new();
+    let mut listed = HashSet::new();
     let mut all = Vec::new();
 
     for path in paths {
-        let is_directory = path.is_dir();
-        let files = if is_directory {
+        let mention = mentions.entry(location(path)).or_default();
+        *mention += 1;
+
+        let files = if path.is_dir() {
             in_directory(path, &named)
         } else {
             vec![Found { path: path.clone(), verdict: None }]
         };
         for file in files {
-            let (times_named, times_found) = counts.entry(location(&file.path)).or_default();
-            let (this_way, other_way) =
-                if is_directory { (times_found, times_named) } else { (times_named, times_found) };
-            *this_way += 1;
-            if this_way > other_way {
+            let location = location(&file.path);
+            if !named.contains(&location) || listed.insert((location, *mention)) {
                 all.push(file);
             }
         }
