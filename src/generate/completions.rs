@@ -17,7 +17,10 @@ pub(super) fn completions(command: Command, shell: Shell) -> Vec<u8> {
     match shell {
         // The script spells a hyphen of the program's name in two ways, which must match (clap-rs/clap#6421).
         Shell::Bash => script = script.replace(&name.replace('-', SEPARATOR), &name.replace('-', "__")),
-        Shell::Zsh => tell_subcommands_from_paths(&command, &mut script),
+        Shell::Zsh => {
+            tell_subcommands_from_paths(&command, &mut script);
+            script = script.split_inclusive('\n').map(allow_options_after_paths).collect();
+        }
         _ => {}
     }
     script.into_bytes()
@@ -66,4 +69,12 @@ fn tell_subcommands_from_paths(command: &Command, script: &mut String) {
     fi
     _arguments {options}"${{rest[@]}}"{after}"#
     );
+}
+
+/// With two colons before a list of paths, zsh completes no option after the first path.
+fn allow_options_after_paths(line: &str) -> String {
+    match line.strip_prefix("'*::") {
+        Some(rest) if rest.contains(":_files") => format!("'*:{rest}"),
+        Some(_) | None => line.to_owned(),
+    }
 }
