@@ -60,6 +60,7 @@ struct Arguments {
         allow_hyphen_values = true,
         value_name = "CONFIG | singlecmd | scriptfile"
     )]
+    #[arg(value_hint = clap::ValueHint::FilePath)]
     words: Vec<String>,
 }
 
