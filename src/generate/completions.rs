@@ -57,6 +57,8 @@ fn tell_subcommands_from_paths(command: &Command, script: &mut String) {
     let Some((before, after)) = script.split_once(&rest) else { return };
     let Some((before, options)) = before.rsplit_once("_arguments ") else { return };
 
+    // A second colon makes the path optional, or its place would offer no subcommand.
+    let options = options.replace("\n'::", "\n':").replace("\n':", "\n'::");
     let subcommands = command.get_subcommands().map(Command::get_name).collect::<Vec<_>>().join("|");
     *script = format!(
         r#"{before}local -a rest
