@@ -87,6 +87,7 @@ fn answers_directives_and_missing_passwords_are_read_as_in_a_run() {
     }
 
     assert!(check(&[], "#! tool key_mgmt_util\nfindKey\n").with_code(0).stderr.contains("not checked"));
+    assert!(check(&["script.txt"], "").stderr.contains("name a script with -f"));
     check(&["-f", "absent"], "").with_code(2);
 }
 

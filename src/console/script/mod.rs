@@ -152,10 +152,6 @@ impl<R: io::Read, W: Write> Script<R, W> {
         self.pushed_back.is_some()
     }
 
-    pub(crate) fn has_read_line(&self) -> bool {
-        self.line_number > 0
-    }
-
     /// Prints a message to standard error, prefixed with the script's name and a line number.
     fn report_at(&self, line: usize, message: &str) {
         let name = match (&self.origin, self.echoed_by) {

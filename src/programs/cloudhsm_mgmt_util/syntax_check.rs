@@ -32,6 +32,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
 
     let mut check = SyntaxCheck { script, caution: Caution::Asked, mode: Mode::Global };
     let mut exit_code = 0;
+    let mut is_empty = true;
     loop {
         let outcome = match check.script.line("") {
             Input::Given(line) => state.check_line(&mut check, &line),
@@ -39,6 +40,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
             Input::Interrupted => Outcome::Failed,
             Input::Ended => break,
         };
+
+        is_empty = false;
         if outcome == Outcome::Quit {
             break;
         }
@@ -48,8 +51,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     }
 
     // Without -f, a script's name is taken for CONFIG, and a job's empty input is checked in its place.
-    if check.script.reads_standard_input() && !check.script.has_read_line() && !arguments.config.is_empty() {
-        console::warn(PROGRAM, &["warning: standard input is empty; name a script with -f"]);
+    if check.script.reads_standard_input() && is_empty && !arguments.config.is_empty() {
+        console::warn(PROGRAM, &["warning: standard input has no command; name a script with -f"]);
     }
     Ok(if check.script.is_lost() { code::WRONG } else { exit_code })
 }
