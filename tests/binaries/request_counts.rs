@@ -32,7 +32,10 @@ fn the_console_as_a_co() {
         ("findAllKeys 3 0", "2 ListKeys"),
         ("setAttribute 6 134 0", "4 SetAttribute"),
         ("getMValue 3", "2 GetMValue"),
-        ("compareHSM", "2 DescribeMutualTls, 4 GetMValue, 2 ListCertificates, 1 ListMembers, 2 PrintKeys, 2 PrintUsers"),
+        (
+            "compareHSM",
+            "2 DescribeMutualTls, 4 GetMValue, 2 ListCertificates, 1 ListMembers, 2 PrintKeys, 2 PrintUsers",
+        ),
         ("server 0\nsyncUser 3 1", "1 ExtractUser, 1 InsertUser, 1 ListMembers, 1 ListUsers"),
         ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 PrintUsers"),
         ("server 0\nsyncHSM 1", "1 ListMembers, 2 PrintKeys, 2 PrintUsers"),

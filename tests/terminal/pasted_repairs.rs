@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::family::{Family, PASSWORDS, USERS, histories};
-use testutils::process::{quoted, PROMPT, assert_installed, program_path, utf8};
+use testutils::process::{PROMPT, assert_installed, program_path, quoted, utf8};
 use testutils::terminal::{Session, without_status};
 
 use crate::operator::has_failed;

@@ -56,7 +56,9 @@ fn screens_of(page: &str) -> Vec<Screen<'_>> {
 }
 
 fn start(options: &str) -> Session {
-    let options = options.split(' ').map(|word| word.replace("examples/", concat!(env!("CARGO_MANIFEST_DIR"), "/examples/")));
+    let options = options
+        .split(' ')
+        .map(|word| word.replace("examples/", concat!(env!("CARGO_MANIFEST_DIR"), "/examples/")));
     let program = program_path("cloudhsm_mgmt_util");
     let arguments: Vec<_> =
         AS_JOB.into_iter().chain([utf8(&program)]).map(str::to_owned).chain(options).collect();
