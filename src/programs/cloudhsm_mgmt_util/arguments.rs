@@ -251,6 +251,8 @@ fn correct_tip(error: &mut clap::Error) {
         Some("-v" | "--verbose") => "to log connections and requests, set RUST_LOG=debug",
         _ => return,
     };
+    // The usage line has the option that clap has guessed, too.
+    error.remove(ContextKind::Usage);
     error.remove(ContextKind::SuggestedArg);
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
 }
