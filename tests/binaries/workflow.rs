@@ -185,6 +185,13 @@ bash -ec "$0"
 const CONTAINER: &str = r#"
 mount --bind "$RUNNER_TEMP/../opt" /opt
 mount --bind "$RUNNER_TEMP/../systemd" /etc/systemd
+# A minimal system lacks this mount point, so it goes into a private /etc of links.
+if [ ! -d /etc/init.d ]; then
+    mount --rbind /etc /mnt
+    mount -t tmpfs none /etc
+    ln -s /mnt/* /etc
+    mkdir /etc/init.d
+fi
 mount --bind "$RUNNER_TEMP/../init.d" /etc/init.d
 [ ! -d /run/systemd ] || mount -t tmpfs none /run/systemd
 PATH=$PATH:/usr/sbin
