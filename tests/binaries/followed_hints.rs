@@ -350,4 +350,7 @@ fn the_login_that_a_new_cluster_suggests_works() {
     let log = play("").with_code(1).stderr;
     let steps = between(&log, "not activated yet: ", "\n").replace(", then ", "\n");
     play(&format!("{steps}\nofficer123\nofficer123\n")).with_code(0);
+
+    let during_outage = play("#! server 1 is down\ngetKeyInfo 6\nquit\n").stderr;
+    assert!(during_outage.contains("not activated yet: loginHSM PRECO"), "{during_outage}");
 }

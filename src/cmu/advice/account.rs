@@ -173,5 +173,11 @@ pub(super) fn for_new_cluster(session: &mut Session<'_>, servers: &[usize]) -> O
     for number in servers {
         name = Some(unactivated_user(&session.uncounted_reply(*number, ListUsers)?)?);
     }
-    Some(activation_advice(session, servers, &name?))
+
+    // A server that is down must not be left out silently, or the HSMs would differ.
+    let is_down = |number: usize| session.server(number).is_some_and(|server| !server.is_connected());
+    let scope = session.scope();
+    let is_all_new = scope.iter().all(|number| servers.contains(number) || is_down(*number));
+    let is_in_scope = servers.iter().all(|number| scope.contains(number));
+    Some(activation_advice(session, if is_all_new && is_in_scope { &scope } else { servers }, &name?))
 }
