@@ -1,10 +1,10 @@
-//! `compareHSM` notices each operation that changes only one of two HSMs.
+//! `compareHSM` notices each operation that changes only one of two HSMs, and confirms the repair of a quorum.
 
 use std::collections::BTreeSet;
 use std::{env, fs};
 
 use testutils::needs;
-use testutils::process::{hsmd, program_path, run};
+use testutils::process::{Exited, hsmd, program_path, run};
 
 use Row::{Case, CoveredBy, Exempt};
 
@@ -69,7 +69,7 @@ const TABLE: &[(&str, Row)] = &[
 const SETUP: &str = "createUser CO carol password1\ncreateUser CU app password1\ncreateUser CU bob password1\n\
     loginHSM CU app password1\ngenSymKey -t 31 -s 32 -l key\n";
 
-/// Functions for a cluster of one HSM and its clone. Only the console uses both at once.
+/// Shell functions. Those that use `cloudhsm-cli` are for a cluster with a clone, and reach only the original.
 const PRELUDE: &str = r##"ca=$CLOUDHSM_CLUSTER_DIR/customerCA.crt
 console() { printf '%s\n' "$@" | cloudhsm_mgmt_util "$CLOUDHSM_CONSOLE_CONFIG" --yes; }
 co() { console 'loginHSM CO admin password1' "$@"; }
@@ -107,23 +107,54 @@ fn a_change_of_one_hsm_is_a_difference() {
     for (name, row) in TABLE {
         let Case(change, report) = row else { continue };
         let is_quorum = *name == "SetMValue";
-        let home = tempfile::tempdir().unwrap();
-        fs::write(home.path().join("setup"), SETUP).unwrap();
 
         // A CU's comparison leaves quorums out.
         let (before, after) =
             if is_quorum { ("register admin; register carol", "cu compareHSM") } else { ("", "") };
-        let script =
-            format!("{PRELUDE}{before}\nco compareHSM\n{change}\n{after}\necho changed.\nco compareHSM");
-        let mut exec =
-            hsmd(&["exec", "--nodes", "1", "--clone", "1", "--setup", "setup", "--", "sh", "-ec", &script]);
-        let programs = program_path("hsmd").with_file_name("");
-        exec.env("PATH", format!("{}:{}", programs.display(), env::var("PATH").unwrap()));
-        exec.env("LIBRARY", programs.join("deps/libcloudhsm_pkcs11.so"));
-        let output = run(exec.current_dir(&home), "").with_code(4).stdout;
+        let script = format!("{before}\nco compareHSM\n{change}\n{after}\necho changed.\nco compareHSM");
+        let output = run_script(&["--nodes", "1", "--clone", "1"], &script).with_code(4).stdout;
 
         let (_, compared) = output.split_once("\nchanged.\n").unwrap();
         assert!(compared.lines().any(|line| line.starts_with(report)), "{name}: {compared}");
         assert_eq!(compared.contains("compareHSM: quorum values differ\n"), is_quorum, "{name}");
     }
+}
+
+/// The steps are those of docs/quorum.md.
+#[test]
+fn the_manuals_repair_makes_the_quorums_equal() {
+    let script = r"
+        cluster_quorum_without() {
+            hsmd fault server $1 is down
+            CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cloudhsm-cli --allow-unreachable \
+                quorum token-sign set-quorum-value --service cluster --value 2 || [ $? -eq 1 ]
+            hsmd fault server $1 is back
+        }
+        register admin 'server 0'
+        register carol 'server 0'
+        cluster_quorum_without 1
+        co 'server 0' 'setMValue 3 2' 'setMValue 4 2'
+        co compareHSM || [ $? -eq 4 ]
+
+        co 'server 0' 'syncUser carol 1'
+        console 'loginHSM CO carol password1' 'server 0' 'syncUser admin 1'
+        co 'server 1' 'setMValue 3 2'
+        cluster_quorum_without 0
+        co 'server 1' 'setMValue 4 2' exit compareHSM";
+
+    let output = run_script(&["--nodes", "2"], script).with_code(0).stdout;
+    assert_eq!(output.matches(": 2 on server 0; 1 on server 1").count(), 3, "{output}");
+}
+
+/// Runs a shell script after [`PRELUDE`], on a test cluster with these options.
+fn run_script(cluster_options: &[&str], script: &str) -> Exited {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("setup"), SETUP).unwrap();
+
+    let mut exec = hsmd(&["exec", "--setup", "setup"]);
+    exec.args(cluster_options).args(["--", "sh", "-ec", &format!("{PRELUDE}{script}")]);
+    let programs = program_path("hsmd").with_file_name("");
+    exec.env("PATH", format!("{}:{}", programs.display(), env::var("PATH").unwrap()));
+    exec.env("LIBRARY", programs.join("deps/libcloudhsm_pkcs11.so"));
+    run(exec.current_dir(&home), "")
 }
