@@ -23,7 +23,7 @@ use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, ut
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 26] = [
+const RELEASES: [&str; 28] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -57,6 +57,9 @@ const RELEASES: [&str; 26] = [
     // 1.5.0
     "4185990",
     "4185990-killed",
+    // 1.6.0
+    "5e38b30",
+    "5e38b30-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

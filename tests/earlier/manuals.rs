@@ -114,6 +114,11 @@ fn the_manual_of_4185990_works() {
 }
 
 #[test]
+fn the_manual_of_5e38b30_works() {
+    play_changed("5e38b30", 8);
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);

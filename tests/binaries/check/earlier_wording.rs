@@ -31,9 +31,10 @@ fn earlier_wordings_pass_and_no_others() {
 
 #[test]
 fn the_help_of_the_last_release_passes() {
-    // The help of 5da890ca is the same, byte for byte. That of 41859902 differs in one page.
+    // The help of 5da890ca is the same, byte for byte. For later releases, the pages that differ are recorded.
     let recording = "tests/earlier/f065bcb2-help.transcript";
-    let checked = run(&mut console(&["check", recording, "tests/earlier/41859902-help.transcript"]), "");
+    let later = ["tests/earlier/41859902-help.transcript", "tests/earlier/5e38b30f-help.transcript"];
+    let checked = run(console(&["check", recording]).args(later), "");
     assert!(
         checked.code == Some(0),
         "{}{}\nUsers' transcripts have this help, too. Leave {recording} as it is, and add each page that differs to \
@@ -47,7 +48,8 @@ fn the_help_of_the_last_release_passes() {
 /// A message that is reworded again needs its entry updated, or the earlier wording would stop passing.
 #[test]
 fn the_current_wording_of_each_message_is_in_the_source() {
-    let source = rust_source(Path::new("src"));
+    // A long literal continues after a backslash.
+    let source: String = rust_source(Path::new("src")).split("\\\n").map(str::trim_start).collect();
     let entries = fs::read_to_string(ENTRIES).unwrap();
     let messages: Vec<_> = entries.lines().filter_map(|line| line.strip_prefix("=== message: ")).collect();
     assert!(!messages.is_empty());
