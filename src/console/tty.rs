@@ -162,11 +162,15 @@ impl Tty {
     pub(super) fn delegate<T>(&self, run: impl FnOnce() -> T) -> T {
         self.enter(TtyPhase::Delegated);
         let result = run();
-        // Let the signal thread catch up. Under load, a Ctrl-C meant for the child could otherwise interrupt the next
-        // command.
-        wait_until(|| !self.sigint_pending.load(Ordering::SeqCst));
+        // Under load, a Ctrl-C meant for the child could otherwise interrupt the next command.
+        self.await_signal_thread();
         self.enter(TtyPhase::Running);
         result
+    }
+
+    /// Waits until the signal thread has handled a SIGINT that has arrived.
+    pub(super) fn await_signal_thread(&self) {
+        wait_until(|| !self.sigint_pending.load(Ordering::SeqCst));
     }
 
     /// Returns the flag that the SIGINT handler sets, and that the signal thread clears.
@@ -205,7 +209,10 @@ impl Tty {
     /// Records a Ctrl-C that arrived as a signal.
     pub(super) fn interrupt(&self) {
         self.interrupted.store(true, Ordering::SeqCst);
-        // The kernel has flushed its queue, and with it the end of any paste.
+    }
+
+    /// Stops expecting the end of a marked paste.
+    pub(super) fn end_paste(&self) {
         self.filter().close();
     }
 

@@ -211,7 +211,32 @@ fn a_marked_paste_is_dropped_however_late_its_end_arrives() {
     // Ctrl-C ends a paste whose end never arrives.
     session.send("\x1b[200~server 7\r");
     session.wait_for("there is no server 7");
+    session.wait_until_ctrl_c_is_a_key();
     session.send("quit\r\x03");
+    assert_stops(&mut session, "1 line was", PROMPT);
+}
+
+#[test]
+fn ctrl_c_at_the_end_of_a_failed_command_drops_the_paste_as_a_key_or_as_a_signal() {
+    let mut session = CONSOLE.start("auto");
+    session.send("\x1b[200~server 7\r");
+    session.wait_for("there is no server 7");
+    session.send("server 0\r\x03");
+
+    session.wait_for(PROMPT);
+    session.send("quit\r");
+    assert!(!session.wait_for("disconnecting").contains("server0>"));
+}
+
+#[test]
+fn a_sigint_from_another_process_drops_the_unread_part_of_a_paste() {
+    let mut session = CONSOLE.start("auto");
+    session.send("\x1b[200~#! server 1 hangs\rlistUsers\r");
+    session.wait_for("Waiting ");
+    session.signal("-INT");
+
+    session.wait_until_ctrl_c_is_a_key();
+    session.send("server 0\r\x1b[201~");
     assert_stops(&mut session, "1 line was", PROMPT);
 }
 

@@ -114,6 +114,8 @@ impl Terminal {
         }
         // In these modes, Ctrl-C is a key, and ends the wait.
         self.tty.enter(TtyPhase::Prompting);
+        // Until now it was a signal, after which the end of the paste never arrives.
+        self.tty.await_signal_thread();
         Some(self.keyboard.rest_of_paste())
     }
 }

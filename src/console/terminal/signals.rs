@@ -40,6 +40,7 @@ pub(super) fn exit_by_signal(signal: i32, tty: &Tty) {
 }
 
 /// The sender of a signal: the kernel, for Ctrl-C at the keyboard, or another process.
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Sender {
     Keyboard,
     Process,
@@ -51,6 +52,10 @@ fn handle_signal(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) 
         // A Ctrl-C pressed just as a command ends arrives at the next prompt, and must not end the program.
         (SIGINT, TtyPhase::Running, _) | (SIGINT, TtyPhase::Prompting, Sender::Keyboard) => {
             tty.interrupt();
+            // Only for the key does the kernel flush its queue, and with it the end of any paste.
+            if sender == Sender::Keyboard {
+                tty.end_paste();
+            }
             interrupt.raise();
         }
         _ => exit_by_signal(signal, tty),

@@ -202,6 +202,15 @@ impl Session {
         self.pty.master.get_termios().unwrap().local_flags.bits() & LocalModes::ECHO.bits() != 0
     }
 
+    /// Waits until Ctrl-C is a key. While a command runs it is a signal, for which the kernel discards unread input. A
+    /// prompt implies this state, but a command's last line does not.
+    #[track_caller]
+    pub fn wait_until_ctrl_c_is_a_key(&self) {
+        self.wait_until(|_| {
+            self.pty.master.get_termios().unwrap().local_flags.bits() & LocalModes::ISIG.bits() == 0
+        });
+    }
+
     pub fn screen(&self) -> String {
         self.emulate().screen().contents()
     }
