@@ -11,9 +11,9 @@ use super::key::{Condition, reference};
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use crate::signing::cli_file::{QuorumFile, RegistrationFile};
-use client::Coverage;
+use client::{Coverage, Error};
 use protocol::Refusal;
-use protocol::device::DescribePartition;
+use protocol::device::{DescribePartition, PartitionDescription};
 use protocol::key::KeyHandle;
 use protocol::mutual_tls::DescribeMutualTls;
 use protocol::quorum::{DeleteTokens, GetToken, ListTokens, Service, SetMValue, TokenRow};
@@ -246,15 +246,56 @@ struct Values {
 
 fn list_values(session: &mut Session<'_>) -> CliResult {
     let partitions = session.send_to_all(DescribePartition)?;
-    let value = |service| {
-        let all = partitions.iter().flat_map(|(_, partition)| &partition.m_values);
-        all.filter(|(of, _)| *of == service).map(|(_, m)| *m).max().unwrap_or(1)
+    let mutual_tls = match session.wait(async |cluster| cluster.send_to_all(&[], DescribeMutualTls).await) {
+        Err(Error::Refused(Refusal::OlderRelease)) => None,
+        replies => Some(replies.unwrap_or_default()),
     };
-    let user = value(Service::UserManagement);
-    let quorum = value(Service::MiscCo);
-    let mutual_tls = session.send_to_all(DescribeMutualTls).unwrap_or_default();
-    let cluster = mutual_tls.iter().map(|(_, found)| found.m_value.max(1)).max();
-    success(Values { user, quorum, cluster })
+
+    let user = values_of(Service::UserManagement, &partitions);
+    let quorum = values_of(Service::MiscCo, &partitions);
+    let cluster: ValueByHsm =
+        mutual_tls.iter().flatten().map(|(number, found)| (*number, found.m_value.max(1))).collect();
+
+    for number in session.cluster().members() {
+        if !user.contains_key(&number) || (mutual_tls.is_some() && !cluster.contains_key(&number)) {
+            let server = session.cluster().name(number);
+            session
+                .console
+                .warn(&format!("warning: {server} has not answered, and may have other quorum values"));
+        }
+    }
+    for (service, values) in [("user", &user), ("quorum", &quorum), ("cluster", &cluster)] {
+        warn_if_different(session, service, values);
+    }
+
+    let highest = |values: ValueByHsm| values.into_values().max();
+    success(Values {
+        user: highest(user).unwrap_or(1),
+        quorum: highest(quorum).unwrap_or(1),
+        cluster: highest(cluster),
+    })
+}
+
+/// A service's quorum value on each HSM that has responded.
+type ValueByHsm = BTreeMap<usize, u8>;
+
+fn values_of(service: Service, partitions: &[(usize, PartitionDescription)]) -> ValueByHsm {
+    let value = |all: &[(Service, u8)]| all.iter().find(|(of, _)| *of == service).map_or(1, |(_, m)| *m);
+    partitions.iter().map(|(number, partition)| (*number, value(&partition.m_values))).collect()
+}
+
+fn warn_if_different(session: &mut Session<'_>, service: &str, values: &ValueByHsm) {
+    if values.values().min() == values.values().max() {
+        return;
+    }
+
+    let places: Vec<_> =
+        values.iter().map(|(number, m)| format!("{m} on {}", session.cluster().name(*number))).collect();
+    session.console.warn(&format!(
+        "warning: the quorum value of the service {service} differs: {}. The highest is listed; the manual's \
+         quorum.md has the repair",
+        places.join(", ")
+    ));
 }
 
 impl SetQuorumValue {
@@ -265,7 +306,10 @@ impl SetQuorumValue {
             AdminService::Quorum => Service::MiscCo,
             AdminService::Cluster => Service::Cluster,
         };
-        session.change(&[], SetMValue { service, m: self.value })?;
+
+        let set = SetMValue { service, m: self.value };
+        let coverage = session.coverage;
+        session.run(async |cluster| cluster.set_m_value(set, coverage).await)?;
         success("Set quorum value successful")
     }
 }

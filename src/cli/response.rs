@@ -22,6 +22,11 @@ impl CliError {
         Self(reason.into())
     }
 
+    /// Returns the error of a change that only `done` HSMs have made.
+    pub(super) fn partial(done: usize, missed: &Missed, advice: &str) -> Self {
+        Self(format!("Done on {done} of {} HSMs only. {missed}. {advice}", done + missed.0.len()))
+    }
+
     /// Returns this error, which says that `what` does not exist, unless an HSM has missed the search.
     pub(super) fn unless_missed(self, what: &str, missed: &Missed) -> Self {
         if missed.0.is_empty() {
@@ -56,10 +61,9 @@ impl From<Error> for CliError {
                 "Nothing was changed, as not every HSM answers. {missed}. Repeat the command when all HSMs can be reached; \
                  --allow-unreachable changes only the others"
             )),
-            Error::Partial { done, missed } => Self(format!(
-                "Done on {done} of {} HSMs only. {missed}. Repeat the command when all HSMs can be reached",
-                done + missed.0.len()
-            )),
+            Error::Partial { done, missed } => {
+                Self::partial(done, &missed, "Repeat the command when all HSMs can be reached")
+            }
             other => Self(other.to_string()),
         }
     }

@@ -201,14 +201,19 @@ impl<'a> Session<'a> {
         messages: &[(Refusal, &str)],
         work: impl AsyncFnOnce(&mut Connection) -> Result<T, Error>,
     ) -> Result<T, CliError> {
-        self.wait(work).map_err(|error| match error {
+        self.wait(work).map_err(|error| self.describe(error, messages))
+    }
+
+    /// Converts an error to this program's message, or to the command's own for a refusal in `messages`.
+    pub(super) fn describe(&self, error: Error, messages: &[(Refusal, &str)]) -> CliError {
+        match error {
             Error::Refused(Refusal::MxnAuthFailed) if self.is_crypto_user() => CliError::new("Quorum Failed"),
             Error::Refused(refusal) => messages
                 .iter()
                 .find(|(known, _)| *known == refusal)
                 .map_or_else(|| refusal.into(), |(_, message)| CliError::new(*message)),
             other => other.into(),
-        })
+        }
     }
 
     pub(super) fn connect(&mut self) -> Result<(), CliError> {

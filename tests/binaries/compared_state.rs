@@ -60,7 +60,7 @@ const TABLE: &[(&str, Row)] = &[
     ("AmendKey", CoveredBy("SetAttribute")),
     ("RemoveCertificate", CoveredBy("StoreCertificate")),
     ("DeregisterTrustAnchor", CoveredBy("RegisterTrustAnchor")),
-    ("SetMutualTls", CoveredBy("RegisterTrustAnchor")),
+    ("SetMutualTls", Case("enforce_mutual_tls", "mTLS enforcement: cluster on server 0; none on server 1")),
     ("SetKeyQuorum", Exempt("clients send it only to HSMs of earlier releases, before a new key is copied")),
     ("SetKeyTemplates", Exempt("as SetKeyQuorum")),
     ("EndSessions", Exempt("sessions belong to one HSM")),
@@ -79,6 +79,15 @@ admin() { CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cli "$@"; }
 register() {
     console "loginHSM CO $1 password1" "$2" "#! sign --officer $1 --public-key $1.pub $1.token" \
         "registerQuorumPubKey CO $1 $1.token $1.token.sig $1.pub"
+}
+enforce_mutual_tls() {
+    cp "$KEYS"/ca.crt "$KEYS"/direct.crt "$KEYS"/client.key .
+    admin cluster mtls register-trust-anchor --path ca.crt
+    jq '.clusters[].cluster += {client_cert_path: "direct.crt", client_key_path: "client.key"}' \
+        "$CLOUDHSM_CONFIG_FILENAME" >cli.cfg
+    jq '.servers[] += {certificate: "direct.crt", pkey: "client.key"}' "$CLOUDHSM_CONSOLE_CONFIG" >console.cfg
+    CLOUDHSM_CONSOLE_CONFIG=console.cfg
+    admin --config cli.cfg cluster mtls set-enforcement --level cluster
 }
 store_certificate() {
     openssl x509 -in "$ca" -outform DER -out ca.der
@@ -103,7 +112,7 @@ fn each_changing_operation_has_a_row() {
 
 #[test]
 fn a_change_of_one_hsm_is_a_difference() {
-    needs!("pkcs11-tool");
+    needs!("jq", "pkcs11-tool");
     for (name, row) in TABLE {
         let Case(change, report) = row else { continue };
         let is_quorum = *name == "SetMValue";
@@ -124,22 +133,22 @@ fn a_change_of_one_hsm_is_a_difference() {
 #[test]
 fn the_manuals_repair_makes_the_quorums_equal() {
     let script = r"
-        cluster_quorum_without() {
-            hsmd fault server $1 is down
-            CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cloudhsm-cli --allow-unreachable \
-                quorum token-sign set-quorum-value --service cluster --value 2 || [ $? -eq 1 ]
-            hsmd fault server $1 is back
+        cluster_quorum() {
+            CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1 cloudhsm-cli $1 \
+                quorum token-sign set-quorum-value --service cluster --value 2
         }
         register admin 'server 0'
         register carol 'server 0'
-        cluster_quorum_without 1
+        hsmd fault server 1 is down
+        cluster_quorum --allow-unreachable || [ $? -eq 1 ]
+        hsmd fault server 1 is back
         co 'server 0' 'setMValue 3 2' 'setMValue 4 2'
         co compareHSM || [ $? -eq 4 ]
 
         co 'server 0' 'syncUser carol 1'
         console 'loginHSM CO carol password1' 'server 0' 'syncUser admin 1'
         co 'server 1' 'setMValue 3 2'
-        cluster_quorum_without 0
+        cluster_quorum
         co 'server 1' 'setMValue 4 2' exit compareHSM";
 
     let output = run_script(&["--nodes", "2"], script).with_code(0).stdout;
@@ -155,6 +164,7 @@ fn run_script(cluster_options: &[&str], script: &str) -> Exited {
     exec.args(cluster_options).args(["--", "sh", "-ec", &format!("{PRELUDE}{script}")]);
     let programs = program_path("hsmd").with_file_name("");
     exec.env("PATH", format!("{}:{}", programs.display(), env::var("PATH").unwrap()));
+    exec.env("KEYS", fs::canonicalize("tests/keys/version_1").unwrap());
     exec.env("LIBRARY", programs.join("deps/libcloudhsm_pkcs11.so"));
     run(exec.current_dir(&home), "")
 }

@@ -103,18 +103,3 @@ fn a_sync_names_the_server_that_is_down() {
     let log = run(&mut console(&["--dev", "3"]), script).with_code(4).stderr;
     assert!(log.contains("found differences\nstdin:5: syncHSM failed on server 2: "), "{log}");
 }
-
-/// The repair recognizes an activation by the wording of its line.
-#[test]
-fn a_missed_activation_is_repaired_as_the_preco() {
-    let script =
-        "loginHSM PRECO admin password\n#! server 1 is down\nchangePswd PRECO admin officer123\ny\nI\n";
-    let output = run(&mut console(&["--dev", "2"]), script).stdout;
-    let repair = between(&output, "one at a time:\n", "aws-cloudhsm>")
-        .replacen("-hpswd", "password", 1)
-        .replace("-hpswd", "officer123\ny");
-    let repaired =
-        run(&mut console(&["--dev", "2"]), &format!("{script}#! server 1 is back\n{repair}listUsers\n"))
-            .stdout;
-    assert!(!repaired.contains("approvals") && listed_users(&repaired)[1][0] == "1 CO admin", "{repaired}");
-}

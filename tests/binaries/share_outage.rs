@@ -1,5 +1,7 @@
 //! During an outage, `shareKey` by ID changes only the shares of the user who was meant.
 
+use std::ops::Range;
+
 use testutils::process::{Exited, Process, console, run, utf8};
 use testutils::random::SeededRandom;
 
@@ -74,8 +76,22 @@ fn outages_that_release_1_4_recorded_pass() {
 }
 
 #[test]
-fn only_the_user_who_had_the_id_gains_or_loses_the_key() {
-    for seed in 0..24 {
+fn after_retry_only_the_user_who_had_the_id_gains_or_loses_the_key() {
+    assert_only_the_meant_user_is_affected("R", 0..8);
+}
+
+#[test]
+fn after_ignore_only_the_user_who_had_the_id_gains_or_loses_the_key() {
+    assert_only_the_meant_user_is_affected("I", 8..16);
+}
+
+#[test]
+fn after_abort_nobody_gains_or_loses_the_key() {
+    assert_only_the_meant_user_is_affected("A", 16..24);
+}
+
+fn assert_only_the_meant_user_is_affected(answer: &str, seeds: Range<u64>) {
+    for seed in seeds {
         let mut random = SeededRandom::new(seed, "users");
         let mut names = || {
             let mut left = vec!["ann", "bob", "cat"];
@@ -86,7 +102,6 @@ fn only_the_user_who_had_the_id_gains_or_loses_the_key() {
         let meant = random.below(3);
         let is_down = seed % 2 == 0;
         let sharing = seed / 2 % 2;
-        let answer = ["R", "I", "A"][(seed / 4 % 3) as usize];
 
         // Server 1 is down, or lacks the ID. During the prompt, it comes back and gets its remaining users.
         let known = if is_down { 3 } else { random.below(meant + 1) };

@@ -16,9 +16,11 @@ use super::session::Session;
 use crate::common::similar_user;
 use crate::outcome::Effect;
 use crate::sanitize::shown;
+use client::Error;
 use protocol::masked::{ExtractUser, InsertUser, OnConflict};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
 use protocol::{Refusal, Secret};
+use repeat::own_account_advice;
 
 pub(super) use repeat::check_password;
 
@@ -256,7 +258,12 @@ struct Replicated {
 
 fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), CliError> {
     let coverage = session.coverage;
-    session.run(async |cluster| cluster.change_password(change, coverage).await)
+    let own_advice = own_account_advice(session, &change);
+
+    match (session.wait(async |cluster| cluster.change_password(change, coverage).await), own_advice) {
+        (Err(Error::Partial { done, missed }), Some(advice)) => Err(CliError::partial(done, &missed, advice)),
+        (changed, _) => changed.map_err(|error| session.describe(error, &[])),
+    }
 }
 
 /// Returns the HSMs whose entry for the user satisfies a predicate.

@@ -34,7 +34,8 @@ pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, reje
     {
         return advice;
     }
-    let steps = Steps::new(session).reaching(&needing, login_line(user.as_ref(), failed.user_type())).text();
+    let steps =
+        Steps::new(session).reaching(&needing, login_line(session, user.as_ref(), failed.user_type())).text();
     if needing == session.scope() {
         format!("Log in first: {steps}")
     } else {
@@ -52,7 +53,7 @@ fn for_missing_user(
     copy_users(session, failed, std::slice::from_ref(user), needing).or_else(|| {
         let source = failed.source.filter(|source| needing.contains(source))?;
         let is_missing = user.find(&session.uncounted_reply(source, ListUsers)?).is_none();
-        let steps = Steps::new(session).in_mode(None, login_line(None, Some(UserType::Co))).text();
+        let steps = Steps::new(session).in_mode(None, login_line(session, None, Some(UserType::Co))).text();
         is_missing.then(|| format!("Server {source} has no {user}, so a CO has to do this: {steps}"))
     })
 }
@@ -87,7 +88,8 @@ pub(super) fn log_in_as_another(
             .filter(|number| !rejecting.contains(number) && !has_login(session, *number, wanted)),
     );
     let other = suitable_user(session, Some(wanted));
-    let steps = Steps::new(session).reaching(&needing, login_line(other.as_ref(), Some(wanted))).text();
+    let steps =
+        Steps::new(session).reaching(&needing, login_line(session, other.as_ref(), Some(wanted))).text();
 
     let location = if rejecting == session.scope() {
         String::new()

@@ -4,11 +4,10 @@
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 
-use super::steps::{current_user, login_line};
+use super::steps::{current_user, is_user, login_line};
 use crate::cmu::Session;
 use crate::cmu::compare::format_servers;
 use client::cluster::{LoggedInUser, ServerError, ServerResult};
-use protocol::user::UserType;
 use protocol::{Refusal, Secret};
 
 /// What this session's logins have shown about passwords that differ.
@@ -76,13 +75,9 @@ pub(in crate::cmu) fn password_mismatch_note(
 /// Returns the advice, or the [`password_mismatch_note`] if it offers a login that a server would refuse again.
 pub(super) fn without_refused_login(session: &Session<'_>, advice: String) -> String {
     // Advice is text by now. This finds a login only if `login_line` has worded it, as all advice must.
-    let is_offered = |user: &&LoggedInUser| advice.contains(&login_line(Some(user), None));
+    let is_offered = |user: &&LoggedInUser| advice.contains(&login_line(session, Some(user), None));
     let offered = session.refused_logins.users.values().find(is_offered);
     offered
         .and_then(|user| password_mismatch_note(session, user, &session.cluster.server_numbers()))
         .unwrap_or(advice)
-}
-
-pub(in crate::cmu) fn is_user(user: &LoggedInUser, user_type: UserType, name: &str) -> bool {
-    user.user_type == user_type && user.name.eq_ignore_ascii_case(name)
 }

@@ -62,7 +62,7 @@ fn login_before_repair(session: &Session<'_>, servers: [usize; 2], command: &str
     if let Some(name) = activated_user(command) {
         return Some(format!("loginHSM PRECO {name} -hpswd"));
     }
-    Some(login_line(suitable_user(session, None).as_ref(), None))
+    Some(login_line(session, suitable_user(session, None).as_ref(), None))
 }
 
 /// Returns the PRECO's name if the line activates an HSM.

@@ -1,6 +1,7 @@
 //! Builds suggested command lines, with the `server` and `exit` lines that the current mode requires.
 
-use crate::cmu::Session;
+use crate::cmu::second_factor::AuthFile;
+use crate::cmu::{Row, Session};
 use client::cluster::{LoggedInUser, Server};
 use protocol::user::UserType;
 
@@ -60,7 +61,7 @@ pub(in crate::cmu) fn as_officer(session: &Session<'_>, servers: &[usize]) -> St
         return Steps::new(session);
     }
     let officer = suitable_user(session, Some(UserType::Co));
-    Steps::new(session).reaching(&lacking, login_line(officer.as_ref(), Some(UserType::Co)))
+    Steps::new(session).reaching(&lacking, login_line(session, officer.as_ref(), Some(UserType::Co)))
 }
 
 /// Returns the steps that run these lines on these servers and on no other.
@@ -100,10 +101,39 @@ pub(in crate::cmu) fn suitable_user(
 
 /// Returns the login line for a user, or with placeholders for any user of a type. It prompts for the password, which
 /// advice never shows.
-pub(in crate::cmu) fn login_line(user: Option<&LoggedInUser>, user_type: Option<UserType>) -> String {
+pub(in crate::cmu) fn login_line(
+    session: &Session<'_>,
+    user: Option<&LoggedInUser>,
+    user_type: Option<UserType>,
+) -> String {
     match (user, user_type) {
-        (Some(user), _) => format!("loginHSM {} {} -hpswd", user.user_type, user.name),
+        (Some(LoggedInUser { user_type, name }), _) => {
+            let known = session.auth_files.iter().find(|(user, _)| is_user(user, *user_type, name));
+            let second_factor = known.map(|(_, file)| file.words()).unwrap_or_default();
+            format!("loginHSM {user_type} {name} -hpswd{second_factor}")
+        }
         (None, Some(user_type)) => format!("loginHSM {user_type} <user-name> -hpswd"),
         (None, None) => "loginHSM <user-type> <user-name> -hpswd".to_owned(),
     }
+}
+
+/// Records for [`login_line`] which `-2fa` file, if any, the current command has used with a user's credentials. A file is
+/// forgotten only if no server needs it, because the others ignore it.
+pub(in crate::cmu) fn note_second_factor(
+    session: &mut Session<'_>,
+    user: &LoggedInUser,
+    file: Option<AuthFile>,
+) {
+    let mut servers = session.cluster.server_numbers().into_iter();
+    let has_accepted = |number| matches!(session.tally.row(number), Some(Row::Done(_)));
+    let is_settled = if file.is_some() { servers.any(has_accepted) } else { servers.all(has_accepted) };
+
+    if is_settled {
+        session.auth_files.retain(|(other, _)| !is_user(other, user.user_type, &user.name));
+        session.auth_files.extend(file.map(|file| (user.clone(), file)));
+    }
+}
+
+pub(in crate::cmu) fn is_user(user: &LoggedInUser, user_type: UserType, name: &str) -> bool {
+    user.user_type == user_type && user.name.eq_ignore_ascii_case(name)
 }

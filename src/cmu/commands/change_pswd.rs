@@ -1,7 +1,6 @@
 //! The `changePswd` command.
 
-use crate::cmu::advice::refused_login::is_user;
-use crate::cmu::advice::steps::suitable_user;
+use crate::cmu::advice::steps::{is_user, note_second_factor, suitable_user};
 use crate::cmu::arguments::rules::{check_password, check_type};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::credentials::{self, Credentials};
@@ -85,6 +84,9 @@ impl Action for ChangePswd {
                     session.refused_logins.accept(number, own, &operation.password);
                 }
             }
+        }
+        if let Some(own) = own {
+            note_second_factor(session, own, second_factor);
         }
         result
     }

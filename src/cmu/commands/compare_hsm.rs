@@ -40,7 +40,7 @@ needs manual repair. These commands delete nothing. With an output file, they ar
 after loginHSM and with --yes, because syncUser and syncKey prompt before they replace anything.
 
 The HSMs of one cluster replicate keys and certificates automatically. A key that they cannot merge is marked until
-you repair it with deleteKey, syncKey or syncHSM.
+you repair it with syncKey or syncHSM. For different keys with one handle, see the manual's recovery.md.
 
 Credentials are compared by keyed hashes, whose key never leaves the HSMs, so they cannot be used to guess
 passwords. Only HSMs of the same clone family share that key and can be compared. A password that was hashed with

@@ -1,6 +1,7 @@
 //! The `loginHSM` command.
 
 use crate::cmu::advice::refused_login::note_login;
+use crate::cmu::advice::steps::note_second_factor;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};
 use crate::cmu::second_factor::AuthFile;
@@ -43,20 +44,25 @@ struct LoginHsm(Credentials);
 
 impl Action for LoginHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Credentials { type_word, name, password, second_factor } = self.0;
+        let Credentials { type_word, name, password, second_factor: auth_file } = self.0;
         let password = password.read_existing(session, "Enter password: ")?;
         let user_type = UserType::parse(&type_word);
-        let second_factor = match second_factor {
+        let second_factor = match &auth_file {
             None => None,
-            Some(file) => Some(sign_digests(session, &file, user_type, &name)?),
+            Some(file) => Some(sign_digests(session, file, user_type, &name)?),
         };
+
         session.result.record_user_effect(Effect::LoggedIn, user_type, &name, &password);
         let login = Login { user_type, name, password, second_factor };
         let success = success_formatter(session, COMMAND.name);
         let responses = send_to_all(session, login.clone())?;
+
         client::login::warn_if_refused(&login.password, &responses);
         remember_login(session, &login, &responses);
-        note_login(session, &LoggedInUser { user_type, name: login.name }, &login.password, &responses);
+        let user = LoggedInUser { user_type, name: login.name };
+        note_login(session, &user, &login.password, &responses);
+        note_second_factor(session, &user, auth_file);
+
         print_responses(session, COMMAND.name, responses, |server, ()| success(server))
     }
 

@@ -16,8 +16,8 @@ pub(in crate::cmu) struct Difference {
     subject: Subject,
     /// Each distinct state with the servers that have it, ordered by the first server of each group.
     groups: Vec<(Vec<usize>, State)>,
-    /// Whether replication cannot reconcile this key, so that it needs manual repair.
-    is_unordered: bool,
+    /// The remark on a key that replication cannot reconcile, so that it needs manual repair.
+    unordered: Option<&'static str>,
 }
 
 enum Subject {
@@ -34,6 +34,9 @@ struct Aspect {
 }
 
 const UNORDERED: &str = "changed on both sides of a network partition: repair it with syncKey or syncHSM";
+
+/// This names no command: `syncKey` overwrites neither key, and `deleteKey` would delete both.
+const COLLISION: &str = "different keys with one handle: the manual's recovery.md has the repair";
 
 /// The properties of a user or key on one server, reduced to those that differ between servers.
 type State = Vec<Aspect>;
@@ -153,13 +156,16 @@ fn key_difference(
         Some(key) => key_state(inventory, key, &mut letters),
     });
     let mut states: Vec<State> = states.collect();
+
     // Comparing the attributes of two different keys would be meaningless.
-    if letters.count("key") > 1 {
+    let is_collision = letters.count("key") > 1;
+    if is_collision {
         states.iter_mut().for_each(|state| state.retain(|aspect| aspect.name != "attributes"));
     }
+
     let is_unordered = all.iter().any(|inventory| inventory.unordered.contains(&handle));
-    group_by_state(Subject::Key(handle), all, states)
-        .map(|difference| Difference { is_unordered, ..difference })
+    let unordered = is_unordered.then_some(if is_collision { COLLISION } else { UNORDERED });
+    group_by_state(Subject::Key(handle), all, states).map(|difference| Difference { unordered, ..difference })
 }
 
 fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters) -> State {
@@ -228,7 +234,7 @@ fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) 
             None => groups.push((vec![inventory.number], state)),
         }
     }
-    (groups.len() > 1).then_some(Difference { subject, groups, is_unordered: false })
+    (groups.len() > 1).then_some(Difference { subject, groups, unordered: None })
 }
 
 /// Assigns letters to fingerprints, so that equal values can be recognized without being shown.
@@ -267,7 +273,7 @@ impl Difference {
             format!("{}: {}", format_servers(numbers), words.join(", "))
         };
         let groups = self.groups.iter().map(group).collect::<Vec<_>>().join("; ");
-        if self.is_unordered { format!("{groups} ({UNORDERED})") } else { groups }
+        if let Some(remark) = self.unordered { format!("{groups} ({remark})") } else { groups }
     }
 
     fn row(&self) -> Value {
@@ -283,7 +289,7 @@ impl Difference {
             Subject::User(name) => {
                 json!({ "user": name.value(), "states": states })
             }
-            Subject::Key(handle) if self.is_unordered => {
+            Subject::Key(handle) if self.unordered.is_some() => {
                 json!({ "key_handle": handle.0, "states": states, "unordered": true })
             }
             Subject::Key(handle) => json!({ "key_handle": handle.0, "states": states }),

@@ -90,7 +90,11 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             is_stopped: false,
             has_failed: false,
             retried: BTreeSet::new(),
-            login: if differs { "help loginHSM".to_owned() } else { login_line(user.as_ref(), None) },
+            login: if differs {
+                "help loginHSM".to_owned()
+            } else {
+                login_line(session, user.as_ref(), None)
+            },
             unanimous: UnanimousRejection::Prompt,
         };
         Self { session, change, prompt_state }

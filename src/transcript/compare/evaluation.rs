@@ -218,13 +218,16 @@ impl Evaluation {
         if command.is_none() && is_whole_banner(&output.expected, &output.printed) {
             self.has_whole_banner = true;
         }
-        let printed = &match command.and_then(Command::name) {
+
+        let printed = match command.and_then(Command::name) {
             Some("findKey" | "findAllKeys") => handles::in_shown_order(expected, &output.printed),
             Some("shareKey") => {
                 advice::with_typed_ids(expected, &output.printed, command.map_or("", Command::line))
             }
             Some(_) | None => key_lengths::as_shown(expected, &output.printed),
         };
+        let printed = &advice::with_shown_logins(expected, printed);
+
         let unrepeatable =
             command.map(|it| Unrepeatable::of(it, &log.origins, self.is_on_test_cluster)).unwrap_or_default();
         let excerpt = Excerpt { expected, hsms: &self.hsms, omissions, unrepeatable: &unrepeatable };

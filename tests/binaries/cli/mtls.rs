@@ -103,6 +103,33 @@ fn only_clients_with_a_certificate_connect_once_that_is_required() {
 }
 
 #[test]
+fn enforcement_that_has_missed_an_hsm_is_completed_by_a_repeat() {
+    let (fixture, mut others) = Fixture::with_separate_hsms(2);
+    let home = fixture.home.path();
+    create_ca(home, "clients");
+    create_client_certificate(home);
+    fixture.expect_ok(ADMIN, &["cluster", "mtls", "register-trust-anchor", "--path", "ca.crt"]);
+    fixture.cluster.configure_applications(|cluster| {
+        cluster["client_cert_path"] = utf8(&home.join("client.crt")).into();
+        cluster["client_key_path"] = utf8(&home.join("client.key")).into();
+    });
+    let enforcement = || fixture.expect_ok(ADMIN, &["cluster", "mtls", "get-enforcement"]);
+
+    for level in ["cluster", "none"] {
+        let set = ["cluster", "mtls", "set-enforcement", "--level", level, "--allow-unreachable"];
+        others.pop();
+        assert!(
+            fixture.expect_error(ADMIN, &set).ends_with("Repeat the command when all HSMs can be reached")
+        );
+        others.push(fixture.cluster.run_hsm(1));
+        assert_eq!(enforcement()["mtls-enforcement-level"], "inconsistent");
+
+        fixture.expect_ok(ADMIN, &set);
+        assert_eq!(enforcement()["mtls-enforcement-level"], level);
+    }
+}
+
+#[test]
 fn enforcement_closes_only_the_connections_of_clients_without_a_certificate() {
     let (fixture, mut others) = Fixture::with_separate_hsms(2);
     let cluster = &fixture.cluster;

@@ -53,6 +53,7 @@ fn a_partial_activation_is_completed_only_with_the_same_password() {
     let error = activate("another123").with_code(1).stdout;
     assert!(error.contains("another password"), "{error}");
     activate(CO_PASSWORD).with_code(0);
+    assert!(activate(CO_PASSWORD).with_code(1).stdout.contains("Cluster has already been activated"));
     fixture.expect_ok(ADMIN, &words("user list"));
 }
 

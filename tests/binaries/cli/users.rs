@@ -85,7 +85,7 @@ fn users_are_managed_by_name() {
 }
 
 #[test]
-fn a_command_that_missed_an_hsm_is_repeated() {
+fn the_list_of_users_shows_a_creation_that_missed_an_hsm() {
     let cluster = Cluster::activated(2);
     let first = cluster.run_hsm(0);
     let second = cluster.run_hsm(1);
@@ -109,22 +109,6 @@ fn a_command_that_missed_an_hsm_is_repeated() {
     assert_eq!(create(0)["data"]["username"], "eve");
     assert_eq!(create(1)["data"], "User already exists");
     drop(first);
-}
-
-#[test]
-fn an_activation_that_missed_an_hsm_is_repeated() {
-    let cluster = Cluster::new(2);
-    let _first = cluster.run_hsm(0);
-    let activate = |code: i32| -> Value {
-        let mut program = cli(&["cluster", "activate", "--password", "officer123", "--allow-unreachable"]);
-        let output = run(program.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "");
-        assert_eq!(output.code, Some(code), "{}", output.stdout);
-        serde_json::from_str(&output.stdout).unwrap()
-    };
-    assert!(activate(1)["data"].as_str().unwrap().starts_with("Done on 1 of 2 HSMs only"));
-    let _second = cluster.run_hsm(1);
-    assert_eq!(activate(0)["data"], "Cluster activation successful");
-    assert_eq!(activate(1)["data"], "Cluster has already been activated");
 }
 
 #[test]

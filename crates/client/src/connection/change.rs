@@ -32,8 +32,23 @@ impl Connection {
         operation: O,
         coverage: Coverage,
     ) -> Result<(), Error> {
+        self.prepare_for(coverage).await;
+        self.change_except(except, operation, coverage).await
+    }
+
+    /// Connects to the members before a change.
+    pub(super) async fn prepare_for(&mut self, coverage: Coverage) {
         self.prepare(if coverage == Coverage::All { ProbeEffort::Thorough } else { ProbeEffort::Fresh })
             .await;
+    }
+
+    /// Works like [`change`](Self::change), after [`prepare_for`](Self::prepare_for).
+    pub(super) async fn change_except<O: Operation>(
+        &mut self,
+        except: &[usize],
+        operation: O,
+        coverage: Coverage,
+    ) -> Result<(), Error> {
         let scope: Vec<_> = self.members().into_iter().filter(|number| !except.contains(number)).collect();
         let request = PreparedRequest::new(operation)?;
         let mut results = without_replies(self.change_on(&scope, &request, coverage).await?);

@@ -13,6 +13,7 @@ mod key_change;
 mod keys;
 mod login;
 mod probe;
+mod quorum;
 mod refresh;
 mod session_keys;
 

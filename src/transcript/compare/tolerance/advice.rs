@@ -24,6 +24,33 @@ fn is_share(line: &str) -> bool {
     Tool::Console.command(line) == Some("shareKey") && Tool::Console.accepts(line.trim_end())
 }
 
+/// Returns advice as earlier releases gave it, whose logins had no `-2fa`.
+pub(super) fn without_second_factor(advice: &str) -> String {
+    let mut words: Vec<&str> = Vec::new();
+    for word in advice.split(' ') {
+        if matches!(words.as_slice(), [.., "loginHSM", _, _, "-hpswd", "-2fa"]) {
+            words.pop();
+        } else {
+            words.push(word);
+        }
+    }
+    words.join(" ")
+}
+
+/// Returns the output without the `-2fa` of a repair's login, if a page shows that login so.
+pub(crate) fn with_shown_logins(expected: &str, printed: String) -> String {
+    if !printed.contains("-2fa") {
+        return printed;
+    }
+
+    let as_shown = |line: &str| {
+        let earlier = without_second_factor(line);
+        let is_shown = earlier != line && expected.lines().any(|shown| shown.trim() == earlier);
+        if is_shown { earlier + "\n" } else { line.to_owned() }
+    };
+    printed.split_inclusive('\n').map(as_shown).collect()
+}
+
 /// Returns whether this line of the text is one of the commands that its advice lists.
 pub(crate) fn lists(text: &str, line: &str) -> bool {
     pieces(text)

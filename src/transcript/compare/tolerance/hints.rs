@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use super::addresses::readdressed;
+use super::advice::without_second_factor;
 use super::earlier_wording::with_earlier_wording;
 use crate::transcript::compare::whole::Change;
 
@@ -29,7 +30,10 @@ struct Sentence {
 
 impl Sentence {
     fn given(line: &str) -> Self {
-        Self { keywords: plain_words(line), wordings: vec![wording(line)] }
+        let earlier = without_second_factor(line);
+        let mut wordings = vec![wording(line), wording(&earlier)];
+        wordings.dedup();
+        Self { keywords: plain_words(&earlier), wordings }
     }
 
     fn retired(line: &str) -> Self {

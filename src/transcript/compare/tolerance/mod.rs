@@ -26,6 +26,7 @@
 //! | any HSM ID | a page on a test cluster | [`random::Unrepeatable`] |
 //! | any order of the handles of `findKey` and `findAllKeys` | a page | [`handles::in_shown_order`] |
 //! | the typed IDs in the repair line of `shareKey` alone | a page | [`advice::with_typed_ids`] |
+//! | no `-2fa` in the login of a repair | a page | [`advice::with_shown_logins`] |
 //! | any text of help | a page | `Command::is_help` |
 
 mod addresses;
