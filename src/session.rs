@@ -73,13 +73,15 @@ impl<'a> SessionCore<'a> {
         if self.console.has_person() { "password" } else { "secret" }
     }
 
+    /// Returns whether the cluster is a development cluster, the only kind whose CA certificate is not read from a file.
+    pub(crate) fn is_dev(&self) -> bool {
+        self.cluster.servers().iter().any(|server| matches!(server.dial().owner, Owner::Known(_)))
+    }
+
     /// Adds a line to advice that names the other tool, which with `--dev` would start a cluster of its own.
     pub(crate) fn with_dev_dir(&self, advice: String, other_tool: &str) -> String {
-        // Only a development cluster's CA certificate is not read from a file.
-        let is_dev =
-            self.cluster.servers().iter().any(|server| matches!(server.dial().owner, Owner::Known(_)));
         // Advice is text by now, so it gets this line only if it spells out the tool's name.
-        if !is_dev || !advice.contains(other_tool) {
+        if !self.is_dev() || !advice.contains(other_tool) {
             return advice;
         }
         format!("{advice}\nTo share a development cluster, start both tools with the same --dev-dir DIR")

@@ -88,7 +88,7 @@ impl AuthFile {
         session
             .console
             .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {file}"));
-        let answer = match session.console.choose(FILE_PROMPT, &is_path) {
+        let answer = match session.console.choose_skipping(FILE_PROMPT, &is_path, &is_leftover) {
             Some(Input::Given(answer)) => answer,
             Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed(NOT_SIGNED)),
             None => {
@@ -104,15 +104,15 @@ impl AuthFile {
 
     /// Takes the line that names the signed file, without opening that.
     pub(super) fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        let is_taken = |line: &str| is_answer(line) || !is_command(line) || line.trim() == self.path;
-        loop {
-            match check.script.choose(FILE_PROMPT, &is_taken) {
-                // The dry run may prompt first.
-                Some(Input::Given(line)) if is_answer(&line) && line.trim() != self.path => {}
-                Some(Input::Given(_)) => return Ok(()),
-                Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed(NOT_SIGNED)),
-                None => return Err(Stop::failed(NO_FILE_NAME)),
-            }
+        let is_own = |line: &str| line.trim() == self.path;
+        let is_path = |line: &str| !is_command(line) || is_own(line);
+        let is_leftover = |line: &str| is_answer(line) && !is_own(line);
+
+        check.unanswered_path = None;
+        match check.script.choose_skipping(FILE_PROMPT, &is_path, &is_leftover) {
+            Some(Input::Given(_)) => Ok(()),
+            Some(Input::Interrupted | Input::Ended) => Err(Stop::failed(NOT_SIGNED)),
+            None => Err(Stop::failed(NO_FILE_NAME)),
         }
     }
 
@@ -120,6 +120,16 @@ impl AuthFile {
     pub(super) fn must_be_free(&self) -> Result<(), Stop> {
         must_be_free(&self.path).map_err(|reason| cannot_write(&self.path, &reason))
     }
+}
+
+/// Returns the word after `-2fa` in a command line, which need not be valid.
+pub(super) fn path_in(line: &str) -> Option<&str> {
+    line.split_ascii_whitespace().skip_while(|word| *word != OPTION).nth(1)
+}
+
+/// Returns whether a script's line answers a prompt that has not appeared, as `y` does with `--yes`.
+fn is_leftover(line: &str) -> bool {
+    is_answer(line) && AuthData::load(line.trim()).is_err()
 }
 
 /// Returns whether a line is empty or a path, and not a command.

@@ -12,7 +12,6 @@ use super::arguments::key_source::KeySource;
 use super::arguments::password::FdOffsets;
 use super::commands::enable_e2e::limited_lines;
 use super::compare::RecentUsers;
-use super::second_factor::AuthFile;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
 use crate::common::IssuedToken;
@@ -91,8 +90,8 @@ pub struct Session<'a> {
     pub(crate) recent_users: RecentUsers,
     /// The servers on which a user's password has proved to differ.
     pub(super) refused_logins: RefusedLogins,
-    /// The `-2fa` file of each user whose login has needed one, for the logins that advice suggests.
-    pub(super) auth_files: Vec<(LoggedInUser, AuthFile)>,
+    /// The words ` -2fa PATH` of each user whose login has needed one, for the logins that advice suggests.
+    pub(super) second_factors: Vec<(LoggedInUser, String)>,
     /// Lists keys for Tab.
     key_source: KeySource,
 }
@@ -136,7 +135,7 @@ impl<'a> Session<'a> {
             known_members: None,
             recent_users: RecentUsers::default(),
             refused_logins: RefusedLogins::default(),
-            auth_files: Vec::new(),
+            second_factors: Vec::new(),
         }
     }
 

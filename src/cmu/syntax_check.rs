@@ -5,6 +5,7 @@ use std::io::{Read, Sink};
 use super::failure_summary::summarize_failure;
 use super::prompt::CONTINUE;
 use super::run::usage_cause;
+use super::second_factor::path_in;
 use super::{COMMANDS, Caution, Outcome, Stop, Tally, caution};
 use crate::command::split;
 use crate::console::{Console, Script, Verbosity};
@@ -14,6 +15,8 @@ pub struct SyntaxCheck {
     pub(crate) script: Script<Box<dyn Read>, Sink>,
     pub(crate) caution: Caution,
     pub(crate) mode: Mode,
+    /// The `-2fa` path of the last command, unless that command has taken the line which names the signed file.
+    pub(super) unanswered_path: Option<String>,
 }
 
 /// The mode that the console would be in.
@@ -26,8 +29,26 @@ pub(crate) enum Mode {
 }
 
 impl SyntaxCheck {
+    pub(crate) fn new(script: Script<Box<dyn Read>, Sink>) -> Self {
+        Self { script, caution: Caution::Asked, mode: Mode::Global, unanswered_path: None }
+    }
+
     /// Checks a command line, takes the lines that answer its prompts, and reports a fault as a real run would.
     pub(crate) fn check_line(&mut self, line: &str) -> Outcome {
+        // The file name below a faulty command is no second fault.
+        if self.unanswered_path.take().is_some_and(|path| path == line.trim()) {
+            return Outcome::Done;
+        }
+
+        self.unanswered_path = path_in(line).map(str::to_owned);
+        let outcome = self.check_command(line);
+        if outcome != Outcome::Failed {
+            self.unanswered_path = None;
+        }
+        outcome
+    }
+
+    fn check_command(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         let (command, arguments) = match COMMANDS.find(word) {
             Ok(command) => COMMANDS.or_help(command, arguments),

@@ -56,8 +56,9 @@ pub fn describe_config_error(error: &ConfigError) -> String {
         return error.to_string();
     }
 
-    if [CLIENT_FILE, CONSOLE_FILE].map(Path::new).contains(&path)
-        && let Some(advice) = exec_advice()
+    let readers = [(CLIENT_FILE, "key_mgmt_util"), (CONSOLE_FILE, "cloudhsm_mgmt_util")];
+    if let Some((_, program)) = readers.into_iter().find(|(file, _)| path == Path::new(file))
+        && let Some(advice) = exec_advice(program)
     {
         return format!("{error}\n{advice}");
     }
@@ -87,9 +88,12 @@ fn under_other_name(missing: &Path) -> Option<PathBuf> {
 }
 
 /// Names the configuration file of `hsmd exec`, if this program runs under it.
-pub(crate) fn exec_advice() -> Option<&'static str> {
-    env::var_os("CLOUDHSM_CONSOLE_CONFIG")
-        .map(|_| "Under `hsmd exec`, pass its configuration file as the first argument: \"$CLOUDHSM_CONSOLE_CONFIG\"")
+pub(crate) fn exec_advice(program: &str) -> Option<String> {
+    env::var_os("CLOUDHSM_CONSOLE_CONFIG")?;
+    Some(format!(
+        "Under `hsmd exec`, pass its configuration file as the first argument: \"$CLOUDHSM_CONSOLE_CONFIG\"\n\
+         Only a shell that it starts has that variable: hsmd exec -- sh -c '{program} \"$CLOUDHSM_CONSOLE_CONFIG\" …'"
+    ))
 }
 
 /// Returns a warning if this program runs under `hsmd exec`, but the installed configuration is another cluster's.
@@ -108,6 +112,6 @@ pub(crate) fn other_cluster_warning(installed: &KeyConfig) -> Option<String> {
 
     Some(format!(
         "warning: commands go to the cluster of {CLIENT_FILE}, not to the test cluster\n{}",
-        exec_advice()?
+        exec_advice("key_mgmt_util")?
     ))
 }

@@ -92,6 +92,17 @@ pub trait Console {
         Some(self.answer(prompt))
     }
 
+    /// Like [`choose`](Self::choose), but a script first skips the lines that `is_leftover` accepts: answers to prompts
+    /// that have not appeared. A line that is typed at this prompt is always meant for it.
+    fn choose_skipping(
+        &mut self,
+        prompt: &str,
+        is_answer: &dyn Fn(&str) -> bool,
+        _is_leftover: &dyn Fn(&str) -> bool,
+    ) -> Option<Input<String>> {
+        self.choose(prompt, is_answer)
+    }
+
     /// Prints `prompt` and reads an answer without echo. Echo is turned off first, because a program may answer as soon
     /// as it sees the prompt.
     fn secret(&mut self, prompt: &str) -> Input<Secret>;

@@ -29,7 +29,7 @@ pub(super) enum ProgramError {
     NothingToDo,
     #[error("--output json reads commands from -c, -f or a pipe, not from a terminal")]
     JsonAtTerminal,
-    #[error("--syntax-check needs a script: -f FILE, -c COMMAND or a pipe")]
+    #[error("--syntax-check needs a script: FILE, -f FILE, -c COMMAND or a pipe")]
     NoScriptToCheck,
     #[error("--var: the form is NAME=VALUE")]
     MalformedVariable,

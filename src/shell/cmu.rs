@@ -84,10 +84,15 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     // Without line editing, even the current prompt is not accepted.
     let has_line_editing = session.console.screen().is_some();
     let other_mode = if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };
-    if let Some(advice) = other_mode
+    if let Some(mut advice) = other_mode
         .or_else(|| misplaced::advice(word, Prompt::Console))
         .or_else(|| misplaced::from_cli(line, Prompt::Console))
     {
+        if session.is_dev()
+            && let Some(setup) = misplaced::key_by_setup(word, session.secret_word())
+        {
+            advice = format!("{advice}\n{setup}");
+        }
         let advice = session.with_dev_dir(advice, "key_mgmt_util");
         session.console.hint(&advice);
     }

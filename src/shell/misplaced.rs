@@ -24,6 +24,9 @@ const PROGRAMS: [&str; 6] =
 /// The console's commands that work only in server mode.
 const IN_SERVER_MODE: [&str; 5] = ["exit", "getCert", "syncHSM", "syncKey", "syncUser"];
 
+/// The commands of `key_mgmt_util` that generate keys. `genPBEKey` always fails.
+const KEY_GENERATORS: [&str; 4] = ["genDSAKeyPair", "genECCKeyPair", "genRSAKeyPair", "genSymKey"];
+
 /// Returns a hint for an unknown command that belongs somewhere else. An unrecognized word is never repeated, because
 /// it may be a password.
 pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
@@ -55,6 +58,17 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
             other_tool_hint(cmu::COMMANDS.iter().map(|command| command.name), word, "cloudhsm_mgmt_util")
         }
     }
+}
+
+/// Says how the console of a development cluster runs this command, if it generates a key. The backticks keep a wrapped
+/// line from beginning with `#!`, which `check` would run in a copy of the session.
+pub(super) fn key_by_setup(word: &str, secret_word: &str) -> Option<String> {
+    KEY_GENERATORS.contains(&word).then(|| {
+        format!(
+            "To generate a key here, first create a CU. Then enter `#! setup loginHSM CU …` with that user's name \
+             and {secret_word}, and `#! setup {word} …`."
+        )
+    })
 }
 
 /// Returns the program that has this name or path.

@@ -18,7 +18,7 @@ pub(crate) fn between<'t>(text: &'t str, before: &str, after: &str) -> &'t str {
 }
 
 /// Returns a shell that runs a line with the programs in its `PATH`.
-fn shell(line: &str, directory: &Path) -> Command {
+pub(crate) fn shell(line: &str, directory: &Path) -> Command {
     let path = format!("{}:{}", program_path("hsmd").parent().unwrap().display(), env::var("PATH").unwrap());
     let mut command = clean_command("sh");
     command.args(["-ec", line]).env("PATH", path).current_dir(directory);
@@ -177,7 +177,7 @@ fn both_tools_share_a_development_cluster_by_the_option_that_they_name() {
 
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
-    assert!(!cluster.play("genSymKey\n").stderr.contains("--dev-dir"));
+    assert!(cluster.play("genSymKey\n").stderr.ends_with("is a command of key_mgmt_util\n"));
 }
 
 #[test]

@@ -5,7 +5,9 @@ use std::{env, fs};
 use testutils::cluster::{Cluster, unused_net};
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::process::{Exited, console, program_path, run};
+use testutils::process::{Exited, console, program_path, quoted, run};
+
+use crate::followed_hints::between;
 
 /// Runs a script that must succeed, in an empty directory and with the programs in `PATH`.
 #[track_caller]
@@ -45,6 +47,24 @@ fn the_key_tool_warns_only_if_it_bypasses_the_test_cluster() {
         ))
         .stderr;
         assert_eq!(log.contains("not to the test cluster"), warns, "{line}: {log}");
+    }
+}
+
+#[test]
+fn the_hint_of_a_tool_under_exec_works_in_the_outer_shell() {
+    needs!("unshare");
+    let template =
+        &format!("cp {} /opt/cloudhsm/etc", quoted(fs::canonicalize("config/cloudhsm_client.cfg").unwrap()));
+    for (installation, tool, arguments) in [
+        (":", "cloudhsm_mgmt_util", "-c listUsers"),
+        (":", "key_mgmt_util", "singlecmd listUsers"),
+        (template, "key_mgmt_util", "singlecmd listUsers"),
+    ] {
+        let log = with_installation(&format!("{installation}; ! hsmd exec -- {tool} {arguments}")).stderr;
+        assert_eq!(log.contains("%%HSM_IP_ADDRESS%%"), installation == template, "{log}");
+
+        let advised = between(&log, "has that variable: ", "\n").replace('…', arguments);
+        assert!(with_installation(&format!("{installation}; {advised}")).stdout.contains("app_user"));
     }
 }
 

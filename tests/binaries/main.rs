@@ -73,6 +73,7 @@ mod text_encodings;
 mod translate;
 mod unlisted_hsms;
 mod unlock;
+mod usage_hints;
 mod user_hints;
 mod workflow;
 mod wrapped_keys;

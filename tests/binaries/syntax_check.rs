@@ -5,6 +5,8 @@ use std::fs;
 use cloudhsm::cmu::COMMANDS;
 use testutils::process::{Exited, console, run};
 
+use crate::followed_hints::shell;
+
 fn check(options: &[&str], script: &str) -> Exited {
     let checked = run(console(&["--syntax-check"]).args(options), script);
     assert_eq!(checked.stdout, "");
@@ -87,7 +89,7 @@ fn answers_directives_and_missing_passwords_are_read_as_in_a_run() {
     }
 
     assert!(check(&[], "#! tool key_mgmt_util\nfindKey\n").with_code(0).stderr.contains("not checked"));
-    assert!(check(&["script.txt"], "").stderr.contains("name a script with -f"));
+    assert!(check(&["absent.cfg"], "").stderr.contains("name a script with -f"));
     check(&["-f", "absent"], "").with_code(2);
 }
 
@@ -101,4 +103,160 @@ fn nothing_but_the_script_is_opened() {
         assert_eq!(run(&mut command, script).with_code(0).stderr, "");
     }
     assert_eq!(fs::read_dir(&home).unwrap().count(), 0);
+}
+
+/// Runs a shell line, in which `check` is the syntax check, beside files of every kind.
+fn among_files(line: &str) -> Exited {
+    let home = tempfile::tempdir().unwrap();
+    let config = "\u{feff}# a\n/* b */ { // c\n \"servers\": [] }";
+    for (name, content) in [
+        ("good", "#! options --yes\nsetMValue 3 2\nserver 0\nquit\n".into()),
+        ("bad", "setMValue 3 2\ncompareHSM\n".into()),
+        ("bad.cfg", "nonsense\nlistUsers\n".into()),
+        ("brace", "{ listUsers\n".into()),
+        ("binary", vec![0xe4, b'\n']),
+        ("keys", "#! tool key_mgmt_util\nfindKey\n".into()),
+        ("broken.json", "nonsense".into()),
+        ("config", config.into()),
+        ("wide", config.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+    ] {
+        fs::write(home.path().join(name), content).unwrap();
+    }
+
+    let line = format!("check() {{ cloudhsm_mgmt_util --syntax-check \"$@\"; }}; {line}");
+    run(&mut shell(&line, home.path()), "")
+}
+
+#[test]
+fn each_name_has_its_own_verdict_beside_any_other() {
+    // A name, its exit code, and its one line of output.
+    let names = [
+        ("good", 0, ""),
+        ("config", 0, ""),
+        ("wide", 0, ""),
+        ("broken.json", 0, ""),
+        ("absent.conf", 0, ""),
+        ("keys", 0, "keys: note: the lines below"),
+        ("bad", 1, "bad:1: setMValue failed: not confirmed"),
+        ("bad.cfg", 1, "bad.cfg:1: "),
+        ("brace", 1, "brace:1: "),
+        ("binary", 1, "binary:1: "),
+        ("absent.txt", 2, "absent.txt: No such file"),
+        (".", 2, ".: Is a directory"),
+    ];
+    for (first, first_code, first_report) in names {
+        for (second, code, report) in names {
+            let log =
+                among_files(&format!("check {first} good {second}")).with_code(code.max(first_code)).stderr;
+            let reports: Vec<_> = [first_report, report].into_iter().filter(|it| !it.is_empty()).collect();
+
+            assert_eq!(log.lines().count(), reports.len(), "{first} {second}: {log}");
+            assert!(reports.iter().all(|report| log.contains(report)), "{first} {second}: {log}");
+        }
+    }
+}
+
+#[test]
+fn names_combine_with_the_other_sources() {
+    for (line, code, report) in [
+        ("check -f good bad", 1, "bad:1: "),
+        ("check -f absent bad", 2, "bad:1: "),
+        ("check -c nonsense good", 1, "-c:1: "),
+        ("check --yes bad bad", 0, ""),
+        ("check good <bad", 0, ""),
+        ("check good - <bad", 1, "stdin:1: "),
+        ("check config <bad", 1, "stdin:1: "),
+        ("cat bad | check /dev/stdin", 1, "/dev/stdin:1: "),
+        ("cat wide | check /dev/stdin -f good", 0, ""),
+        ("ulimit -n 20; check $(seq 100 | sed s/.*/good/) bad", 1, "bad:1: "),
+        ("check /dev/zero", 2, "larger than"),
+        ("check -f good -f bad", 2, "multiple times"),
+        ("check --dev 1 good", 2, "cannot be used with"),
+        // The missing file may be the configuration.
+        ("check absent -f good", 0, "warning: absent: "),
+        ("check absent -f keys", 0, "warning: absent: "),
+        ("check absent <bad", 1, "warning: absent: "),
+        ("check -c 'loginHSM CO admin -hpswd' canary12 canary13", 0, "warning: ********: "),
+        // It cannot be.
+        ("check absent good -f good", 2, "util: absent: "),
+        ("printf '\\n# a\\n' | check absent", 2, "util: absent: "),
+        ("check . -f good", 2, "Is a directory"),
+        ("check loginHSM CO admin canary12", 2, "3 later names"),
+    ] {
+        let Exited { code: found, stderr: log, .. } = among_files(line);
+        assert_eq!((found, log.is_empty()), (Some(code), report.is_empty()), "{line}: {log}");
+        assert!(log.contains(report) && !log.contains("canary"), "{line}: {log}");
+    }
+}
+
+#[test]
+fn an_unknown_user_type_is_one_fault() {
+    for script in [
+        "loginHSM TYPE admin password1",
+        "loginHSM TYPE admin -hpswd -2fa auth\npassword1\nsigned",
+        "closeSessions TYPE admin",
+        "registerQuorumPubKey TYPE admin a b c\ny",
+    ] {
+        for known in ["CO", "CU", "PRECO", "AU"] {
+            check(&[], &script.replace("TYPE", known)).with_code(0);
+        }
+        for unknown in ["co", "canary12"] {
+            let log = check(&[], &script.replace("TYPE", unknown)).with_code(1).stderr;
+            assert!(
+                log.starts_with("stdin:1: ") && log.lines().count() == 1 && !log.contains("canary"),
+                "{log}"
+            );
+        }
+    }
+}
+
+#[test]
+fn one_file_name_below_a_faulty_command_is_skipped() {
+    for (script, faulty_lines) in [
+        ("createUser co x -hpswd -2fa data\npassword1\npassword1\ny\n#! sign data\ndata", "1"),
+        ("createUser CO x password1 -2fa data\ndata", "1"),
+        ("creatUser CO x password1 -2fa data\ny\ndata\ndata", "1 4"),
+        ("loginHSM admin -2fa data\nother", "1 2"),
+        ("loginHSM admin -2fa data\nlistUsers\ndata", "1 3"),
+        ("loginHSM co admin password1 -2fa data\ndata\ndata", "1 3"),
+        ("createUser CO x password1 -2fa data\nn\ndata", "3"),
+    ] {
+        let log = check(&[], script).stderr;
+        let numbers: Vec<_> = log.lines().map(|line| line.split(':').nth(1).unwrap()).collect();
+        assert_eq!(numbers.join(" "), faulty_lines, "{script}\n{log}");
+    }
+}
+
+#[test]
+fn a_leftover_answer_is_no_file_name_in_a_script() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("key"), testutils::test_keys::pem_key("rsa-2048")).unwrap();
+    let play = |arguments: &str, text: &str| {
+        fs::write(home.path().join(arguments.rsplit(' ').next().unwrap()), text).unwrap();
+        run(console(&[]).args(arguments.split(' ')).current_dir(&home), "")
+    };
+
+    for (path, leftovers) in [("data", "y\n"), ("data", "yes\nI\n"), ("y", "")] {
+        let script = format!(
+            "loginHSM PRECO admin password\nchangePswd PRECO admin password1\n\
+             createUser CO carol password1 -2fa {path}\n{leftovers}#! sign --key key {path}\n{path}\n"
+        );
+        play("--syntax-check --yes script", &script).with_code(0);
+        // In a page, the first `y` always answers the confirmation.
+        if !leftovers.is_empty() {
+            play("check --dev 1 page.md", &format!("<!-- #! run -->\n```\n{script}```\n")).with_code(0);
+        }
+
+        let outputs = ["--dev 1 --yes -f script", "record --dev 1 --yes script"]
+            .map(|mode| play(mode, &script).with_code(0).stdout);
+        for output in &outputs {
+            assert_eq!(output.matches("Enter filename:").count(), 1, "{output}");
+            assert!(output.contains(&format!("Enter filename:{path}\ncreateUser success")), "{output}");
+        }
+
+        play("check saved", &outputs[1]).with_code(0);
+        let shown =
+            play("check saved", &outputs[1].replace(&format!("filename:{path}"), "filename:n")).with_code(1);
+        assert!(shown.stdout.contains("createUser failed: n: "), "{}", shown.stdout);
+    }
 }

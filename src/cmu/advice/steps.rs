@@ -1,6 +1,5 @@
 //! Builds suggested command lines, with the `server` and `exit` lines that the current mode requires.
 
-use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Row, Session};
 use client::cluster::{LoggedInUser, Server};
 use protocol::user::UserType;
@@ -108,8 +107,8 @@ pub(in crate::cmu) fn login_line(
 ) -> String {
     match (user, user_type) {
         (Some(LoggedInUser { user_type, name }), _) => {
-            let known = session.auth_files.iter().find(|(user, _)| is_user(user, *user_type, name));
-            let second_factor = known.map(|(_, file)| file.words()).unwrap_or_default();
+            let known = session.second_factors.iter().find(|(user, _)| is_user(user, *user_type, name));
+            let second_factor = known.map_or("", |(_, option)| option);
             format!("loginHSM {user_type} {name} -hpswd{second_factor}")
         }
         (None, Some(user_type)) => format!("loginHSM {user_type} <user-name> -hpswd"),
@@ -117,20 +116,20 @@ pub(in crate::cmu) fn login_line(
     }
 }
 
-/// Records for [`login_line`] which `-2fa` file, if any, the current command has used with a user's credentials. A file is
+/// Records for [`login_line`] which `-2fa` option, if any, the current command has used with a user's credentials. It is
 /// forgotten only if no server needs it, because the others ignore it.
 pub(in crate::cmu) fn note_second_factor(
     session: &mut Session<'_>,
     user: &LoggedInUser,
-    file: Option<AuthFile>,
+    option: Option<String>,
 ) {
     let mut servers = session.cluster.server_numbers().into_iter();
     let has_accepted = |number| matches!(session.tally.row(number), Some(Row::Done(_)));
-    let is_settled = if file.is_some() { servers.any(has_accepted) } else { servers.all(has_accepted) };
+    let is_settled = if option.is_some() { servers.any(has_accepted) } else { servers.all(has_accepted) };
 
     if is_settled {
-        session.auth_files.retain(|(other, _)| !is_user(other, user.user_type, &user.name));
-        session.auth_files.extend(file.map(|file| (user.clone(), file)));
+        session.second_factors.retain(|(other, _)| !is_user(other, user.user_type, &user.name));
+        session.second_factors.extend(option.map(|option| (user.clone(), option)));
     }
 }
 

@@ -8,13 +8,23 @@ use crate::console::Console;
 use protocol::user::{MAX_NAME, PASSWORD_LENGTHS, UserType, is_name};
 use protocol::{Refusal, Secret};
 
+const TYPE_RULE: &str = "The type must be CO, CU or PRECO, in capital letters.";
+
 /// Rejects the user types that cannot be created, changed or deleted.
 pub(in crate::cmu) fn check_type(console: &dyn Console, user_type: UserType) -> Result<(), Stop> {
     match user_type {
         UserType::Co | UserType::Cu | UserType::PreCo => Ok(()),
-        UserType::Unknown | UserType::Au => reject(console, Refusal::InvalidUserType, || {
-            "The type must be CO, CU or PRECO, in capital letters.".to_owned()
-        }),
+        UserType::Unknown | UserType::Au => {
+            reject(console, Refusal::InvalidUserType, || TYPE_RULE.to_owned())
+        }
+    }
+}
+
+/// Rejects a word that is no user type, for `--syntax-check`. A real run leaves that to the HSMs.
+pub(in crate::cmu) fn check_known_type(word: &str) -> Result<(), Stop> {
+    match UserType::parse(word) {
+        UserType::Co | UserType::Cu | UserType::PreCo | UserType::Au => Ok(()),
+        UserType::Unknown => Err(Stop::refused(Refusal::InvalidUserType, TYPE_RULE)),
     }
 }
 

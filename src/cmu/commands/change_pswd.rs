@@ -86,7 +86,7 @@ impl Action for ChangePswd {
             }
         }
         if let Some(own) = own {
-            note_second_factor(session, own, second_factor);
+            note_second_factor(session, own, second_factor.as_ref().map(AuthFile::words));
         }
         result
     }

@@ -1,8 +1,9 @@
 //! The `closeSessions` command.
 
+use crate::cmu::arguments::rules::check_known_type;
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::fan_out::change::Change;
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
 use protocol::user::{EndSessions, UserType};
 
@@ -36,5 +37,9 @@ impl Action for CloseSessions {
         let repeat_line = format!("closeSessions {type_word} {name}");
         let operation = EndSessions { user_type: UserType::parse(&type_word), name };
         Change::new(COMMAND.name, repeat_line, "listUsers").run(session, operation)
+    }
+
+    fn check(&self, _: &mut SyntaxCheck) -> Result<(), Stop> {
+        check_known_type(&self.type_word)
     }
 }

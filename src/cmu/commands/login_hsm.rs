@@ -2,6 +2,7 @@
 
 use crate::cmu::advice::refused_login::note_login;
 use crate::cmu::advice::steps::note_second_factor;
+use crate::cmu::arguments::rules::check_known_type;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};
 use crate::cmu::second_factor::AuthFile;
@@ -61,14 +62,15 @@ impl Action for LoginHsm {
         remember_login(session, &login, &responses);
         let user = LoggedInUser { user_type, name: login.name };
         note_login(session, &user, &login.password, &responses);
-        note_second_factor(session, &user, auth_file);
+        note_second_factor(session, &user, auth_file.as_ref().map(AuthFile::words));
 
         print_responses(session, COMMAND.name, responses, |server, ()| success(server))
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         self.0.password.check_existing(check)?;
-        self.0.check_second_factor(check)
+        self.0.check_second_factor(check)?;
+        check_known_type(&self.0.type_word)
     }
 }
 

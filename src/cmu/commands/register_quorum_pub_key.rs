@@ -1,5 +1,6 @@
 //! The `registerQuorumPubKey` command.
 
+use crate::cmu::arguments::rules::check_known_type;
 use crate::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
@@ -57,7 +58,8 @@ impl Action for RegisterQuorumPubKey {
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check.confirm()
+        check.confirm()?;
+        check_known_type(&self.type_word)
     }
 }
 

@@ -267,10 +267,22 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
+        self.choose_skipping(prompt, is_answer, &|_| false)
+    }
+
+    fn choose_skipping(
+        &mut self,
+        prompt: &str,
+        is_answer: &dyn Fn(&str) -> bool,
+        is_leftover: &dyn Fn(&str) -> bool,
+    ) -> Option<Input<String>> {
         if self.signals.caught().is_some() {
             return Some(Input::Ended);
         }
-        match self.next_line_after_prompt(prompt, |line| !starts_with_hash(line)) {
+
+        let is_typed = self.echoed_by == EchoedBy::Terminal;
+        let keep = |line: &str| !starts_with_hash(line) && (is_typed || !is_leftover(line));
+        match self.next_line_after_prompt(prompt, keep) {
             RawLine::Line(line) if !line.trim().is_empty() && !is_answer(&line) => {
                 self.pushed_back = Some(line);
                 None

@@ -68,7 +68,9 @@ pub(super) struct Arguments {
     #[arg(long)]
     quiet: bool,
 
-    /// Report the faulty lines of a script, and run nothing; needs no CONFIG
+    /// Report the faulty lines of scripts, and run nothing; takes script files in place of CONFIG
+    ///
+    /// Each file is checked, also beside -f and -c; - is standard input. Configuration files are skipped.
     #[arg(long, group = "cluster")]
     pub(super) syntax_check: bool,
 
@@ -81,6 +83,10 @@ pub(super) struct Arguments {
     /// Print a completion script or the manual page, and exit
     #[arg(long, value_name = "KIND", group = "cluster", exclusive = true, hide_short_help = true)]
     pub(super) generate: Option<Artifact>,
+
+    /// The command line as it was given.
+    #[arg(skip)]
+    words: Vec<OsString>,
 }
 
 /// The subcommands, which run instead of a session.
@@ -118,7 +124,8 @@ const EXAMPLES: &str = "\
 Examples:
   cloudhsm_mgmt_util --dev 3
   cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c listUsers
-  cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg --yes --quiet -f users.txt";
+  cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg --yes --quiet -f users.txt
+  cloudhsm_mgmt_util --syntax-check scripts/*.txt";
 
 const ON_ERROR: &str =
     "Stop or continue after a failed command [default: stop with -c and -f, otherwise continue]";
@@ -194,8 +201,13 @@ impl Arguments {
         !self.has_script() && io::stdin().is_terminal()
     }
 
-    fn has_script(&self) -> bool {
+    pub(super) fn has_script(&self) -> bool {
         !self.commands.is_empty() || self.file.is_some()
+    }
+
+    /// Returns the name of a missing file as an error may quote it, because it may be a password.
+    pub(super) fn masked(&self, name: &str) -> String {
+        usage::shown(Tool::Console, &usage::before(&self.words, name), name)
     }
 }
 
@@ -203,10 +215,11 @@ impl Arguments {
 pub(super) fn parse() -> Arguments {
     let words = with_bare_dev(arguments(secret));
     match usage::parse::<Arguments>(Tool::Console, &words) {
-        // A syntax check must not open CONFIG.
-        Ok(arguments) if arguments.syntax_check => arguments,
+        // A syntax check takes scripts in place of CONFIG.
+        Ok(arguments) if arguments.syntax_check => Arguments { words, ..arguments },
         Ok(arguments) => {
-            let Some(error) = misplaced(&arguments.config, &words) else { return arguments };
+            let arguments = Arguments { words, ..arguments };
+            let Some(error) = misplaced(&arguments) else { return arguments };
             console::report(&format!("{}: {error}", super::PROGRAM));
             process::exit(code::WRONG.into())
         }
@@ -232,7 +245,7 @@ pub(super) fn parse() -> Arguments {
 
             let lacks_cluster =
                 error.kind() == ErrorKind::MissingRequiredArgument && error.to_string().contains("|CONFIG|");
-            if lacks_cluster && let Some(advice) = exec_advice() {
+            if lacks_cluster && let Some(advice) = exec_advice(super::PROGRAM) {
                 console::report(&format!("\n{advice}"));
             } else if words.len() == 1 {
                 console::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
@@ -249,7 +262,9 @@ fn correct_tip(error: &mut clap::Error) {
     let tip = match error.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
         Some("-q") => "to print only results, use --quiet",
         Some("-v" | "--verbose") => "to log connections and requests, set RUST_LOG=debug",
-        _ => return,
+        Some("-n" | "--dry-run" | "--check") => "to check a script without running it, use --syntax-check",
+        Some(option) => return remove_value_tip(error, option),
+        None => return,
     };
     // The usage line has the option that clap has guessed, too.
     error.remove(ContextKind::Usage);
@@ -257,9 +272,18 @@ fn correct_tip(error: &mut clap::Error) {
     error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
 }
 
+/// Removes clap's tip to put `--` before an unknown option, which would turn it into a missing configuration file.
+fn remove_value_tip(error: &mut clap::Error, option: &str) {
+    let Some(ContextValue::StyledStrs(mut tips)) = error.remove(ContextKind::Suggested) else { return };
+    tips.retain(|tip| !tip.to_string().contains(&format!("-- {option}")));
+    if !tips.is_empty() {
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+    }
+}
+
 /// Returns the error if a command, a password or a script stands in place of a configuration file.
-fn misplaced(config: &[PathBuf], words: &[OsString]) -> Option<String> {
-    let names = config.iter().filter_map(|path| path.to_str());
+fn misplaced(arguments: &Arguments) -> Option<String> {
+    let names = arguments.config.iter().filter_map(|path| path.to_str());
     let (files, missing): (Vec<&str>, Vec<&str>) = names.partition(|name| Path::new(name).exists());
     if let Some(hint) = missing.iter().find_map(|name| hint(name)) {
         let error = if files.is_empty() {
@@ -270,7 +294,7 @@ fn misplaced(config: &[PathBuf], words: &[OsString]) -> Option<String> {
         return Some(format!("{error}\n{hint}"));
     }
     if let Some(name) = missing.iter().find(|name| Path::new(name).extension().is_none_or(|it| it != "cfg"))
-        && let shown = usage::shown(Tool::Console, &usage::before(words, name), name)
+        && let shown = arguments.masked(name)
         && shown != *name
     {
         return Some(format!(
@@ -291,11 +315,15 @@ fn hint(word: &str) -> Option<String> {
     Some(format!("To run a command: {} <CONFIG> {option}", super::PROGRAM))
 }
 
-/// Returns a hint if this file has commands, and no JSON. A pipe is not examined, because it can be read only once.
 fn script_hint(name: &str) -> Option<String> {
-    let path = Some(Path::new(name)).filter(|path| path.is_file())?;
-    let text = files::read_text_or_pipe(path, files::limit::SCRIPT).ok()?;
-    let is_script = text.lines().any(|line| Tool::Console.is_whole_command(line))
-        && !text.lines().any(|line| line.trim_start().starts_with('{'));
-    is_script.then(|| format!("To run its commands, put -f before it: -f {}", shell_argument(path)))
+    has_commands(Path::new(name))
+        .then(|| format!("To run its commands, put -f before it: -f {}", shell_argument(name)))
+}
+
+/// Returns whether a file has commands, and no JSON. A pipe is not examined, because it can be read only once.
+pub(super) fn has_commands(path: &Path) -> bool {
+    files::read_regular_text(path, files::limit::SCRIPT).is_ok_and(|text| {
+        text.lines().any(|line| Tool::Console.is_whole_command(line))
+            && !text.lines().any(|line| line.trim_start().starts_with('{'))
+    })
 }

@@ -47,7 +47,7 @@ pub fn main() -> ExitCode {
         (Some(Subcommands::Commands(commands)), _) => (commands.run().map(|()| 0), code::WRONG),
         (Some(Subcommands::Translate(translate)), _) => (translate.run(), code::WRONG),
         (None, Some(artifact)) => (print_artifact(artifact).map(|()| 0), code::FAILED),
-        (None, None) if arguments.syntax_check => (syntax_check::run(&arguments), code::WRONG),
+        (None, None) if arguments.syntax_check => (Ok(syntax_check::run(&arguments)), code::WRONG),
         (None, None) => (run(&arguments), code::WRONG),
     };
     exit(PROGRAM, result, error_code)

@@ -1,15 +1,15 @@
 //! The errors that end `key_mgmt_util`.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use client::cluster::DiscoveryError;
 use files::config::{ConfigError, ServerConfig};
 use files::os_error_text;
 use wire::pem_file::PemError;
 
-use super::{FILE, PROGRAM};
-use crate::configure::describe_config_error;
+use super::{DEFAULT_CONFIG, FILE, PROGRAM};
+use crate::configure::{describe_config_error, exec_advice};
 use crate::kmu::SingleError;
 use crate::programs::cloudhsm_mgmt_util::startup_failure::of_discovery;
 use crate::programs::error::ProgramError;
@@ -27,7 +27,7 @@ pub(super) enum KeyToolError {
     NotOneScript,
     #[error("{name}: {}", os_error_text(.cause))]
     Script { name: String, cause: io::Error },
-    #[error("{}{}", describe_config_error(.cause), usage_hint(&[.path.display().to_string()]))]
+    #[error("{}{}{}", describe_config_error(.cause), exec_hint(.cause), usage_hint(&[.path.display().to_string()]))]
     Config { path: PathBuf, cause: ConfigError },
     #[error("{}", of_discovery(.cause, .seeds))]
     Discovery { cause: DiscoveryError, seeds: Vec<ServerConfig> },
@@ -41,6 +41,13 @@ pub(super) enum KeyToolError {
     Program(#[from] ProgramError),
     #[error(transparent)]
     System(#[from] io::Error),
+}
+
+/// Returns the hint for `hsmd exec` if the installed configuration is unusable, as a package's unedited template is.
+fn exec_hint(cause: &ConfigError) -> String {
+    let (ConfigError::Invalid(path, _) | ConfigError::NoServer(path)) = cause else { return String::new() };
+    let advice = exec_advice(PROGRAM).filter(|_| path == Path::new(DEFAULT_CONFIG));
+    advice.map(|advice| format!("\n{advice}")).unwrap_or_default()
 }
 
 /// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.

@@ -275,20 +275,22 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
         [first, rest @ ..] if is_config(first) => (Some(Path::new(first)), rest),
         _ => (None, words),
     };
-    if config.is_some() && arguments.dev.is_given() {
-        return Err(KeyToolError::TwoClusters);
-    }
 
     let unknown = |at: usize| {
         let (before, rest) = words.split_at(at);
         let word = usage::shown(Tool::Keys, before, rest.first().map_or("", String::as_str));
         KeyToolError::UnknownArguments { masked: word, rest: rest.to_vec() }
     };
+
+    let missing = config.filter(|path| !path.exists()).and_then(Path::to_str);
+    if missing.is_some_and(|name| name.starts_with("--")) {
+        return Err(unknown(0));
+    }
+    if config.is_some() && arguments.dev.is_given() {
+        return Err(KeyToolError::TwoClusters);
+    }
     // The error about a missing file would quote its name.
-    if config
-        .and_then(Path::to_str)
-        .is_some_and(|name| usage::shown(Tool::Keys, &[], name) != name && !Path::new(name).exists())
-    {
+    if missing.is_some_and(|name| usage::shown(Tool::Keys, &[], name) != name) {
         return Err(unknown(0));
     }
 

@@ -171,7 +171,16 @@ impl Console for Recorder<'_> {
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        let input = self.script.choose(prompt, is_answer);
+        self.choose_skipping(prompt, is_answer, &|_| false)
+    }
+
+    fn choose_skipping(
+        &mut self,
+        prompt: &str,
+        is_answer: &dyn Fn(&str) -> bool,
+        is_leftover: &dyn Fn(&str) -> bool,
+    ) -> Option<Input<String>> {
+        let input = self.script.choose_skipping(prompt, is_answer, is_leftover);
         match &input {
             Some(input) => self.record_input(prompt, by_ref(input)),
             None => self.print(prompt),

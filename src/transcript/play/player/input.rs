@@ -39,6 +39,7 @@ impl<S: Stage> Player<S> {
             let kind = lookalikes.kind(line, looks_like);
             let is_unprompted = step.source != Source::Prompted;
             let typed = match kind {
+                // The command has printed this line, which only looks like input, as a key's label can.
                 _ if kind != looks_like => None,
                 LineKind::Command(_) if !matches!(wanted, LineKind::Command(_)) => return None,
                 // A script's line goes to its tool in any mode.
@@ -250,6 +251,19 @@ impl<S: Stage> Console for Player<S> {
         Some(self.respond(prompt, is_answer))
     }
 
+    fn choose_skipping(
+        &mut self,
+        prompt: &str,
+        is_answer: &dyn Fn(&str) -> bool,
+        is_leftover: &dyn Fn(&str) -> bool,
+    ) -> Option<Input<String>> {
+        let scripted = self.before_next_command().filter(|at| self.kind(*at) == LineKind::Input);
+        let leftovers: Vec<usize> = scripted.take_while(|at| is_leftover(self.line_at(*at))).collect();
+        leftovers.into_iter().for_each(|at| self.erase(at));
+
+        self.choose(prompt, is_answer)
+    }
+
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         match self.answer(prompt) {
             Input::Given(line) => Input::Given(Secret::new(line)),
@@ -311,6 +325,15 @@ impl<S: Stage> Console for SharedPlayer<'_, S> {
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
         self.0.borrow_mut().choose(prompt, is_answer)
+    }
+
+    fn choose_skipping(
+        &mut self,
+        prompt: &str,
+        is_answer: &dyn Fn(&str) -> bool,
+        is_leftover: &dyn Fn(&str) -> bool,
+    ) -> Option<Input<String>> {
+        self.0.borrow_mut().choose_skipping(prompt, is_answer, is_leftover)
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {

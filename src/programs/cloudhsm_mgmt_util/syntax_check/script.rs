@@ -1,47 +1,60 @@
-//! `--syntax-check`, which reads a script as a session would, and runs nothing.
+//! Reads one script as a session would, and reports its faulty lines.
 
 use std::cell::Cell;
 use std::rc::Rc;
 
-use super::arguments::Arguments;
-use super::{PROGRAM, language};
-use crate::cmu::{Caution, Mode, Outcome, SyntaxCheck};
+use crate::cmu::{Mode, Outcome, SyntaxCheck};
 use crate::command::CompletionData;
-use crate::console::{self, Console, Input, MissingPassword};
-use crate::programs::error::ProgramError;
+use crate::console::{self, Console, Input, Lines, MissingPassword};
+use crate::programs::cloudhsm_mgmt_util::{PROGRAM, language};
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionArguments, SessionOptions};
 
-/// What the script's directives can change.
-struct SessionState {
-    options: Cell<SessionArguments>,
-    mode: Cell<Mode>,
+/// The result of one script's check.
+pub(super) struct Verdict {
+    pub(super) exit_code: u8,
+    /// Whether the script has a command, valid or not, or goes on in another tool.
+    pub(super) has_command: bool,
 }
 
-/// Reports every faulty line, and returns the exit code.
-pub(super) fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
-    if arguments.is_typed() {
-        return Err(ProgramError::NoScriptToCheck);
-    }
+/// What the script's commands and its directives share.
+struct SessionState {
+    name: String,
+    options: Cell<SessionArguments>,
+    mode: Cell<Mode>,
+    has_command: Cell<bool>,
+}
 
-    let state = Rc::new(SessionState { options: arguments.session.into(), mode: Mode::Global.into() });
+/// Checks a script that starts with these options.
+pub(super) fn check(lines: Lines, options: SessionArguments) -> Verdict {
+    let name = match &lines {
+        Lines::Stdin => "stdin".to_owned(),
+        Lines::Named { name, .. } => name.clone(),
+    };
+    let state = Rc::new(SessionState {
+        name,
+        options: options.into(),
+        mode: Mode::Global.into(),
+        has_command: false.into(),
+    });
+
     let listener = Rc::clone(&state);
-    let mut script = arguments.lines()?.into_script(&language(&CompletionData::default()));
+    let mut script = lines.into_script(&language(&CompletionData::default()));
     script.expect_commands(Rc::new(Tool::Console), MissingPassword::IsAssumed);
     script.on_comment(Box::new(move |line| listener.follow(line)));
 
-    let mut check = SyntaxCheck { script, caution: Caution::Asked, mode: Mode::Global };
+    let mut check = SyntaxCheck::new(script);
     let mut exit_code = 0;
-    let mut is_empty = true;
     loop {
         let outcome = match check.script.line("") {
+            Input::Given(line) if line.trim().is_empty() => continue,
             Input::Given(line) => state.check_line(&mut check, &line),
             // The script has reported a line that is not text.
             Input::Interrupted => Outcome::Failed,
             Input::Ended => break,
         };
 
-        is_empty = false;
+        state.has_command.set(true);
         if outcome == Outcome::Quit {
             break;
         }
@@ -50,11 +63,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         }
     }
 
-    // Without -f, a script's name is taken for CONFIG, and a job's empty input is checked in its place.
-    if check.script.reads_standard_input() && is_empty && !arguments.config.is_empty() {
-        console::warn(PROGRAM, &["warning: standard input has no command; name a script with -f"]);
-    }
-    Ok(if check.script.is_lost() { code::WRONG } else { exit_code })
+    let exit_code = if check.script.is_lost() { code::WRONG } else { exit_code };
+    Verdict { exit_code, has_command: state.has_command.get() }
 }
 
 impl SessionState {
@@ -72,9 +82,11 @@ impl SessionState {
         match Directive::in_line(line) {
             Some(Directive::Tool(tool, _)) if tool != Tool::Console => {
                 console::report(&format!(
-                    "{PROGRAM}: note: the lines below `#! tool {}` are not checked",
+                    "{PROGRAM}: {}: note: the lines below `#! tool {}` are not checked",
+                    self.name,
                     tool.name()
                 ));
+                self.has_command.set(true);
                 return false;
             }
             Some(Directive::Options(stated)) if stated.or(options) != options => {

@@ -1,0 +1,129 @@
+//! `--syntax-check`, which checks every script of the command line, and runs nothing.
+//!
+//! The option can be added to a command line that has configuration files, so a name may be either.
+
+mod script;
+
+use std::io::{Cursor, Read};
+use std::path::Path;
+
+use files::{AccessError, Utf8Reader, limit};
+
+use super::PROGRAM;
+use super::arguments::{Arguments, has_commands};
+use crate::console::{self, Lines};
+use crate::plural::counted;
+use crate::programs::error::ProgramError;
+use crate::shell::code;
+
+const CONFIG_SUFFIXES: [&str; 3] = [".cfg", ".conf", ".json"];
+
+/// Reports every faulty line and every script that cannot be read, and returns the highest exit code.
+pub(super) fn run(arguments: &Arguments) -> u8 {
+    let mut verdicts = Vec::new();
+    if arguments.has_script() {
+        verdicts.push(check_session_input(arguments));
+    }
+
+    let mut has_named_script = false;
+    let mut unread = Vec::new();
+    for path in &arguments.config {
+        match read_if_script(path) {
+            Ok(Some(lines)) => {
+                has_named_script = true;
+                verdicts.push(script::check(lines, arguments.session));
+            }
+            Ok(None) => {}
+            Err(cause) => unread.push((path.as_path(), cause)),
+        }
+    }
+
+    let reads_stdin = verdicts.is_empty() && (unread.is_empty() || !arguments.is_typed());
+    if reads_stdin {
+        verdicts.push(check_session_input(arguments));
+    }
+
+    let has_command = verdicts.iter().any(|verdict| verdict.has_command);
+    let unread_code =
+        report_unread(arguments, &unread, |path| has_command && !has_named_script && !path.is_dir());
+    let exit_code = verdicts.iter().map(|verdict| verdict.exit_code).fold(unread_code, u8::max);
+
+    // Every name was taken for a configuration, so nothing has been checked.
+    if reads_stdin && !has_command && exit_code == 0 && !arguments.config.is_empty() {
+        console::warn(PROGRAM, &["warning: standard input has no command; name a script with -f"]);
+    }
+    exit_code
+}
+
+/// Checks the lines that a real run would read: those of `-c`, `-f` or standard input.
+fn check_session_input(arguments: &Arguments) -> script::Verdict {
+    let lines = if arguments.is_typed() { Err(ProgramError::NoScriptToCheck) } else { arguments.lines() };
+    match lines {
+        Ok(lines) => script::check(lines, arguments.session),
+        Err(error) => {
+            console::report(&format!("{PROGRAM}: {error}"));
+            script::Verdict { exit_code: code::WRONG, has_command: false }
+        }
+    }
+}
+
+/// Returns the lines of a named script, or `None` for a configuration.
+fn read_if_script(path: &Path) -> Result<Option<Lines>, AccessError> {
+    let name = path.display().to_string();
+    if name == "-" {
+        return Ok(Some(Lines::Stdin));
+    }
+    if CONFIG_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) && !has_commands(path) {
+        return Ok(None);
+    }
+
+    // A pipe can be read only once, so the content is kept for the check.
+    let content = files::read_or_pipe(path, limit::SCRIPT)?;
+    if begins_like_config(&content)? {
+        return Ok(None);
+    }
+    Ok(Some(Lines::Named { name, lines: Box::new(Cursor::new(content)) }))
+}
+
+/// Returns whether the text begins with `{"`, apart from white space and comments. Later lines need not be valid text.
+fn begins_like_config(content: &[u8]) -> Result<bool, AccessError> {
+    let mut decoded = Vec::new();
+    Utf8Reader::new(content).read_to_end(&mut decoded)?;
+
+    let text = files::config::blanked(&String::from_utf8_lossy(&decoded));
+    Ok(text.chars().filter(|it| !it.is_whitespace() && *it != '\u{feff}').take(2).eq(['{', '"']))
+}
+
+/// Reports the names that could not be read, and returns their exit code. One that `may_be_config` gets only a warning.
+fn report_unread(
+    arguments: &Arguments,
+    unread: &[(&Path, AccessError)],
+    may_be_config: impl Fn(&Path) -> bool,
+) -> u8 {
+    // Of the missing names, only the first is shown: the others may be the rest of a command, with its password.
+    let (existing, missing): (Vec<_>, Vec<_>) = unread.iter().partition(|(path, _)| path.exists());
+
+    let mut exit_code = 0;
+    for (path, cause) in existing.iter().chain(missing.first()) {
+        let name = path.display().to_string();
+        let name = if path.exists() { name } else { arguments.masked(&name) };
+        if may_be_config(path) {
+            console::report(&format!(
+                "{PROGRAM}: warning: {name}: {cause}; if it is a script, it was not checked"
+            ));
+        } else {
+            console::report(&format!("{PROGRAM}: {name}: {cause}"));
+            exit_code = code::WRONG;
+        }
+    }
+
+    if let [_, others @ ..] = missing.as_slice()
+        && !others.is_empty()
+    {
+        console::report(&format!(
+            "{PROGRAM}: note: {} not found either",
+            counted(others.len(), "later name")
+        ));
+    }
+    exit_code
+}
