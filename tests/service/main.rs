@@ -11,4 +11,5 @@ mod joining;
 mod lifecycle;
 mod recorded;
 mod replacement;
+mod retention;
 mod time;

@@ -3,6 +3,7 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
+use hsmd::engine::clock::Clock;
 use serde_json::json;
 use service::account::operation::Operation;
 use tokio::time::sleep;
@@ -48,8 +49,27 @@ async fn transitional_states_last_as_long_as_configured() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_clock_that_goes_back_reopens_no_step() {
+    let mut fixture = Fixture::open().await;
+    fixture.clock.advance(DAY / 2);
+    let id = fixture.active_cluster().await;
+    fixture.new_hsm(&id, "us-east-1b").await;
+
+    fixture.clock = Clock::default();
+    fixture.reopen().await;
+    let cluster = fixture.cluster(&id).await;
+    assert_eq!([&cluster["State"], &cluster["Hsms"][0]["State"]], ["ACTIVE"; 2]);
+    assert_eq!(
+        fixture.call(Operation::DescribeBackups, json!({})).await["Backups"][0]["BackupState"],
+        "READY"
+    );
+    assert_eq!(fixture.new_hsm(&id, "us-east-1a").await["State"], "CREATE_IN_PROGRESS");
+    fixture.account.unwrap().close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn backups_are_created_daily_and_all_but_the_last_expire() {
-    let fixture = Fixture::open().await;
+    let mut fixture = Fixture::open().await;
     let id = fixture.active_cluster().await;
     let week = json!({"ClusterId": id, "BackupRetentionPolicy": {"Type": "DAYS", "Value": "7"}});
     fixture.call(Operation::ModifyCluster, week).await;
@@ -64,6 +84,9 @@ async fn backups_are_created_daily_and_all_but_the_last_expire() {
     fixture.call(Operation::DeleteHsm, json!({"ClusterId": id, "HsmId": hsm})).await;
     let last = ids(&fixture).await[0].clone();
     fixture.clock.advance(8 * DAY);
+    fixture.reopen().await;
+    assert_eq!(ids(&fixture).await, [last.clone(), second, first.clone()]);
+    fixture.clock.advance(7 * DAY);
     assert_eq!(ids(&fixture).await, [last, first]);
     fixture.account.unwrap().close().await;
 }

@@ -7,7 +7,7 @@ use super::core::{Core, blocking};
 use super::ids::generate_id;
 use super::messages::{ensure_ready, name_of, unknown_filter};
 use super::paging::{SortKey, page};
-use super::state::{self, Cluster, CopyOrigin, DAY, Phase, State};
+use super::state::{self, Cluster, CopyOrigin, Phase, RESTORE_PERIOD, State};
 use super::tags::to_tags;
 use super::view::partition;
 use crate::error::ApiError;
@@ -20,9 +20,6 @@ use crate::model::cluster::BackupRetentionPolicy;
 use crate::model::names::{BackupId, ClusterId, HsmId, Region};
 use crate::model::timestamp::Timestamp;
 use hsmd::provisioning::backup::{Backup, key_file};
-
-/// How long a deleted backup can still be restored.
-const RESTORE_PERIOD: u64 = 7 * DAY;
 
 impl Core {
     /// Backs up an HSM, from its live state if it is running. The caller must commit the returned record: otherwise the

@@ -77,13 +77,22 @@ impl Core {
         if self.closing.is_cancelled() {
             return Err(closed());
         }
+
+        let stored = self.stored();
         let mut next = self.state();
+        let has_expired = |id: &&BackupId| next.is_pending(id) && !stored.is_pending(id);
+        let expired: Vec<&BackupId> = stored.backups.keys().filter(has_expired).collect();
         change(&mut next);
+
         let next = Arc::new(next);
         let paths = self.paths.clone();
         let written = Arc::clone(&next);
         blocking(move || paths.save(&written).map_err(ApiError::internal)).await?;
         *self.state.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&next);
+
+        for backup in expired.into_iter().filter(|id| next.is_pending(id)) {
+            tracing::info!(%backup, "the backup has expired, and will be erased in 7 days");
+        }
         Ok(next)
     }
 

@@ -133,8 +133,11 @@ const DELETED_VISIBLE_FOR: u64 = 5 * 60 * 1_000_000;
 
 pub(super) const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
-/// The default retention period, which also applies to the backups of deleted clusters.
+/// The default retention period.
 pub(super) const RETENTION_DAYS: u16 = 90;
+
+/// How long a deleted or expired backup can still be restored.
+pub(super) const RESTORE_PERIOD: u64 = 7 * DAY;
 
 impl Default for State {
     fn default() -> Self {
@@ -149,7 +152,9 @@ impl Default for State {
 }
 
 impl State {
-    /// Returns the state at a given time, without the resources that have expired by then.
+    /// Returns the state at a given time, without the resources that are gone by then.
+    ///
+    /// An expired backup is pending deletion from `now` on, however long ago it expired, so that it can be restored.
     pub(super) fn at(&self, now: u64, pace: u64) -> Self {
         let mut state = self.clone();
         for cluster in state.clusters.values_mut() {
@@ -159,29 +164,32 @@ impl State {
         let is_visible =
             |step: (Step, u64)| now <= step.1.saturating_add(pace).saturating_add(DELETED_VISIBLE_FOR);
         state.clusters.retain(|_, cluster| cluster.phase != Phase::Deleted || is_visible(cluster.step));
-        state.backups.retain(|id, backup| !self.is_expired(id, backup, now));
+
+        state.backups.retain(|_, backup| backup.gone_at.is_none_or(|at| now < at));
+        for (id, backup) in &mut state.backups {
+            if backup.gone_at.is_none() && self.is_expired(id, backup, now) {
+                backup.gone_at = Some(now.saturating_add(RESTORE_PERIOD));
+            }
+        }
         state
     }
 
+    /// Retention applies only to a live cluster's own backups, except its last.
     fn is_expired(&self, id: &BackupId, backup: &Backup, now: u64) -> bool {
-        match backup.gone_at {
-            Some(at) => at <= now,
-            None if backup.never_expires => false,
-            None => now > self.expires(backup) && !self.is_last(id, backup),
+        let live = self.clusters.get(&backup.cluster).filter(|cluster| cluster.phase != Phase::Deleted);
+        let Some(cluster) = live else { return false };
+        if backup.never_expires || backup.copy.is_some() {
+            return false;
         }
+
+        let retention = u64::from(cluster.retention_days).saturating_mul(DAY);
+        now > backup.created.saturating_add(retention)
+            && self.last_backup(&backup.cluster).is_some_and(|(last, _)| last != id)
     }
 
-    fn expires(&self, backup: &Backup) -> u64 {
-        let cluster = self.clusters.get(&backup.cluster);
-        let days = cluster.map_or(RETENTION_DAYS, |cluster| cluster.retention_days);
-        backup.stored_at().saturating_add(u64::from(days).saturating_mul(DAY))
-    }
-
-    /// Returns whether a backup is the last one of a live cluster. As at AWS, that one never expires.
-    fn is_last(&self, id: &BackupId, backup: &Backup) -> bool {
-        let is_alive =
-            self.clusters.get(&backup.cluster).is_some_and(|cluster| cluster.phase != Phase::Deleted);
-        is_alive && self.last_backup(&backup.cluster).is_some_and(|(last, _)| last == id)
+    /// Returns whether a backup exists, and is pending deletion.
+    pub(super) fn is_pending(&self, id: &BackupId) -> bool {
+        self.backups.get(id).is_some_and(|backup| backup.gone_at.is_some())
     }
 
     /// Returns a cluster's newest backup, ignoring copies and those pending deletion.

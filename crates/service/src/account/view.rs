@@ -28,7 +28,8 @@ pub(super) struct Moment {
 impl Moment {
     /// Returns whether a transition is still in progress. It always is in the response to the request that began it.
     pub(super) fn is_in_progress(self, began: u64) -> bool {
-        self.now <= began || self.now < began.saturating_add(self.pace)
+        // Without `--pace`, a transition stays finished even if the clock goes back.
+        self.now == began || (self.pace > 0 && self.now < began.saturating_add(self.pace))
     }
 }
 
