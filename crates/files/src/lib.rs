@@ -294,7 +294,15 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
     let target = if is_standard_output(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
     let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;
-    scratch::keep_if_valuable(&path, &staged, readers)?;
+
+    if scratch::is_valuable(&path, &staged, readers) {
+        // Writing the same bytes would make the file look new, so that a later, different write would not keep it.
+        if staged.is_unchanged() {
+            return Ok(staged.commit_mode()?);
+        }
+        scratch::keep(&path, &staged)?;
+    }
+
     staged.commit().map_err(|error| match Errno::from_io_error(&error) {
         Some(Errno::LOOP) => AccessError::Link,
         _ => error.into(),

@@ -107,6 +107,17 @@ impl StagedFile {
         matches!(self.method, Method::Stream | Method::Descriptor(_))
     }
 
+    /// Returns whether the old file, which must be a regular one, has the new content already.
+    pub(crate) fn is_unchanged(&self) -> bool {
+        fs::metadata(&self.target).is_ok_and(|old| old.len() == self.content.len() as u64)
+            && fs::read(&self.target).is_ok_and(|old| Zeroizing::new(old) == self.content)
+    }
+
+    /// Gives the old file the mode that the new one would have. Its content and modification time stay.
+    pub(crate) fn commit_mode(self) -> io::Result<()> {
+        restrict(&OpenOptions::new().read(true).custom_flags(NO_LINK).open(&self.target)?, self.readers)
+    }
+
     /// Keeps the old file, with its owner, mode and modification time, under the first unused name. `name` makes one from
     /// the file's path and a number, which is empty at first.
     ///

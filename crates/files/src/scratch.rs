@@ -158,16 +158,18 @@ fn is_writable_file(path: &Path) -> bool {
     }
 }
 
-/// Keeps the file that is about to be replaced, if the policy values it, and says so.
-pub(crate) fn keep_if_valuable(path: &Path, new: &StagedFile, readers: Readers) -> io::Result<()> {
-    let Rule::KeepKeys(start) = Protection::current().rule else { return Ok(()) };
+/// Returns whether the policy values the file that is about to be replaced.
+pub(crate) fn is_valuable(path: &Path, new: &StagedFile, readers: Readers) -> bool {
+    let Rule::KeepKeys(start) = Protection::current().rule else { return false };
     // An empty file, such as `mktemp` creates, has nothing to lose.
     let has_old_content =
         |old: fs::Metadata| old.is_file() && old.len() > 0 && !is_written_after(&old, start);
     let is_at_risk = !new.is_stream() && fs::metadata(path).is_ok_and(has_old_content);
-    if !is_at_risk || (readers == Readers::Everybody && !is_private_key(path)) {
-        return Ok(());
-    }
+    is_at_risk && (readers == Readers::Owner || is_private_key(path))
+}
+
+/// Keeps the file that is about to be replaced under another name, and says so.
+pub(crate) fn keep(path: &Path, new: &StagedFile) -> io::Result<()> {
     let kept = new.back_up(backup_name).map_err(|error| {
         io::Error::other(format!("the old file may be a key, and cannot be kept: {}", os_error_text(&error)))
     })?;

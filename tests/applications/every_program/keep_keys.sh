@@ -48,12 +48,28 @@ expect 0 '!renamed' "$line"
 expect 0 '!renamed' "dev key_mgmt_util 'loginHSM -u CU -s app -p password1' 'exSymKey -k '{7,7}' -w 6 -out dev.key'"
 [ "$(echo *)" = 'data.key dev.key' ]
 # A file as old as the cluster is kept, and so is one whose time cannot be true.
+echo notes >data.key
 touch -r "$CLOUDHSM_CLUSTER_DIR/.." data.key
 expect 0 'renamed to data-old.key$' "$line"
+echo notes >data.key
 touch -d tomorrow data.key
 expect 0 'renamed to data-old2.key$' "$line"
 # Keeping a file does not make it new.
 expect 0 'renamed to data-old-old.key$' 'kmu exSymKey -k 9 -w 6 -out data-old.key'
+
+# Equal bytes need no copy, and do not make the file new either.
+mkdir ../equal && cd ../equal || exit
+export_keys() { { echo 'loginHSM -u CU -s app -p password1'; printf 'exSymKey -k %s -w 6 -out same.key\n' "$@"; } | key_mgmt_util --dev-dir ../kept; }
+key_mgmt_util --dev-dir ../kept singlecmd loginHSM -u CU -s app -p password1 genSymKey -t 31 -s 32 -l third >../third
+export_keys 7
+cp same.key ../first.key
+chmod 644 same.key
+chmod 555 .
+expect 0 '!renamed' 'export_keys 7'
+chmod 755 .
+[ "$(stat -c '%n %a' -- *)" = 'same.key 600' ]
+expect 0 'renamed to same-old.key$' "export_keys 7 $(sed -n 's/.*Key Handle: //p' ../third)"
+cmp same-old.key ../first.key
 
 # On any other cluster, a file is replaced as with AWS's tools.
 cp "$rsa" key.pem
