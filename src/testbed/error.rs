@@ -63,7 +63,10 @@ pub enum TestbedError {
     In(String, Box<Self>),
     #[error("--net: {0}\nThe host must have this address, and no other program may listen on it.")]
     Address(RunError),
-    #[error("{0}\nThe cluster of --dev-dir is not new. If an earlier run has set it up, leave out --setup.")]
+    #[error(
+        "{0}\nThe cluster of --dev-dir is not new. An unfinished set-up needs a new directory. If an earlier run \
+         has set it up, leave out --setup."
+    )]
     SetupOfUsedCluster(Box<Self>),
 }
 

@@ -43,6 +43,7 @@ mod lenient_config;
 mod library;
 mod lifecycle;
 mod log;
+mod long_lived;
 mod metrics;
 mod misspelled_config;
 mod multicall;

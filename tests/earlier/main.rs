@@ -19,7 +19,11 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use testutils::cluster::{listed_users, unused_net};
 use testutils::environment::clean_command;
+use testutils::openssl::renew;
 use testutils::process::{Exited, Process, configure, console, hsmd, kmu, run, utf8};
+use wire::anchor::Anchor;
+use wire::certificate::TrustError;
+use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
@@ -76,15 +80,47 @@ const ALICE: [&str; 7] = ["loginHSM", "-u", "CU", "-s", "alice", "-p", "crypto12
 struct Fixture {
     home: TempDir,
     address: String,
+    renewal: Renewal,
+}
+
+/// When a fixture's clusters get new certificates. Those of an archive are valid for ten years from its creation.
+#[derive(Clone, Copy, PartialEq)]
+enum Renewal {
+    OutsideValidity,
+    Always,
 }
 
 impl Fixture {
     fn of(release: &str) -> Self {
+        Self::with_renewal(release, Renewal::OutsideValidity)
+    }
+
+    fn with_renewal(release: &str, renewal: Renewal) -> Self {
         let home = tempfile::tempdir().unwrap();
         let archive = format!("tests/earlier/{release}.tar.gz");
         let unpacked = clean_command("tar").args(["-xzpf", &archive, "-C", utf8(home.path())]).status();
         assert!(unpacked.unwrap().success(), "{archive}");
-        Self { home, address: format!("{}.1", unused_net().0) }
+
+        let fixture = Self { home, address: format!("{}.1", unused_net().0), renewal };
+        for directory in ["cluster", "clone"].into_iter().filter(|name| fixture.path(name).exists()) {
+            fixture.renew_if_due(directory);
+        }
+        fixture
+    }
+
+    fn renew_if_due(&self, directory: &str) {
+        let cluster = self.path(directory);
+        let anchor = Anchor::load(&cluster.join("hsm0/customerCA.crt")).unwrap();
+        let certificate = load_only(&cluster.join("hsm0/cluster.crt")).unwrap();
+
+        // The certificates have to outlast the test.
+        let now = time::OffsetDateTime::now_utc().unix_timestamp();
+        let is_outdated = [now, now + 3600].into_iter().any(|time| {
+            matches!(anchor.check(&certificate, time), Err(TrustError::Expired | TrustError::NotYetValid))
+        });
+        if is_outdated || self.renewal == Renewal::Always {
+            renew(&cluster, &self.path("cluster/owner/customerCA.key")).with_code(0);
+        }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -260,11 +296,28 @@ fn assert_backups_are_restored(releases: &[&str]) {
     }
 }
 
+#[test]
+fn renewed_clusters_clones_and_backups_are_whole() {
+    for release in [RELEASES[0], "b0d915c", RELEASES[RELEASES.len() - 1]] {
+        let fixture = Fixture::with_renewal(release, Renewal::Always);
+        restore(&fixture, &fixture.path("data/stopped.backup"), "restored");
+
+        for directory in ["cluster", "clone", "restored"] {
+            let daemon = fixture.run(directory);
+            fixture.assert_complete(directory);
+            fixture
+                .keys(directory, &[format!("insertMaskedObject -f {}", utf8(&fixture.path("data/masked")))]);
+            stop(daemon);
+        }
+    }
+}
+
 /// Creates a cluster from a backup.
 fn restore(fixture: &Fixture, backup: &Path, name: &str) {
     let dir = fixture.path(name);
     let mut init = hsmd(&["cluster", "init", "--nodes", "1", "--dir", utf8(&dir)]);
     run(init.args(["--from-backup", utf8(backup)]), "").with_code(0);
+    fixture.renew_if_due(name);
 }
 
 /// Earlier releases wrote the HSMs' own port into the client's file.

@@ -1,7 +1,9 @@
-//! Arguments of `openssl` that differ between its releases.
+//! Arguments of `openssl` that differ between its releases, and the manual's renewal of certificates.
+
+use std::path::Path;
 
 use crate::environment::clean_command;
-use crate::process::run;
+use crate::process::{Exited, run};
 
 /// Returns the command that signs a request as X.509 version 1, which `x509 -req` no longer does since OpenSSL 3.2.
 ///
@@ -18,6 +20,13 @@ pub fn expired_dates() -> &'static str {
     } else {
         "-days -1"
     }
+}
+
+/// Renews a stopped cluster's certificates with the shell function of docs/hsmd.md.
+pub fn renew(cluster: &Path, ca_key: &Path) -> Exited {
+    let (_, rest) = include_str!("../../../docs/hsmd.md").split_once("\nrenew() (\n").unwrap();
+    let (body, _) = rest.split_once("\n)\n").unwrap();
+    run(clean_command("sh").args(["-c", body, "renew"]).args([cluster, ca_key]), "")
 }
 
 fn has_option(command: &str, option: &str) -> bool {

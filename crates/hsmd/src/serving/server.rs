@@ -21,6 +21,7 @@ use super::gate::Admission;
 use super::listener::Listener;
 use super::session;
 use super::shared::Shared;
+use super::throttle::Throttle;
 use super::unauthenticated::{Stage, TrackedConnection};
 use crate::faults::damage;
 use crate::faults::fault::ConnectionFault;
@@ -67,6 +68,7 @@ pub fn serve(
 async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: CancellationToken) {
     let tasks = TaskTracker::new();
     let abandon = CancellationToken::new();
+    let warnings = Throttle::default();
     let mut accepted = 0_u32;
 
     while let Some((tcp, client)) = listener.accept(&stop).await {
@@ -77,7 +79,10 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
 
         // Take the permit before TLS begins, because the handshake is the most expensive part of a
         // connection.
-        let permit = tokio::select! { permit = permit(&shared) => permit, () = stop.cancelled() => break };
+        let permit = tokio::select! {
+            permit = permit(&shared, &warnings) => permit,
+            () = stop.cancelled() => break,
+        };
         let tracked = shared.strangers.admit(client.ip());
         let admission = shared.gate.admit();
 
@@ -101,15 +106,27 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
 }
 
 /// Acquires a permit for one more connection. If none is free, evicts an unauthenticated connection, or waits
-/// if there is none.
-async fn permit(shared: &Shared) -> Option<OwnedSemaphorePermit> {
+/// with a warning if there is none.
+async fn permit(shared: &Shared, warnings: &Throttle) -> Option<OwnedSemaphorePermit> {
+    let mut has_evicted = false;
+    let mut has_warned = false;
     loop {
         let permits = Arc::clone(&shared.connections);
         match permits.try_acquire_owned() {
             Ok(permit) => return Some(permit),
-            Err(TryAcquireError::NoPermits) => shared.strangers.evict_one(),
+            Err(TryAcquireError::NoPermits) => has_evicted |= shared.strangers.evict_one(),
             Err(TryAcquireError::Closed) => return None,
         }
+
+        if !has_evicted && !has_warned && warnings.take().is_some() {
+            has_warned = true;
+            tracing::warn!(
+                hsm_id = %shared.hsm_id,
+                max_connections = shared.max_connections,
+                "all connections are in use, so new clients wait; raise max_connections in hsmd.json"
+            );
+        }
+
         // Retry periodically: a client that logs out becomes evictable.
         if let Ok(permit) = timeout(EVICTION_INTERVAL, Arc::clone(&shared.connections).acquire_owned()).await
         {

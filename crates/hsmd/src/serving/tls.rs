@@ -28,7 +28,7 @@ use wire::verifier::{ClientsAndMembers, crypto_provider};
 pub enum TlsError {
     #[error(transparent)]
     Folder(#[from] DirectoryError),
-    #[error("{CERTIFICATE} cannot be verified with {CA}: {0}")]
+    #[error("{CERTIFICATE} cannot be verified with {CA}: {0}{advice}", advice = renewal_advice(.0))]
     NotEndorsed(TrustError),
     #[error("{KEY} is not the key of {0}")]
     OtherKey(&'static str),
@@ -39,6 +39,14 @@ pub enum TlsError {
     /// rustls rejects the key or a CA certificate.
     #[error("TLS: {0}")]
     Library(#[from] rustls::Error),
+}
+
+fn renewal_advice(error: &TrustError) -> &'static str {
+    if *error == TrustError::Expired {
+        "; see \"Renew expired certificates\" in the manual's hsmd.md"
+    } else {
+        ""
+    }
 }
 
 /// The HSM's certificate and key, and the client CAs from its settings.

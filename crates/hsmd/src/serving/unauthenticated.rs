@@ -127,9 +127,12 @@ impl UnauthenticatedConnections {
         TrackedConnection { connections: Arc::clone(self), address, id, since: Instant::now(), evicted }
     }
 
-    /// Evicts one unauthenticated connection, if there is any.
-    pub(super) fn evict_one(&self) {
-        self.evict_any(&mut self.table());
+    /// Evicts one unauthenticated connection, and returns whether there was any.
+    pub(super) fn evict_one(&self) -> bool {
+        let mut table = self.table();
+        let before = table.entries.len();
+        self.evict_any(&mut table);
+        table.entries.len() < before
     }
 
     fn insert(&self, address: IpAddr, stage: Stage, evicted: &CancellationToken) -> u64 {

@@ -78,7 +78,7 @@ pub enum DirectoryError {
     Foreign(PathBuf),
     #[error("{}: a cluster's directory; name an HSM's directory in it, such as hsm0", .0.display())]
     Cluster(PathBuf),
-    #[error("{directory}: incomplete: {1} is missing; copy it back, or the whole directory", directory = .0.display())]
+    #[error("{directory}: incomplete: {1} is missing; copy it back, or the whole directory{removal}", directory = .0.display(), removal = removal_advice(.0, .1))]
     HalfMade(PathBuf, String),
     #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {path}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out", path = .0.display())]
     Open(PathBuf, u32),
@@ -94,6 +94,18 @@ pub enum DirectoryError {
     Pem(#[from] PemError),
     #[error(transparent)]
     Anchor(#[from] AnchorError),
+}
+
+/// Names the command that removes a member, if what is missing is a member's directory.
+fn removal_advice(cluster: &Path, missing: &str) -> String {
+    if member_number(missing).is_none() {
+        return String::new();
+    }
+
+    let cluster = cluster.to_string_lossy();
+    // Quoting fails only for NUL, which no directory's name has.
+    let cluster = shlex::try_quote(&cluster).unwrap_or_default();
+    format!("; if it is gone for good, run `hsmd cluster remove-member --dir {cluster} {missing}`")
 }
 
 /// Returns the HSM directories at `path`: the path itself for an HSM, or a cluster's members in numerical
@@ -132,12 +144,14 @@ pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, Director
         io::ErrorKind::NotFound => DirectoryError::Missing(path.to_owned()),
         _ => unreadable(path)(source).into(),
     })?;
-    let numbered = |entry: fs::DirEntry| {
-        let number: u32 = entry.file_name().to_str()?.strip_prefix("hsm")?.parse().ok()?;
-        Some((number, entry.path()))
-    };
+    let numbered = |entry: fs::DirEntry| Some((member_number(entry.file_name().to_str()?)?, entry.path()));
     let sorted: BTreeSet<_> = entries.flatten().filter_map(numbered).collect();
     Ok(sorted.into_iter().map(|(_, path)| path).collect())
+}
+
+/// Returns the N of a directory name `hsmN`.
+fn member_number(name: &str) -> Option<u32> {
+    name.strip_prefix("hsm")?.parse().ok()
 }
 
 /// Reads which members were removed from a cluster's directory.
