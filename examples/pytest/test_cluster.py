@@ -1,4 +1,7 @@
-"""Tests that use the pytest plugin. Install the wheel, pytest and python-pkcs11, and run: pytest test_cluster.py"""
+"""Tests that use the pytest plugin. Install the wheel, pytest and python-pkcs11, and run: pytest test_cluster.py
+
+The call of finalize() needs python-pkcs11 0.9 or later, which Python 3.8 does not get.
+"""
 
 from pathlib import Path
 from typing import Iterator
