@@ -20,6 +20,10 @@ jobs:
       - name: Allow the user namespaces that some tests need
         run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
+      - name: Repeat as root the test that needs to give files to another user
+        run: cargo test --locked --workspace --test binaries -- belongs_to_the_owner_of_its_hsms
+        env:
+          CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUNNER: sudo
   semver:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

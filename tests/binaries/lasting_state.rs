@@ -87,7 +87,8 @@ fn configure_suggests_a_cluster_only_where_that_loses_nothing() {
     }
 }
 
-/// Only root can give files away. For other users, this shows that nothing is attempted.
+/// Only root can give files away. For other users, this shows that nothing is attempted, so the hosted workflow
+/// repeats this test by its name under `sudo`.
 #[test]
 fn what_is_added_to_a_cluster_belongs_to_the_owner_of_its_hsms() {
     let script = r#"hsmd cluster init --dir c --nodes 2 >&2
