@@ -83,14 +83,14 @@ impl Change {
     /// Chooses a change for this server, and logs in as a user who may make it.
     pub(crate) async fn on(console: &mut Console, server: usize, random: &mut SeededRandom) -> Option<Self> {
         let name = format!("user_{}", random.below(4));
-        let password = format!("rotated_{}", random.below(3));
+        let password_or_label = format!("rotated_{}", random.below(3));
         let choice = random.below(9);
         match choice {
             0 | 1 => return Some(Self::CreateUser(UserType::Cu, name)),
             2 => return Some(Self::CreateUser(UserType::Co, "idle".to_owned())),
             3 => return Some(Self::DeleteUser(UserType::Cu, name)),
             // Only this user's password changes, because the test logs in as the others.
-            4 => return Some(Self::SetPassword(UserType::Co, "idle".to_owned(), password)),
+            4 => return Some(Self::SetPassword(UserType::Co, "idle".to_owned(), password_or_label)),
             _ => {}
         }
         if !console.names(server).await.contains(&name) {
@@ -103,7 +103,7 @@ impl Change {
         let handle = handles.get(random.below(handles.len().max(1))).copied();
         Some(match (choice, handle) {
             (6, Some(handle)) => Self::Share(handle, sharer),
-            (7, Some(handle)) => Self::Label(handle, password),
+            (7, Some(handle)) => Self::Label(handle, password_or_label),
             (8, Some(handle)) => Self::DeleteKey(handle),
             _ => Self::GenerateKey,
         })

@@ -57,12 +57,14 @@ fn now() -> i64 {
 fn every_key_and_signature_of_the_guide_is_verified() {
     let fixture = Fixture::with_csr(1);
     let pss = "-sigopt rsa_padding_mode:pss";
-    let rsa = ["", pss, &format!("{pss} -sigopt rsa_pss_saltlen:digest")].map(str::to_owned);
-    let rsa_keys = ["rsa-2048", "rsa-3072", "rsa-4096"].map(|name| (pem_key(name), &rsa[..]));
-    let ec_keys = ["P-256", "P-384", "P-521"].map(|curve| (ec_key(&fixture, curve), &rsa[..1]));
+    let pss_with_digest_salt = format!("{pss} -sigopt rsa_pss_saltlen:digest");
+    let default_padding = "";
+    let rsa_keys = ["rsa-2048", "rsa-3072", "rsa-4096"]
+        .map(|name| (pem_key(name), vec![default_padding, pss, &pss_with_digest_salt]));
+    let ec_keys = ["P-256", "P-384", "P-521"].map(|curve| (ec_key(&fixture, curve), vec![default_padding]));
     copy_directory(&fixture, "D", "new");
-    for (key, paddings) in rsa_keys.into_iter().chain(ec_keys).chain([(pem_key("rsa-pss-2048"), &rsa[1..2])])
-    {
+
+    for (key, paddings) in rsa_keys.into_iter().chain(ec_keys).chain([(pem_key("rsa-pss-2048"), vec![pss])]) {
         fixture.write("root.key", &key);
         for (padding, hash) in paddings.iter().flat_map(|it| [224, 256, 384, 512].map(|bits| (it, bits))) {
             let options = format!("-sha{hash} {padding}");
@@ -72,8 +74,8 @@ fn every_key_and_signature_of_the_guide_is_verified() {
                 Anchor::load(&fixture.path("root.crt")).unwrap_or_else(|error| panic!("{options}: {error}"));
             let mut certificate = load_only(&fixture.path("cluster.crt")).unwrap().to_vec();
             assert_eq!(anchor.check(&certificate, now()), Ok(()), "{options}");
-            let serial_number = 16;
-            certificate[serial_number] ^= 1;
+            let serial_number_offset = 16;
+            certificate[serial_number_offset] ^= 1;
             assert_eq!(anchor.check(&certificate, now()), Err(TrustError::Signature), "{options}");
         }
         assert_eq!(fixture.initialize("cluster.crt", "root.crt"), Ok(()));

@@ -14,9 +14,11 @@ fn every_guarantee_names_its_tests() {
     let history = code("tests/soak/history");
     let transcripts = transcripts();
     let exists = |name: &str| match name.strip_suffix('"') {
-        // The message of an invariant may continue with details.
+        // A quoted name begins the message of an invariant. Its opening quotation mark stays, to match the start of a
+        // string literal; the closing one goes, because the message may continue with details.
         Some(invariant) => history.contains(invariant),
         None => {
+            // The word `limit` marks a sentence that promises nothing, and so needs no test.
             name == "limit"
                 || tests.contains(&format!("fn {name}("))
                 || history.contains(&format!("\"{name}\""))

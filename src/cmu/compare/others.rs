@@ -128,7 +128,7 @@ pub(in crate::cmu) fn compare_settings(
     Ok(SettingDifferences { certificates, quorums })
 }
 
-/// These requests are uncounted, because recordings of faults number the later ones without them.
+/// These requests do not count toward a fault's `after N`, so that transcripts of earlier releases still pass.
 fn compare_m_values(
     session: &mut Session<'_>,
     inventories: &mut Inventories,

@@ -138,8 +138,8 @@ impl LineEditor {
         let (interrupted, unread) = pump.stop();
         let input = to_input(line, interrupted, tty);
 
-        // The line is now in the row above. The editor has removed the hint only from a line that it returns, and it has
-        // not marked one that was abandoned, which a copy of the session must show.
+        // Erase the hint and the state from the line, which is now in the row above, and print `^C` after an abandoned
+        // line. The editor leaves such a line with its hint and without a mark, which a copy of the session needs.
         let label_column = label.take_column();
         if let (Input::Interrupted, Some((rows, column))) = (&input, self.way_to_end()) {
             let up = "\x1b[A".repeat(rows);

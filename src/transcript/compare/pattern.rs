@@ -110,7 +110,8 @@ impl Bindings {
             }
             let following;
             (following, tokens) = self.known_text(rest);
-            // A wildcard also takes the text that the next one may not have.
+            // A wildcard grows until the next wildcard gets a value of its form. If the next must be a number, and a
+            // space separates the two, then the first takes `my key` of `my key 7`, and not just `my`.
             let suits_next = |after: &str| self.suits(tokens, after);
             let (value, after) = splits(line, &following, tokens)
                 .find(|(value, after)| first.may_be(value) && suits_next(after))?;

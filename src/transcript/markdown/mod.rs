@@ -52,7 +52,7 @@ pub(crate) struct Page {
     pub(crate) left_out: Vec<(usize, LeftOut)>,
     /// The first line below which a lasting cluster refuses a deletion, such as a valid command that does not run.
     pub(super) first_lost: Option<(usize, Gap)>,
-    /// What else is left out without the author's word, with the number of its first line.
+    /// What else is left out although no `#! skip` or `#! shell` says so, with the number of its first line.
     pub(super) gaps: Vec<(usize, Gap)>,
     /// The numbers of the lines above a block's first prompt that count as the output of the block above, in order.
     pub(super) captions: Vec<usize>,
@@ -86,7 +86,7 @@ pub(crate) enum LeftOut {
     /// A code block without a prompt, and its language.
     Block(Option<String>),
     ShellCommand,
-    /// A lost step that is part of neither.
+    /// A lost step that is part of neither a block without a prompt nor a shell command.
     Step,
     /// What follows `#! skip`.
     Skipped,

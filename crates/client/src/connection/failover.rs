@@ -24,6 +24,7 @@ impl Connection {
     ) -> Result<(usize, O::Reply), Error> {
         let is_replaceable = keys.iter().any(|key| key.is_replaceable) && self.can_fail_over();
         let policy = match policy {
+            // The caller can create the key again on another member instead of waiting: see `Key::replaceable`.
             RetryPolicy::Failover if is_replaceable => RetryPolicy::GiveUp,
             RetryPolicy::Failover if !self.settings().retries => RetryPolicy::Off,
             other => other,
