@@ -13,7 +13,8 @@ use crate::replication::{REPLICATED, key_listings, keys_of, singlecmd, start_two
 fn an_expired_cluster_and_its_backup_are_renewed_with_their_keys() {
     let sign_cluster = "-x509toreq -in hsm0/cluster.crt -signkey hsm0/cluster.key |
         openssl x509 -req -CA customerCA.crt -CAkey owner/customerCA.key -CAcreateserial";
-    let sign_ca = "-in customerCA.crt -signkey owner/customerCA.key";
+    let sign_ca = "-x509toreq -in customerCA.crt -signkey owner/customerCA.key |
+        openssl x509 -req -signkey owner/customerCA.key -extfile extensions";
 
     for (file, sign) in [("cluster.crt", sign_cluster), ("customerCA.crt", sign_ca)] {
         let (cluster, first, second) = start_two_hsms();
@@ -21,6 +22,7 @@ fn an_expired_cluster_and_its_backup_are_renewed_with_their_keys() {
         singlecmd(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(1);
         drop(first);
 
+        fs::write(cluster.path("extensions"), "basicConstraints=CA:TRUE").unwrap();
         let expire = format!("openssl x509 {sign} {} -out old; tee hsm?/{file} <old", expired_dates());
         run(&mut shell(&expire, &cluster.path("")), "").with_code(0);
         let restored = cluster.cloned(2);
