@@ -110,8 +110,8 @@ impl Bindings {
             }
             let following;
             (following, tokens) = self.known_text(rest);
-            // A wildcard grows until the next wildcard gets a value of its form. If the next must be a number, and a
-            // space separates the two, then the first takes `my key` of `my key 7`, and not just `my`.
+            // A wildcard grows until the next wildcard gets a value of its form. For `[..] [=kcv-1]` and the line
+            // `my key 7a9f01`, the first takes `my key`, because `key 7a9f01` is no check value.
             let suits_next = |after: &str| self.suits(tokens, after);
             let (value, after) = splits(line, &following, tokens)
                 .find(|(value, after)| first.may_be(value) && suits_next(after))?;
