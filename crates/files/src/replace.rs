@@ -14,7 +14,7 @@ use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::{MAX_LINKS, Readers, is_standard_output, parent_directory, standard_stream};
+use crate::{MAX_LINKS, Readers, is_standard_output, parent_directory, read_regular, standard_stream};
 
 /// Creates or replaces a file that belongs to the program, such as a transcript. It follows any symbolic link, and ignores
 /// the thread's [`Protection`](crate::Protection). Commands use [`write`](crate::write()).
@@ -107,10 +107,10 @@ impl StagedFile {
         matches!(self.method, Method::Stream | Method::Descriptor(_))
     }
 
-    /// Returns whether the old file, which must be a regular one, has the new content already.
+    /// Returns whether the old file has the new content already.
     pub(crate) fn is_unchanged(&self) -> bool {
-        fs::metadata(&self.target).is_ok_and(|old| old.len() == self.content.len() as u64)
-            && fs::read(&self.target).is_ok_and(|old| Zeroizing::new(old) == self.content)
+        let old = read_regular(&self.target, self.content.len() as u64);
+        old.is_ok_and(|old| Zeroizing::new(old) == self.content)
     }
 
     /// Gives the old file the mode that the new one would have. Its content and modification time stay.
