@@ -119,6 +119,11 @@ fn the_manual_of_5e38b30_works() {
 }
 
 #[test]
+fn the_manual_of_30ef4b7_works() {
+    play_changed("30ef4b7", 9);
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);

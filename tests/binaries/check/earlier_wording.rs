@@ -33,7 +33,8 @@ fn earlier_wordings_pass_and_no_others() {
 fn the_help_of_the_last_release_passes() {
     // The help of 5da890ca is the same, byte for byte. For later releases, the pages that differ are recorded.
     let recording = "tests/earlier/f065bcb2-help.transcript";
-    let later = ["tests/earlier/41859902-help.transcript", "tests/earlier/5e38b30f-help.transcript"];
+    let later =
+        ["41859902", "5e38b30f", "30ef4b70"].map(|commit| format!("tests/earlier/{commit}-help.transcript"));
     let checked = run(console(&["check", recording]).args(later), "");
     assert!(
         checked.code == Some(0),
