@@ -44,7 +44,8 @@ pub enum OnRefusal {
     Ask,
     /// The command ends, and changes nothing.
     Abort,
-    /// The change is made without the servers that reject it. That is not a failure if they already have it.
+    /// The change is made without the servers that reject it. That is not a failure if they already have it. A
+    /// server that another client has reserved ends the command instead.
     Ignore,
 }
 

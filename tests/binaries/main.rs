@@ -51,6 +51,7 @@ mod new_member;
 mod next_directive;
 mod notify;
 mod output_files;
+mod overlapping;
 mod partial_change;
 mod password_files;
 mod quiet;

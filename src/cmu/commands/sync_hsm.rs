@@ -18,8 +18,9 @@ use crate::cmu::transfer::{ObjectCounts, TransferProgress, TransferResult, execu
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Permission};
 use crate::plural::counted;
-use client::cluster::PreparedRequest;
+use client::cluster::{PreparedRequest, ServerError, ServerResult};
 use client::interrupt::Interrupt;
+use protocol::Refusal;
 use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
 
 pub(super) static COMMAND: Command = Command {
@@ -186,33 +187,49 @@ impl SyncRun<'_, '_> {
 
     /// Does a dry run of a copy on each destination, which may need approvals. Drops the plans whose destination
     /// rejects it.
-    fn dry_run(&mut self, plans: Vec<CopyPlan>) -> Vec<CopyPlan> {
-        plans.into_iter().filter(|plan| self.accepts(plan).unwrap_or(false)).collect()
+    fn dry_run(&mut self, mut plans: Vec<CopyPlan>) -> Vec<CopyPlan> {
+        plans.retain_mut(|plan| self.accepts(plan).unwrap_or(false));
+        plans
     }
 
-    fn accepts(&mut self, plan: &CopyPlan) -> Result<bool, Stop> {
+    fn accepts(&mut self, plan: &mut CopyPlan) -> Result<bool, Stop> {
         let to = [plan.destination];
         let mut responses = match plan.keys.is_empty() {
             true => Vec::new(),
             false => self.session.dry_run(&to, &PreparedRequest::new(InsertKeys { copies: Vec::new() })?),
         };
-        if let Some((id, _, existing)) = plan.users.first() {
-            let object =
-                self.session.query(&[self.source], &PreparedRequest::new(ExtractUser { id: *id })?).pop();
-            responses.extend(match object {
-                Some(Ok(object)) => {
-                    let insert = InsertUser { object, existing: *existing };
-                    self.session.dry_run(&to, &PreparedRequest::new(insert)?)
-                }
-                Some(Err(failure)) => vec![Err(failure)],
-                None => Vec::new(),
-            });
-        }
+        responses.extend(self.dry_run_user(plan)?);
+
         let Some(failure) = responses.into_iter().find_map(Result::err) else { return Ok(true) };
         let server_name = self.session.server(plan.destination);
         let text = failure_lines(COMMAND.name, default_context, server_name, &failure);
         self.session.console.print(&text);
         Ok(false)
+    }
+
+    /// Does a dry run with the plan's first user. One whom another client has deleted since the comparison is removed
+    /// from the plan, and the next one is tried.
+    fn dry_run_user(&mut self, plan: &mut CopyPlan) -> Result<Vec<ServerResult<()>>, Stop> {
+        while let Some(&(id, _, existing)) = plan.users.first() {
+            let source = self.source;
+            match self
+                .session
+                .watched(async |cluster| cluster.read(&[source], ExtractUser { id }).await)?
+                .pop()
+            {
+                Some(Ok(object)) => {
+                    let insert = PreparedRequest::new(InsertUser { object, existing })?;
+                    return Ok(self.session.dry_run(&[plan.destination], &insert));
+                }
+                Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => drop(plan.users.remove(0)),
+                Some(Err(failure)) => {
+                    self.session.tally.failed(source, &failure);
+                    return Ok(vec![Err(failure)]);
+                }
+                None => break,
+            }
+        }
+        Ok(Vec::new())
     }
 
     /// Shows what the plans add and replace. Without line editing it goes to standard error, even if hints are off.

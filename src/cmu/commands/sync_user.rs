@@ -1,5 +1,7 @@
 //! The `syncUser` command.
 
+use std::cell::Cell;
+
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::fan_out::members::warn_of_missing_user;
@@ -10,7 +12,7 @@ use crate::sanitize::shown;
 use client::cluster::ServerError;
 use client::copying::User;
 use protocol::masked::InsertUser;
-use protocol::user::{ListUsers, UserId};
+use protocol::user::{ListUsers, UserId, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "syncUser",
@@ -39,7 +41,7 @@ impl Action for SyncUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
         let id = self.user.id_on(session, route.source)?;
-        let inserted = copy_and_report(session, route, &UserCopy { id })?;
+        let inserted = copy_and_report(session, route, &UserCopy { id, shown_type: Cell::default() })?;
         warn_of_missing_user(session, route, id, &inserted);
         Ok(())
     }
@@ -52,6 +54,8 @@ impl Action for SyncUser {
 /// A copy of the user who has this ID on the source.
 struct UserCopy {
     id: UserId,
+    /// The user's type, once the operator has seen it.
+    shown_type: Cell<Option<UserType>>,
 }
 
 impl SyncCommand for UserCopy {
@@ -76,10 +80,26 @@ impl SyncCommand for UserCopy {
     /// Returns the user's type and name, because on the destination the ID may belong to someone else.
     fn name(&self, session: &mut Session<'_>, route: CopyRoute) -> String {
         let users = session.reply(route.source, ListUsers).unwrap_or_default();
-        match users.iter().find(|user| user.id == self.id) {
-            Some(user) => format!("User {}({})", shown(&user.name), user.user_type),
-            None => format!("User {}", self.id),
+        let Some(user) = UserRef::Id(self.id).find(&users) else { return format!("User {}", self.id) };
+        self.shown_type.set(Some(user.user_type));
+        format!("User {}({})", shown(&user.name), user.user_type)
+    }
+
+    /// An HSM never reuses an ID, so only a PRECO needs a request: a new password makes them a CO, who is another user to
+    /// the destination.
+    fn check_identity(&self, session: &mut Session<'_>, route: CopyRoute) -> Result<(), Stop> {
+        if self.shown_type.get() != Some(UserType::PreCo) {
+            return Ok(());
         }
+
+        let users = session.uncounted_reply(route.source, ListUsers).unwrap_or_default();
+        if UserRef::Id(self.id).find(&users).is_some_and(|user| user.user_type != UserType::PreCo) {
+            return Err(Stop::failed(format!(
+                "user {} has become a CO meanwhile, so nothing was copied",
+                self.id
+            )));
+        }
+        Ok(())
     }
 
     /// Prints the phase's result code as AWS's CMU does. Only a response from an HSM has one.

@@ -61,6 +61,13 @@ pub(in crate::cmu) struct DryRunResults {
     decided: BTreeMap<usize, Choice>,
 }
 
+impl DryRunResults {
+    /// Returns whether another client's reservation has made the dry run fail on this server.
+    fn is_reserved(&self, server: &Server) -> bool {
+        matches!(self.results.get(&server.number()), Some(Some((ServerError::Refused(Refusal::Reserved), _))))
+    }
+}
+
 impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
     fn dry_run_completed(&mut self, server: &Server, response: Result<(), &ServerError>) {
         let result = match response {
@@ -132,6 +139,10 @@ impl ChangeSupervisor<'_, '_> {
 
         if let Some(advice) = self.futile_retry_advice(server, failure) {
             self.console.borrow_mut().hint(&advice);
+        }
+        // A server that another client has reserved is healthy, and leaving it out would make it differ from the rest.
+        if self.prompt_state.on_refusal == OnRefusal::Ignore && self.dry_run.is_reserved(server) {
+            self.prompt_state.on_refusal = OnRefusal::Abort;
         }
         let choice = self.prompt_operator();
         self.dry_run.decided.extend(same_failures.into_iter().map(|(number, _)| (number, choice)));

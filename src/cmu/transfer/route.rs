@@ -35,6 +35,11 @@ pub(in crate::cmu) trait SyncCommand {
     /// Returns the object's name as shown to the operator.
     fn name(&self, session: &mut Session<'_>, route: CopyRoute) -> String;
 
+    /// Fails if the ID no longer stands for the object that [`name`](Self::name) has shown.
+    fn check_identity(&self, _session: &mut Session<'_>, _route: CopyRoute) -> Result<(), Stop> {
+        Ok(())
+    }
+
     /// Prints the result of one phase. AWS's CMU does that only for `syncUser`.
     fn print_phase(&self, _session: &mut Session<'_>, _half: CopyPhase, _failure: Option<&ServerError>) {}
 
@@ -65,13 +70,19 @@ pub(in crate::cmu) fn copy_and_report<T: SyncCommand>(
     let object = query_server(session, route.source, T::Kind::extract(&[command.id()]));
     let object = only_result(T::Kind::extracted(object, 1));
     let object = route.finish(session, command, CopyPhase::Extract, object)?;
+
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
     let mut inserted = route.insert::<T::Kind>(session, &object, OnConflict::Compare);
     if let Ok(InsertOutcome::Differs(_, differences)) = &inserted {
         let name = command.name(session, route);
         route.confirm_replacing(session, &name, differences)?;
+
+        // So far, the destination has only compared the object.
+        session.tally.accepted(route.destination);
+        let object = route.extract_again(session, command)?.unwrap_or(object);
         inserted = route.insert::<T::Kind>(session, &object, OnConflict::Replace);
     }
+
     let inserted = route.finish(session, command, CopyPhase::Insert, inserted)?;
     if let InsertOutcome::Equal(_) = inserted {
         let name = command.name(session, route);
@@ -122,6 +133,34 @@ impl CopyRoute {
             .collect()
     }
 
+    /// Returns the object as it is after the prompt, during which another client may have changed it. If the source does
+    /// not respond, warns and returns `None`. This does not reconnect, so the HSM is the same as before.
+    fn extract_again<T: SyncCommand>(
+        self,
+        session: &mut Session<'_>,
+        command: &T,
+    ) -> Result<Option<MaskedObject>, Stop> {
+        let extract = T::Kind::extract(&[command.id()]);
+        let response = session.uncounted(async |cluster| cluster.read(&[self.source], extract).await)?.pop();
+
+        match only_result(T::Kind::extracted(response.unwrap_or_else(not_sent), 1)) {
+            Ok(object) => command.check_identity(session, self).map(|()| Some(object)),
+            Err(ServerError::NotReached(_) | ServerError::NoAnswer(_)) => {
+                session.console.warn(&format!(
+                    "Server {} has not responded, so {} copies its state from before the confirmation, which undoes \
+                     any change since; run compareHSM when it is back",
+                    self.source,
+                    command.command()
+                ));
+                Ok(None)
+            }
+            Err(failure @ (ServerError::Refused(_) | ServerError::Interrupted | ServerError::Limited)) => {
+                session.tally.failed(self.source, &failure);
+                Err(self.report_failure(session, command, CopyPhase::Extract, &failure))
+            }
+        }
+    }
+
     fn insert<K: Copyable>(
         self,
         session: &mut Session<'_>,
@@ -144,23 +183,31 @@ impl CopyRoute {
         response: ServerResult<R>,
     ) -> Result<R, Stop> {
         command.print_phase(session, phase, response.as_ref().err());
-        response.map_err(|failure| {
-            let number = match phase {
-                CopyPhase::Extract => self.source,
-                CopyPhase::Insert => self.destination,
-            };
-            // Name the server even in server mode, because two servers take part.
-            let server = session.server(number);
-            let text = failure_lines(command.command(), default_context, server, &failure);
+        response.map_err(|failure| self.report_failure(session, command, phase, &failure))
+    }
+
+    fn report_failure(
+        self,
+        session: &mut Session<'_>,
+        command: &impl SyncCommand,
+        phase: CopyPhase,
+        failure: &ServerError,
+    ) -> Stop {
+        let number = match phase {
+            CopyPhase::Extract => self.source,
+            CopyPhase::Insert => self.destination,
+        };
+        // Name the server even in server mode, because two servers take part.
+        let text = failure_lines(command.command(), default_context, session.server(number), failure);
+        session.console.print(&text);
+
+        command.print_advice(session, self, failure);
+        if let (CopyPhase::Insert, ServerError::NoAnswer(_)) = (phase, failure) {
+            let text = self.unknown_outcome(session, command);
             session.console.print(&text);
-            command.print_advice(session, self, &failure);
-            if let (CopyPhase::Insert, ServerError::NoAnswer(_)) = (phase, &failure) {
-                let text = self.unknown_outcome(session, command);
-                session.console.print(&text);
-                hint_at_outage(session, self.destination);
-            }
-            Stop::Servers
-        })
+            hint_at_outage(session, self.destination);
+        }
+        Stop::Servers
     }
 
     /// Returns the repair instructions for a copy whose response was lost.

@@ -5,6 +5,7 @@
 
 pub mod bulk_keys;
 pub mod cluster;
+pub mod commit_relay;
 pub mod environment;
 pub mod family;
 pub mod older_hsm;

@@ -18,15 +18,7 @@ use wire::verifier::{Trust, client_config};
 
 /// Returns an address that disconnects on every request that this version lacks, and forwards the others.
 pub async fn older_hsm(version: u16, dir: &Path, hsm: SocketAddr) -> SocketAddr {
-    let chain = load_chain(&dir.join("cluster.crt")).unwrap();
-    let key = load_key(&dir.join("cluster.key")).unwrap();
-    let provider = Arc::new(default_provider());
-    let certified = CertifiedKey::new(chain, provider.key_provider.load_private_key(key).unwrap());
-    let config =
-        ServerConfig::builder_with_provider(provider).with_protocol_versions(&[&rustls::version::TLS13]);
-    let config = config.unwrap().with_no_client_auth();
-    let tls =
-        TlsAcceptor::from(Arc::new(config.with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)))));
+    let tls = acceptor(dir);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move {
@@ -35,6 +27,18 @@ pub async fn older_hsm(version: u16, dir: &Path, hsm: SocketAddr) -> SocketAddr 
         }
     });
     address
+}
+
+/// Returns an acceptor with the certificate and key in an HSM's directory.
+pub(crate) fn acceptor(dir: &Path) -> TlsAcceptor {
+    let chain = load_chain(&dir.join("cluster.crt")).unwrap();
+    let key = load_key(&dir.join("cluster.key")).unwrap();
+    let provider = Arc::new(default_provider());
+    let certified = CertifiedKey::new(chain, provider.key_provider.load_private_key(key).unwrap());
+    let config =
+        ServerConfig::builder_with_provider(provider).with_protocol_versions(&[&rustls::version::TLS13]);
+    let config = config.unwrap().with_no_client_auth();
+    TlsAcceptor::from(Arc::new(config.with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)))))
 }
 
 async fn serve(version: u16, tcp: TcpStream, tls: TlsAcceptor, hsm: SocketAddr) -> Option<()> {

@@ -2,6 +2,7 @@
 //! A job that finds it busy goes to the HSM's task, where all jobs that have arrived meanwhile share a commit.
 
 use std::net::IpAddr;
+use std::slice;
 use std::sync::Arc;
 
 use tokio::sync::{Mutex, Notify, mpsc, oneshot};
@@ -12,14 +13,14 @@ use super::clock::Clock;
 use super::core::Core;
 use super::job::Job;
 use super::published::PublishedState;
-use super::reservations::Reservations;
+use super::reservations::{Extracted, Reservations};
 use super::status::Status;
 use super::task::run;
 use crate::storage::store::{Store, StoreError};
 use hsm::{Certificates, Event, Hsm, SessionId, Verdict};
-use protocol::Refusal;
 use protocol::device::Member;
 use protocol::mutual_tls::MutualTls;
+use protocol::{Refusal, Request};
 
 /// A handle to an HSM; clones refer to the same one. The HSM stops when all are dropped. It needs a multi-threaded
 /// runtime.
@@ -133,6 +134,7 @@ impl Engine {
 
     /// Decides a request. Its changes are durable before this returns.
     pub async fn decide(&self, attempt: Attempt) -> Verdict {
+        let _login = self.reservations.admit_login(&attempt.request).await;
         if let Some(verdict) = self.published.decide(&attempt) {
             return verdict;
         }
@@ -140,6 +142,18 @@ impl Engine {
         // A stopped engine drops the job, and the sender in it.
         let _ = self.serve(Job::Decide(Box::new(attempt), sender)).await;
         receiver.await.unwrap_or(Verdict::Refused(Refusal::ShuttingDown))
+    }
+
+    /// Delays the extraction of a user or of keys while a client is changing them, and refuses it if that takes too long.
+    pub(crate) async fn wait_if_extraction(&self, request: &Request) -> Result<(), Refusal> {
+        let extracted = match request {
+            Request::ExtractUser(extract) => self.published.subject(extract.id).map(Extracted::User),
+            Request::ExtractKey(extract) => Some(Extracted::Keys(slice::from_ref(&extract.handle))),
+            Request::ExtractKeys(extract) => Some(Extracted::Keys(&extract.handles)),
+            _ => None,
+        };
+        let Some(extracted) = extracted else { return Ok(()) };
+        self.reservations.wait_for_changes(&extracted).await
     }
 
     /// Makes a durable change that no client has requested, as for replication or `hsmd unlock`. `rule` gets the
@@ -192,5 +206,86 @@ impl Engine {
             return Some(());
         }
         self.jobs.send(job).await.ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+    use std::pin::pin;
+    use std::time::Duration;
+
+    use redb::backends::InMemoryBackend;
+    use tokio::time::timeout;
+
+    use super::{
+        Arc, Attempt, Clock, Engine, Event, PublishedState, Refusal, Request, SessionId, Store, Verdict,
+    };
+    use hsm::{OwnerCertificates, PasswordHash, User, UserName, WorkOutput};
+    use protocol::message::{OperationId, Round};
+    use protocol::session::{Login, ResumeLogin};
+    use protocol::user::{ChangePassword, DeleteUser, UserId, UserType};
+    use protocol::{Operation, Secret};
+
+    const COMMIT: Round = Round::Perform(OperationId(1));
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_dry_run_sees_a_login_that_is_not_published_yet() {
+        let bob = || login(UserType::Cu, "Bob");
+        let logins = || [bob().into_request(), ResumeLogin { login: bob(), age_ms: 0 }.into_request()];
+        let Login { user_type, name, password, .. } = login(UserType::Cu, "bob");
+        let changes = [
+            DeleteUser { user_type, name: name.clone() }.into_request(),
+            ChangePassword { user_type, name, password, second_factor: None }.into_request(),
+        ];
+
+        for change in changes.map(Arc::new) {
+            for login in logins() {
+                let (engine, officer) = start_with_officer().await;
+                let job = engine.open(Ipv4Addr::LOCALHOST.into()).await.unwrap();
+
+                // A busy core publishes nothing, as while it waits for the disk.
+                let busy = engine.core.lock().await;
+                let logging_in = engine.decide(attempt(login.into(), COMMIT, job));
+                let dry_run = async {
+                    let _reserved = engine.reservations.reserve(&change, officer).await.unwrap();
+                    engine.decide(attempt(Arc::clone(&change), Round::Rehearse, officer)).await
+                };
+                let mut both = pin!(async { tokio::join!(biased; logging_in, dry_run) });
+                assert!(timeout(Duration::from_millis(50), &mut both).await.is_err());
+                drop(busy);
+
+                assert!(matches!(both.await, (Verdict::Reply(_), Verdict::Refused(Refusal::UserIsLoggedIn))));
+            }
+        }
+    }
+
+    /// Starts an HSM that has the CU bob, and returns it with the session of a CO.
+    async fn start_with_officer() -> (Engine, SessionId) {
+        let users = [(1, UserType::Co, "admin"), (3, UserType::Cu, "bob")].map(|(id, user_type, name)| {
+            let user = User::new(user_type, UserName::parse(name).unwrap(), PasswordHash(String::new()));
+            Event::UserCreated { id: UserId(id), user }
+        });
+        let (store, hsm) = Store::on(InMemoryBackend::new(), &users).unwrap();
+        let mut certificates = PublishedState::without_certificates(&hsm).certificates;
+        let any = certificates.hardware.clone();
+        certificates.owner = Some(OwnerCertificates { root: any.clone(), cluster: any });
+        let (engine, _) = Engine::start(store, hsm, Vec::new(), 2, certificates, Clock::default()).unwrap();
+
+        let officer = engine.open(Ipv4Addr::LOCALHOST.into()).await.unwrap();
+        let request = login(UserType::Co, "admin").into_request();
+        assert!(matches!(engine.decide(attempt(request.into(), COMMIT, officer)).await, Verdict::Reply(_)));
+        (engine, officer)
+    }
+
+    fn login(user_type: UserType, name: &str) -> Login {
+        let password = Secret::new("password1".to_owned());
+        Login { user_type, name: name.to_owned(), password, second_factor: None }
+    }
+
+    /// Returns an attempt whose password has been found right.
+    fn attempt(request: Arc<Request>, round: Round, caller: SessionId) -> Attempt {
+        let worked = Some(WorkOutput::Checked { hash: PasswordHash(String::new()), right: true });
+        Attempt { request, round, keys: Vec::new(), caller, worked }
     }
 }

@@ -11,6 +11,7 @@ use tokio::sync::Notify;
 
 use super::attempt::Attempt;
 use super::clock::Clock;
+use super::reservations::Subject;
 use super::{Numbering, Violations};
 use hsm::{Certificates, Decision, Env, Hsm, Verdict};
 use protocol::ClusterType;
@@ -18,6 +19,7 @@ use protocol::device::Member;
 use protocol::message::Round;
 use protocol::mutual_tls::MutualTls;
 use protocol::quorum::Service;
+use protocol::user::UserId;
 use protocol::{Effect, Request};
 
 /// The last durable state, and the facts that never change.
@@ -76,6 +78,13 @@ impl PublishedState {
 
     pub(super) fn members(&self) -> Arc<[Member]> {
         Arc::clone(&self.state.load().1)
+    }
+
+    /// Returns the user with this ID, as reservations name them.
+    pub(super) fn subject(&self, id: UserId) -> Option<Subject> {
+        let state = self.state.load();
+        let (_, user) = state.0.users().find(|(other, _)| *other == id)?;
+        Some((user.user_type, user.name.folded()))
     }
 
     pub(super) fn mutual_tls(&self) -> MutualTls {

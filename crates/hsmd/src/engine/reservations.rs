@@ -7,6 +7,11 @@
 //! allow, so merging a copy from before a `share` with one from after it would revoke the share. Therefore an HSM
 //! offers no key that is [reserved](Reservations::reserved), and discards a received copy if its [`ChangeWatch`] has
 //! seen a client change that key since the copy was requested.
+//!
+//! Two kinds of request reserve nothing, but wait for a change in progress:
+//!
+//! * An extraction, because its copy would undo the change on the HSMs that have already committed it.
+//! * A login, because an HSM refuses some changes of a user who is logged in, so that the change would be partial.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -15,16 +20,25 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use hsm::SessionId;
+use protocol::key::KeyHandle;
 use protocol::message::{LEASE, Resource};
 use protocol::user::UserType;
 use protocol::{Refusal, Request};
+
+/// How often a waiting request looks at the reservations again.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// All reservations of an HSM.
 #[derive(Default)]
 pub(crate) struct Reservations {
     leases: Mutex<BTreeMap<Resource, Lease>>,
+    /// The user of each login that is being decided. Entries are added only while `leases` is locked.
+    logins: Mutex<Vec<Subject>>,
     watch: Mutex<Weak<ChangeWatch>>,
 }
+
+/// A user's type, and their name in lower case.
+pub(super) type Subject = (UserType, String);
 
 struct Lease {
     holder: SessionId,
@@ -33,7 +47,7 @@ struct Lease {
     /// Whether the holder was told that it has expired. A commit after that shows that the holder is still waiting.
     is_challenged: bool,
     /// The user that the change concerns.
-    subject: Option<(UserType, String)>,
+    subject: Option<Subject>,
 }
 
 /// One connection's reservation; released when dropped.
@@ -43,17 +57,40 @@ pub(crate) struct ReservationGuard<'a> {
     holder: SessionId,
 }
 
+/// A login that is being decided; unregistered when dropped.
+pub(super) struct LoginGuard<'a> {
+    all: &'a Reservations,
+    user: Subject,
+}
+
+/// What an extraction copies.
+pub(super) enum Extracted<'a> {
+    User(Subject),
+    Keys(&'a [KeyHandle]),
+}
+
 /// The resources that clients have been changing since replication sent a request.
 #[derive(Default)]
 pub(crate) struct ChangeWatch(Mutex<BTreeSet<Resource>>);
 
 impl Reservations {
     /// Reserves the resource that a request changes, if there is one. An expired lease is taken over.
-    pub(crate) fn take(
+    ///
+    /// It then waits for the user's logins that are being decided. They are published only once they are durable, so
+    /// the dry run would miss them, and the commit would be refused.
+    pub(crate) async fn reserve(
         &self,
         request: &Request,
         holder: SessionId,
     ) -> Result<Option<ReservationGuard<'_>>, Refusal> {
+        let Some(reserved) = self.take(request, holder)? else { return Ok(None) };
+        if let Some(user) = subject(request) {
+            wait_until(|| !lock(&self.logins).contains(&user)).await;
+        }
+        Ok(Some(reserved))
+    }
+
+    fn take(&self, request: &Request, holder: SessionId) -> Result<Option<ReservationGuard<'_>>, Refusal> {
         let Some(resource) = Resource::of(request) else { return Ok(None) };
         let mut leases = self.leases();
         if leases.get(&resource).is_some_and(Lease::is_valid) {
@@ -67,9 +104,7 @@ impl Reservations {
     /// Returns the reserved resources among those that are about to be copied. Expired leases on them end for good:
     /// their commits must not follow a copy that leaves this HSM.
     pub(crate) fn reserved(&self, is_copied: impl Fn(&Resource) -> bool) -> BTreeSet<Resource> {
-        let mut leases = self.leases();
-        leases.retain(|resource, lease| lease.is_valid() || !is_copied(resource));
-        leases.keys().copied().filter(is_copied).collect()
+        self.end_expired(|resource, _| is_copied(resource))
     }
 
     /// Starts to collect the resources that clients change, beginning with those reserved now. There is only one watch,
@@ -97,18 +132,44 @@ impl Reservations {
         }
     }
 
-    /// Delays a login while its user is being changed. An HSM refuses some changes of a user who is logged in, so a
-    /// login between the two rounds would make the change partial.
-    pub(crate) async fn wait_if_login(&self, request: &Request) {
-        let (Request::Login(_) | Request::ResumeLogin(_)) = request else { return };
-        let user = subject(request);
-        let start = Instant::now();
-        let is_about_user = |lease: &Lease| lease.is_valid() && lease.subject == user;
-        while start.elapsed() < LEASE
-            && self.leases().get(&Resource::Administration).is_some_and(is_about_user)
-        {
-            sleep(Duration::from_millis(5)).await;
+    /// Waits until nobody has reserved what is about to be extracted, or else refuses. Expired leases on it end for
+    /// good, as in [`reserved`](Self::reserved).
+    pub(super) async fn wait_for_changes(&self, extracted: &Extracted<'_>) -> Result<(), Refusal> {
+        let is_copied = |resource: &Resource, lease: &Lease| match extracted {
+            Extracted::User(user) => lease.subject.as_ref() == Some(user),
+            Extracted::Keys(handles) => matches!(resource, Resource::Key(handle) if handles.contains(handle)),
+        };
+        let is_free = wait_until(|| self.end_expired(is_copied).is_empty()).await;
+        if is_free { Ok(()) } else { Err(Refusal::Reserved) }
+    }
+
+    /// Delays a login while its user is being changed, and registers it. Returns `None` for any other request, and for
+    /// a login that has waited as long as a lease lasts, which goes ahead regardless.
+    pub(super) async fn admit_login(&self, request: &Request) -> Option<LoginGuard<'_>> {
+        let (Request::Login(_) | Request::ResumeLogin(_)) = request else { return None };
+        let user = subject(request)?;
+        let is_registered = wait_until(|| self.register_login(&user)).await;
+        is_registered.then(|| LoginGuard { all: self, user })
+    }
+
+    /// Registers a login unless its user is reserved. The leases stay locked, so that no dry run comes in between.
+    fn register_login(&self, user: &Subject) -> bool {
+        let leases = self.leases();
+        let is_about_user = |lease: &Lease| lease.is_valid() && lease.subject.as_ref() == Some(user);
+        if leases.get(&Resource::Administration).is_some_and(is_about_user) {
+            return false;
         }
+
+        lock(&self.logins).push(user.clone());
+        true
+    }
+
+    /// Ends the expired leases among those selected, and returns the resources of the others.
+    fn end_expired(&self, is_selected: impl Fn(&Resource, &Lease) -> bool) -> BTreeSet<Resource> {
+        let mut leases = self.leases();
+        leases.retain(|resource, lease| lease.is_valid() || !is_selected(resource, lease));
+        let selected = leases.iter().filter(|(resource, lease)| is_selected(resource, lease));
+        selected.map(|(resource, _)| *resource).collect()
     }
 
     fn leases(&self) -> MutexGuard<'_, BTreeMap<Resource, Lease>> {
@@ -158,17 +219,42 @@ impl Drop for ReservationGuard<'_> {
     }
 }
 
+impl Drop for LoginGuard<'_> {
+    fn drop(&mut self) {
+        let mut logins = lock(&self.all.logins);
+        if let Some(index) = logins.iter().position(|user| *user == self.user) {
+            logins.swap_remove(index);
+        }
+    }
+}
+
+/// Waits for a condition, but no longer than a lease lasts. Returns whether it holds.
+async fn wait_until(mut condition: impl FnMut() -> bool) -> bool {
+    let start = Instant::now();
+    loop {
+        // Read the clock first, so that the last check follows the end of any lease from before the wait.
+        let is_last = start.elapsed() >= LEASE;
+        if condition() {
+            return true;
+        }
+        if is_last {
+            return false;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn subject(request: &Request) -> Option<(UserType, String)> {
+fn subject(request: &Request) -> Option<Subject> {
     request.subject().map(|(user_type, name)| (user_type, name.to_ascii_lowercase()))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Instant, Refusal, Request, Reservations, Resource, SessionId};
+    use super::{Extracted, Instant, Refusal, Request, Reservations, Resource, SessionId};
     use protocol::key::{DeleteKey, KeyHandle};
 
     const KEY: Resource = Resource::Key(KeyHandle(6));
@@ -201,6 +287,20 @@ mod tests {
             assert!(all.reserved(|_| is_copied).is_empty());
             assert_eq!(reserved.redeem(), confirmed);
         }
+    }
+
+    #[tokio::test]
+    async fn an_extraction_never_overtakes_a_commit_and_ignores_other_keys() {
+        let all = Reservations::default();
+        let reserved = all.take(&REQUEST, SessionId(1)).unwrap().unwrap();
+        expire(&all);
+        assert_eq!(all.wait_for_changes(&Extracted::Keys(&[KeyHandle(7)])).await, Ok(()));
+        assert_eq!((reserved.redeem(), reserved.redeem()), (Err(Refusal::ReservationExpired), Ok(())));
+
+        let both = Extracted::Keys(&[KeyHandle(7), KeyHandle(6)]);
+        assert_eq!(all.wait_for_changes(&both).await, Err(Refusal::Reserved));
+        drop(reserved);
+        assert_eq!(all.wait_for_changes(&both).await, Ok(()));
     }
 
     #[test]

@@ -15,8 +15,8 @@ use tokio_rustls::TlsAcceptor;
 
 use super::fault::Fault;
 use crate::provisioning::pki;
-use protocol::Reply;
 use protocol::message::{Reservation, Response, Terms};
+use protocol::{Reply, Request};
 use wire::frame::{self, Frames};
 
 /// The duration of a stall, which exceeds the clients' timeouts.
@@ -26,6 +26,12 @@ pub(crate) const STALL: Duration = Duration::from_secs(60);
 /// always denote the same request.
 pub(crate) fn is_counted(terms: &Terms) -> bool {
     !matches!(terms.reservation, Some(Reservation::Retake | Reservation::Release))
+}
+
+/// Returns whether a `hangs up` that is due closes the connection after this request. It passes over the uncounted
+/// extraction after a copy's prompt, which the recordings of earlier releases do not expect.
+pub(crate) fn may_close_after(request: &Request, terms: &Terms) -> bool {
+    is_counted(terms) || !matches!(request, Request::ExtractUser(_) | Request::ExtractKey(_))
 }
 
 /// Returns whether the fault closes the connection before the request is executed. A stall waits first.

@@ -198,15 +198,10 @@ async fn serve_calls(
             () = stop.cancelled() => return Ok(()),
         };
         let Some(frame) = frame else { return Ok(()) };
-        let (call, mut terms) = frame::decode_call(&frame)?;
+        let (call, terms) = frame::decode_call(&frame)?;
         let fault = trigger_fault(frames, &terms, shared).await?;
+        let may_close = damage::may_close_after(&call.request, &terms);
 
-        // Unauthenticated clients must not be able to block others with reservations.
-        if tracked.time_left(shared.without_login).is_none() {
-            shared.engine.reservations.announce(&call.request);
-        } else {
-            terms.reservation = None;
-        }
         if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
             return Err(frame::MessageError.into());
         }
@@ -218,7 +213,8 @@ async fn serve_calls(
         let mut response = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
             Err(Refusal::ClientCertificateNeeded)
         } else {
-            execute_with_reservation((call, terms), shared, session, &mut hashes, &mut reserved).await
+            execute_with_reservation((call, terms), shared, session, tracked, &mut hashes, &mut reserved)
+                .await
         };
         if let (Ok(Some(Reply::PrintKeys(page))), Some(replication)) =
             (&mut response, shared.part.peer_group())
@@ -233,7 +229,10 @@ async fn serve_calls(
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
 
         let response = listed.encode(&as_known_to(version, response), version, &shared.engine)?;
-        let sent = timeout(shared.limits.call, respond(frames, response, fault, shared)).await;
+        // Decide this before the client can act on the response, for example by injecting the next fault.
+        let closes = fault.is_none() && may_close && shared.gate.closes_after_response();
+        let fault = if closes { Some(Fault::ClosesBefore) } else { fault };
+        let sent = timeout(shared.limits.call, respond(frames, response, fault)).await;
         sent.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     }
 }
@@ -276,23 +275,20 @@ async fn respond(
     frames: &mut Frames<TlsStream<TcpStream>>,
     frame: Bytes,
     fault: Option<Fault>,
-    shared: &Shared,
 ) -> Result<(), SessionError> {
-    if let Some(fault) = fault {
-        return damage::respond(fault, frames, &frame).await.ok_or(SessionError::Fault);
+    match fault {
+        None => Ok(frames.send(frame).await?),
+        Some(Fault::ClosesBefore) => {
+            // Cork the socket so that the response and the close arrive together, which keeps tests
+            // deterministic.
+            #[cfg(target_os = "linux")]
+            rustix::net::sockopt::set_tcp_cork(frames.get_mut().get_ref().0, true)
+                .map_err(io::Error::from)?;
+            frames.send(frame).await?;
+            Err(SessionError::Fault)
+        }
+        Some(fault) => damage::respond(fault, frames, &frame).await.ok_or(SessionError::Fault),
     }
-
-    // Decide this before the client can act on the response, for example by injecting the next fault.
-    let closes = shared.gate.closes_after_response();
-    #[cfg(target_os = "linux")]
-    if closes {
-        // Cork the socket so that the response and the close arrive together, which keeps tests
-        // deterministic.
-        rustix::net::sockopt::set_tcp_cork(frames.get_mut().get_ref().0, true).map_err(io::Error::from)?;
-    }
-
-    frames.send(frame).await?;
-    if closes { Err(SessionError::Fault) } else { Ok(()) }
 }
 
 /// Waits for the next request.
@@ -344,12 +340,20 @@ fn ignore_unclean_close(frame: io::Result<Bytes>) -> Result<Option<Bytes>, Sessi
 /// Executes a request, taking, redeeming or releasing the connection's reservation. Any request ends the
 /// previous reservation.
 async fn execute_with_reservation<'a>(
-    (call, terms): (Call, Terms),
+    (call, mut terms): (Call, Terms),
     shared: &'a Shared,
     session: SessionId,
+    tracked: &TrackedConnection,
     hashes: &mut RecentHashes,
     reserved: &mut Option<ReservationGuard<'a>>,
 ) -> Response {
+    // Unauthenticated clients must not be able to block others with reservations, or to end theirs.
+    let is_logged_in = tracked.time_left(shared.without_login).is_none();
+    if is_logged_in {
+        shared.engine.reservations.announce(&call.request);
+    } else {
+        terms.reservation = None;
+    }
     shared.gate.throttle(&call.request)?;
 
     let before = reserved.take().filter(|_| call.round != Round::Rehearse);
@@ -362,12 +366,15 @@ async fn execute_with_reservation<'a>(
             }
         },
         (None, Some(Reservation::Take | Reservation::Retake)) => {
-            shared.engine.reservations.take(&call.request, session)?
+            shared.engine.reservations.reserve(&call.request, session).await?
         }
         (None, Some(Reservation::Release)) => return Ok(None),
         (None, None) => None,
     };
 
+    if is_logged_in {
+        shared.engine.wait_if_extraction(&call.request).await?;
+    }
     let response = execute(call, &terms.keys, shared, session, hashes).await;
     *reserved = now.filter(|_| response == Ok(None));
     response
@@ -387,7 +394,6 @@ async fn execute(
     let mut worked = None;
 
     for _ in 0..MAX_ATTEMPTS {
-        shared.engine.reservations.wait_if_login(&request).await;
         let attempt =
             Attempt { request: Arc::clone(&request), round, keys: keys.to_vec(), caller: session, worked };
         match (shared.engine.decide(attempt).await, round) {
