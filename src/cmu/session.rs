@@ -10,7 +10,7 @@ use tokio::runtime::Runtime;
 use super::advice::refused_login::RefusedLogins;
 use super::arguments::key_source::KeySource;
 use super::arguments::password::FdOffsets;
-use super::commands::enable_e2e::limited_lines;
+use super::commands::enable_e2e::{limited_lines, warn_of_new_cluster};
 use super::compare::RecentUsers;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
@@ -260,8 +260,8 @@ impl<'a> Session<'a> {
                 None => how,
             });
             let Some(server) = self.core.cluster.servers().get(number) else { continue };
-            if let Some(text) = how.and_then(|how| reconnected_lines(server, how)) {
-                self.core.console.print(&text);
+            if let Some(how) = how {
+                report_reconnection(self.core.console, server, how);
             }
             if let Some(user) = user {
                 self.core.console.hint(&logged_in_again(server, &user));
@@ -337,10 +337,10 @@ pub(super) fn no_such_server(session: &Session<'_>, number: usize) -> Stop {
     Stop::failed(format!("there is no server {number}; servers are numbered 0 to {last}"))
 }
 
-/// Returns the lines about a new connection, or `None` if there is none, which the command itself reports.
-pub(super) fn reconnected_lines(server: &Server, how: ReconnectOutcome) -> Option<String> {
-    Some(match (how, server.limitation()) {
-        (ReconnectOutcome::No, _) => return None,
+/// Reports a new connection. If there is none, the command itself reports that.
+pub(super) fn report_reconnection(console: &mut dyn Console, server: &Server, how: ReconnectOutcome) {
+    let text = match (how, server.limitation()) {
+        (ReconnectOutcome::No, _) => return,
         (ReconnectOutcome::Limited, Some(limitation)) => {
             format!("Reconnected to {server}\n{}", limited_lines(server, limitation))
         }
@@ -350,7 +350,9 @@ pub(super) fn reconnected_lines(server: &Server, how: ReconnectOutcome) -> Optio
         (ReconnectOutcome::Trusted { was: Some(who) }, _) => {
             format!("Reconnected to {server}: {who} is no longer logged in; use loginHSM again\n")
         }
-    })
+    };
+    console.print(&text);
+    warn_of_new_cluster(console, server);
 }
 
 /// Returns the note about a login that the console has repeated.

@@ -6,6 +6,7 @@ use crate::sanitize::shell_argument;
 use client::Error;
 use client::cluster::{Dial, Owner};
 use hsmd::storage::directory::hsm_directories;
+use protocol::message::{CLIENT_PORT, PORT};
 
 /// Returns the command that starts the HSMs, given the reasons why they were not reached. Returns `None` if one of them is
 /// running, and for a development cluster, which runs in the program itself.
@@ -26,10 +27,21 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
     })
 }
 
-/// Returns the [`start_advice`] if a client of these HSMs could not connect because none has responded.
+/// Returns the [`start_advice`] if a client of these HSMs could not connect because none has responded. A
+/// second line has the ports, which the error lacks.
 pub(crate) fn start_advice_after(error: &Error, seeds: &[Dial]) -> Option<String> {
     if !matches!(error, Error::Unreachable(_)) {
         return None;
     }
-    start_advice(seeds.first()?, [error.to_string().as_str()])
+    let start = start_advice(seeds.first()?, [error.to_string().as_str()])?;
+
+    let addresses: Vec<_> =
+        seeds.iter().map(|seed| format!("{} port {}", seed.hostname, seed.port)).collect();
+    let mut advice = format!("{start}\nTried {}", addresses.join(", "));
+    if seeds.iter().any(|seed| seed.port == PORT) {
+        advice.push_str(&format!(
+            "; a configured port {CLIENT_PORT} stands for {PORT}, so give a tunnel another, with configure-cli --port"
+        ));
+    }
+    Some(advice)
 }

@@ -98,20 +98,26 @@ pub(crate) fn exec_advice(program: &str) -> Option<String> {
 
 /// Returns a warning if this program runs under `hsmd exec`, but the installed configuration is another cluster's.
 pub(crate) fn other_cluster_warning(installed: &KeyConfig) -> Option<String> {
+    let servers = match installed {
+        KeyConfig::Client(client) => client.servers(),
+        KeyConfig::Console(console) => console.servers().cloned().collect(),
+    };
+    Some(format!("{}\n{}", bypass_warning(CLIENT_FILE, &servers)?, exec_advice("key_mgmt_util")?))
+}
+
+/// Returns a warning if this program runs under `hsmd exec`, but no server of these files is in the test cluster.
+pub(crate) fn bypass_warning<'s>(
+    files: &str,
+    servers: impl IntoIterator<Item = &'s ServerConfig>,
+) -> Option<String> {
     let under_test = Config::load(Path::new(&env::var_os("CLOUDHSM_CONSOLE_CONFIG")?)).ok()?;
     let is_under_test = |server: &ServerConfig| {
-        under_test.servers().any(|other| other.hostname == server.hostname && other.port == server.port)
+        let host = if server.hostname == "localhost" { "127.0.0.1" } else { &server.hostname };
+        under_test.servers().any(|other| other.is_at(host, server.port))
     };
-    let shares_address = match installed {
-        KeyConfig::Client(client) => client.servers().iter().any(is_under_test),
-        KeyConfig::Console(console) => console.servers().any(is_under_test),
-    };
-    if shares_address {
+    if servers.into_iter().any(is_under_test) {
         return None;
     }
 
-    Some(format!(
-        "warning: commands go to the cluster of {CLIENT_FILE}, not to the test cluster\n{}",
-        exec_advice("key_mgmt_util")?
-    ))
+    Some(format!("warning: commands go to the cluster of {files}, not to the test cluster"))
 }

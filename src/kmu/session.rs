@@ -189,6 +189,11 @@ impl<'a> Session<'a> {
                 )));
             }
         }
+
+        // The status block has only a code, which is that of an HSM that is down.
+        for server in self.core.cluster.servers().iter().filter(|server| server.is_misdirected()) {
+            self.core.console.warn(&super::start::format_unavailable(server, &server.down_reason()));
+        }
     }
 }
 

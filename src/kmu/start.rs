@@ -67,6 +67,8 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         return false;
     }
 
+    session.cluster.pin_servers();
+
     let connected = session.cluster.servers().iter().find(|server| server.is_trusted());
     let mode = connected.map(Server::cluster_type).unwrap_or_default().fips_mode();
     session.print_unless_quiet(&format!("{INITIALIZED}{mode:08}\n"));
@@ -79,5 +81,9 @@ pub fn list_commands(session: &mut Session<'_>) {
 }
 
 fn problem(server: &Server, reason: &dyn Display) -> String {
-    format!("\n\tNode id {}({}) is unavailable: {reason}\n", server.number(), server.name())
+    format!("\n\t{}\n", format_unavailable(server, reason))
+}
+
+pub(super) fn format_unavailable(server: &Server, reason: &dyn Display) -> String {
+    format!("Node id {}({}) is unavailable: {reason}", server.number(), server.name())
 }

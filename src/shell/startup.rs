@@ -49,6 +49,7 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
     }
     session.record_start(goes_on);
     if goes_on {
+        session.cluster.pin_servers();
         session.hint_at_clusters();
     }
     goes_on

@@ -73,6 +73,7 @@ mod sync_hsm;
 mod syntax_check;
 mod text_encodings;
 mod translate;
+mod tunnels;
 mod unlisted_hsms;
 mod unlock;
 mod usage_hints;

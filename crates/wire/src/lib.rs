@@ -8,6 +8,7 @@ pub mod certificate;
 mod deprecated;
 pub mod frame;
 pub mod identity;
+pub mod keepalive;
 pub mod link;
 mod no_sigpipe;
 mod path;

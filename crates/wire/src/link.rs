@@ -20,7 +20,7 @@ use super::certificate::TrustError;
 use super::frame::{self, Frames, MAX_HELLO, MAX_RESPONSE, MessageError, frames};
 use super::no_sigpipe::NoSigpipeStream;
 use super::verifier::{self, IdentityError};
-use super::{Limits, TimeoutError, Timer, within};
+use super::{Limits, TimeoutError, Timer, keepalive, within};
 use files::os_error_text;
 use protocol::device::DescribePartition;
 use protocol::message::{Call, ClusterId, Hello, MEMBER, Notice, Response, Round, VERSION, Welcome};
@@ -305,10 +305,15 @@ fn certificate_subject(session: &ClientConnection) -> Option<String> {
 }
 
 async fn connect(address: &Address) -> io::Result<TcpStream> {
-    match address {
-        Address::Named(host, port) => TcpStream::connect(resolve(host, *port).await?.as_slice()).await,
-        Address::Socket(socket) => TcpStream::connect(socket).await,
+    let tcp = match address {
+        Address::Named(host, port) => TcpStream::connect(resolve(host, *port).await?.as_slice()).await?,
+        Address::Socket(socket) => TcpStream::connect(socket).await?,
+    };
+    // A sandbox may forbid the options, and the connection works without them.
+    if let Err(error) = keepalive::enable(&tcp) {
+        debug!(%error, "no TCP keepalive");
     }
+    Ok(tcp)
 }
 
 /// Looks a name up on a thread of its own, or else on this one. Tokio's resolver panics in a process that may start no thread.
@@ -392,5 +397,26 @@ fn tls_error(error: &io::Error) -> OpenError {
         ) => OpenError::ClientCertificate(format!("{alert:?}")),
         rustls::Error::InvalidMessage(_) => OpenError::Tls("the answer was not TLS".to_owned()),
         other => OpenError::Tls(other.to_string()),
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use std::net::TcpListener;
+
+    use rustix::net::sockopt;
+
+    use super::{Address, connect};
+
+    #[tokio::test]
+    async fn a_connection_has_keepalive_and_no_user_timeout() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let tcp = connect(&Address::Socket(listener.local_addr().unwrap())).await.unwrap();
+
+        assert!(sockopt::socket_keepalive(&tcp).unwrap());
+        assert_eq!(sockopt::tcp_keepidle(&tcp).unwrap().as_secs(), 60);
+        assert_eq!(sockopt::tcp_keepintvl(&tcp).unwrap().as_secs(), 10);
+        assert_eq!(sockopt::tcp_keepcnt(&tcp).unwrap(), 3);
+        assert_eq!(sockopt::tcp_user_timeout(&tcp).unwrap(), 0);
     }
 }

@@ -1,6 +1,7 @@
 //! The `enable_e2e` command.
 
 use crate::cmu::{Action, Command, Session, Stop};
+use crate::console::Console;
 use client::cluster::{Limitation, OpenOutcome, Server};
 use wire::anchor::AnchorError;
 
@@ -49,6 +50,9 @@ impl Action for EnableE2e {
             }
         }
         session.console.print(&text);
+        for server in untrusted.iter().filter_map(|number| session.core.cluster.servers().get(*number)) {
+            warn_of_new_cluster(session.core.console, server);
+        }
 
         let are_trusted = untrusted.iter().all(|number| is_trusted(session, *number));
         if are_trusted { Ok(()) } else { Err(Stop::Servers) }
@@ -75,6 +79,15 @@ pub fn limited_lines(server: &Server, limitation: &Limitation) -> String {
         server.name(),
         not_enabled(limitation),
     )
+}
+
+/// Warns if the connection that a server has just got leads to a new cluster.
+pub(in crate::cmu) fn warn_of_new_cluster(console: &mut dyn Console, server: &Server) {
+    if let Some(change) = server.cluster_change() {
+        console.warn(&format!(
+            "warning: {server} has changed {change}; unless the cluster was restored, correct the tunnel or the address"
+        ));
+    }
 }
 
 fn connection_failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, String)> {

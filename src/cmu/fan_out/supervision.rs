@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::change_wording::Change;
 use crate::cmu::failure::failure_lines;
-use crate::cmu::session::{logged_in_again, reconnected_lines};
+use crate::cmu::session::{logged_in_again, report_reconnection};
 use crate::cmu::{OnRefusal, Tally};
 use crate::console::{Console, Verbosity};
 use client::cluster::{Choice, LoggedInUser, ReconnectOutcome, Server, ServerError, Supervisor};
@@ -89,7 +89,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
     }
 
     fn reconnected(&mut self, server: &Server, how: ReconnectOutcome) {
-        self.print(&reconnected_lines(server, how).unwrap_or_default());
+        report_reconnection(*self.console.borrow_mut(), server, how);
     }
 
     fn logged_in_again(&mut self, server: &Server, user: &LoggedInUser) {

@@ -9,7 +9,7 @@ use wire::Limits;
 
 use super::PROGRAM;
 use crate::cmu::Session;
-use crate::configure::advice;
+use crate::configure::{advice, bypass_warning};
 use crate::console;
 use crate::programs::error::ProgramError;
 use crate::testbed::Testbed;
@@ -26,6 +26,10 @@ impl ConfigFiles {
     /// Loads the files, or returns `None` if there are none. With the limits of `--all-members`, unlisted members are appended
     /// to their servers.
     pub(super) fn load(paths: &[PathBuf], all_members: Option<Limits>) -> Result<Option<Self>, ProgramError> {
+        if paths.is_empty() {
+            return Ok(None);
+        }
+
         let mut files = Vec::new();
         for path in paths {
             let config = Config::load(path)?;
@@ -39,7 +43,12 @@ impl ConfigFiles {
             merged = runtime.block_on(with_all_members(&merged, limits));
         }
         let dials = merged.servers().map(Dial::new).collect::<Result<_, _>>()?;
-        Ok((!files.is_empty()).then_some(Self { files, merged, dials }))
+
+        let loaded = Self { files, merged, dials };
+        if let Some(warning) = bypass_warning(&loaded.names(), loaded.merged.servers()) {
+            console::warn(PROGRAM, &[format!("{warning}, whose file is \"$CLOUDHSM_CONSOLE_CONFIG\"")]);
+        }
+        Ok(Some(loaded))
     }
 
     /// Returns the path of the file, unless there are several.
@@ -67,8 +76,13 @@ impl ConfigFiles {
         console::warn(PROGRAM, &warnings);
     }
 
-    fn shared_names(&self, servers: &[Server]) -> Vec<String> {
+    /// Returns the paths of the files, for a message.
+    fn names(&self) -> String {
         let paths: Vec<_> = self.files.iter().map(|(path, _)| path.display().to_string()).collect();
+        paths.join(" and ")
+    }
+
+    fn shared_names(&self, servers: &[Server]) -> Vec<String> {
         let warning = |server: &Server| {
             let first = servers.iter().find(|first| first.name() == server.name())?;
             // Servers without a `name` use their host name, which HSMs on several ports of one host legitimately share.
@@ -78,7 +92,7 @@ impl ConfigFiles {
                     "servers {} and {} of {} have the same name, {}; give each its own name",
                     first.number(),
                     server.number(),
-                    paths.join(" and "),
+                    self.names(),
                     server.name()
                 )
             })

@@ -19,4 +19,5 @@ pub mod slot;
 pub mod terminal;
 pub mod test_keys;
 pub mod tools;
+pub mod tunnel;
 mod wait;

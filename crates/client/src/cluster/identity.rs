@@ -1,6 +1,8 @@
 //! Telling clusters apart. One CA may vouch for many clusters, and clones even share their key.
 
-use super::{Cluster, OpenOutcome, Server};
+use std::fmt;
+
+use super::{Cluster, Server};
 use protocol::message::ClusterId;
 use wire::certificate;
 use wire::link::Link;
@@ -34,6 +36,11 @@ impl ClusterIdentity {
             Some(false)
         }
     }
+
+    /// Returns whether these are known to be two clusters.
+    pub(super) fn differs_from(&self, other: &Self) -> bool {
+        self.matches(other) == Some(false)
+    }
 }
 
 impl Cluster {
@@ -49,7 +56,7 @@ impl Cluster {
         let Some((first, pinned)) = known.iter().min_by_key(|(_, identity)| identity.id.is_none()) else {
             return Ok(());
         };
-        if let Some((other, _)) = known.iter().find(|(_, other)| pinned.matches(other) == Some(false)) {
+        if let Some((other, _)) = known.iter().find(|(_, other)| pinned.differs_from(other)) {
             return Err(MixedClustersError(first.to_string(), other.to_string()));
         }
         self.pinned = Some((*pinned).clone());
@@ -61,19 +68,15 @@ impl Server {
     /// Returns whether both servers have proved to belong to different clusters, such as a cluster and its clone.
     #[must_use]
     pub fn is_foreign_to(&self, other: &Self) -> bool {
-        self.identity().zip(other.identity()).is_some_and(|(own, other)| own.matches(other) == Some(false))
+        self.identity().zip(other.identity()).is_some_and(|(own, other)| own.differs_from(other))
     }
 }
 
-impl OpenOutcome {
-    /// Turns a connection that leads outside the pinned cluster into a failure.
-    pub(super) fn within(mut self, pinned: Option<&ClusterIdentity>) -> Self {
-        if let (Self::Trusted(link), Some(pinned)) = (&mut self, pinned)
-            && pinned.matches(&ClusterIdentity::of(link)) == Some(false)
-        {
-            return Self::Failed(foreign(link.hsm_id()));
-        }
-        self
+/// Names the cluster by the first 8 bytes of its ID.
+impl fmt::Display for ClusterIdentity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(ClusterId(id)) = self.id else { return f.write_str("a cluster of an earlier release") };
+        write!(f, "cluster {:016x}", u64::from_be_bytes(id.first_chunk().copied().unwrap_or_default()))
     }
 }
 

@@ -44,6 +44,7 @@
 
 mod call;
 mod change;
+mod history;
 mod identity;
 mod login;
 mod members;
@@ -77,6 +78,7 @@ use wire::Limits;
 
 pub use call::CompletedCall;
 pub use change::{ChangeOutcome, Choice, PreparedChange, Supervisor};
+pub use history::ClusterChange;
 pub use identity::MixedClustersError;
 pub use login::LoggedInUser;
 pub use members::{DiscoveryError, authenticated_members, authenticated_members_of, members};
@@ -118,6 +120,8 @@ pub struct Cluster {
     pub(crate) approved: Vec<Vec<u8>>,
     /// The only cluster that new connections may lead to.
     pub(crate) pinned: Option<ClusterIdentity>,
+    /// Whether the servers are [pinned](Self::pin_servers) to their HSMs.
+    are_servers_pinned: bool,
     /// Whether the current requests are [uncounted](Self::uncounted).
     pub(crate) is_uncounted: bool,
 }
@@ -153,6 +157,7 @@ impl Cluster {
             was_logged_out: false,
             approved: Vec::new(),
             pinned: None,
+            are_servers_pinned: false,
             is_uncounted: false,
         }
     }
@@ -222,11 +227,11 @@ impl Cluster {
             .collect();
 
         for (number, mut opening) in opening {
-            let Some(server) = self.servers.get_mut(number) else { continue };
+            let Some(server) = self.servers.get(number) else { continue };
             before(server);
 
             let interrupted = || OpenOutcome::Failed("interrupted".to_owned());
-            let opened = tokio::select! {
+            let mut opened = tokio::select! {
                 biased;
                 opened = &mut opening => opened.unwrap_or_else(|error| OpenOutcome::Failed(error.to_string())),
                 () = self.interrupt.raised_after(deadline) => {
@@ -238,9 +243,15 @@ impl Cluster {
                 }
             };
 
-            let opened = opened.within(self.pinned.as_ref());
-            after(server, &opened);
-            server.set_connection(opened);
+            let misdirection = self.misdirection(server, &mut opened);
+            let Some(server) = self.servers.get_mut(number) else { continue };
+            if let Some(reason) = misdirection {
+                after(server, &OpenOutcome::Failed(reason.clone()));
+                server.refuse_connection(reason);
+            } else {
+                after(server, &opened);
+                server.set_connection(opened);
+            }
         }
     }
 

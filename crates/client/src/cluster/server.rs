@@ -7,6 +7,7 @@ use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 use super::ClusterIdentity;
+use super::history::History;
 use super::login::{LoggedInUser, LoginEffect};
 use files::config::ServerConfig;
 use protocol::ClusterType;
@@ -75,6 +76,7 @@ pub struct Server {
     hsm_id: Option<String>,
     cluster_type: ClusterType,
     login: Option<LoggedInUser>,
+    pub(super) history: History,
     /// A call that still holds the link, although its caller has stopped waiting.
     pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
 }
@@ -85,6 +87,8 @@ enum ConnectionState {
     Trusted(ClusterIdentity),
     Limited(Limitation),
     Down(String),
+    /// The address has led to the wrong HSM, so the connection was closed.
+    Misdirected(String),
 }
 
 impl Limitation {
@@ -182,6 +186,7 @@ impl Server {
             hsm_id: None,
             cluster_type: ClusterType::default(),
             login: None,
+            history: History::default(),
         }
     }
 
@@ -238,7 +243,10 @@ impl Server {
     pub fn limitation(&self) -> Option<&Limitation> {
         match &self.state {
             ConnectionState::Limited(limitation) => Some(limitation),
-            ConnectionState::Untried | ConnectionState::Trusted(_) | ConnectionState::Down(_) => None,
+            ConnectionState::Untried
+            | ConnectionState::Trusted(_)
+            | ConnectionState::Down(_)
+            | ConnectionState::Misdirected(_) => None,
         }
     }
 
@@ -262,9 +270,21 @@ impl Server {
     pub fn down_reason(&self) -> &str {
         match &self.state {
             ConnectionState::Untried => "not connected yet",
-            ConnectionState::Down(reason) => reason,
+            ConnectionState::Down(reason) | ConnectionState::Misdirected(reason) => reason,
             ConnectionState::Trusted(_) | ConnectionState::Limited(_) => "the connection was lost",
         }
+    }
+
+    /// Returns whether the server counts as down because its address has led to the wrong HSM.
+    #[must_use]
+    pub fn is_misdirected(&self) -> bool {
+        matches!(self.state, ConnectionState::Misdirected(_))
+    }
+
+    /// Records why a new connection is not used.
+    pub(super) fn refuse_connection(&mut self, reason: String) {
+        self.link = None;
+        self.state = ConnectionState::Misdirected(reason);
     }
 
     /// Records the result of connecting.
@@ -272,6 +292,7 @@ impl Server {
         (self.link, self.state) = match opened {
             OpenOutcome::Trusted(mut link) => {
                 let identity = ClusterIdentity::of(&mut link);
+                self.history.record(link.hsm_id(), &identity);
                 (Some(link), ConnectionState::Trusted(identity))
             }
             OpenOutcome::Limited(link, limitation) => (Some(link), ConnectionState::Limited(limitation)),

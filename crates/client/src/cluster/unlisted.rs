@@ -1,14 +1,17 @@
 //! HSMs of a cluster that are missing from the configuration: changes would not reach them.
+//!
+//! A member is looked for by its address. A tunnel or a port mapping gives it another one, so the remaining servers are
+//! then matched by their cluster and node ID.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use tokio::net::lookup_host;
 
-use super::{Cluster, Dial, Server, authenticated_members, members};
+use super::{Cluster, Dial, Server, members};
+use crate::interrupt::Interrupt;
 use files::config::{Config, ServerConfig};
-use protocol::device::{ListMembers, Member};
+use protocol::device::{DescribePartition, ListMembers, Member};
 use wire::Limits;
 use wire::link::Address;
 
@@ -40,27 +43,34 @@ pub async fn unlisted(cluster: &mut Cluster, config: &Config) -> Option<Unlisted
 /// Requests the members from one trusted server of each cluster, and returns the clusters of which the configuration
 /// lacks some. A cluster whose servers do not respond is left out.
 pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<UnlistedMembers> {
-    let mut lists: Vec<(Arc<Dial>, Vec<Member>)> = Vec::new();
+    let mut lists: Vec<(usize, Arc<Dial>, Vec<Member>)> = Vec::new();
     for number in cluster.server_numbers() {
         let server =
             cluster.servers().get(number).filter(|server| server.is_trusted() && server.is_connected());
         let Some(dial) = server.map(Server::dial) else { continue };
-        if lists.iter().flat_map(|(_, members)| members).any(|member| dial.is_at(member)) {
+        if lists.iter().flat_map(|(.., members)| members).any(|member| dial.is_at(member)) {
             continue;
         }
 
         match members::request_members(cluster, number).await {
-            // A server that is configured by its host name is recognised only by its response.
-            Ok(members) if lists.iter().any(|(_, known)| *known == members) => {}
-            Ok(members) => lists.push((dial, members)),
+            Ok(members) => {
+                // A server that is configured by its host name is recognised only by its response. Clusters on
+                // different networks may list the same addresses.
+                let is_known = lists.iter().any(|(other, _, known)| {
+                    *known == members && in_same_cluster(cluster, number, *other) != Some(false)
+                });
+                if !is_known {
+                    lists.push((number, dial, members));
+                }
+            }
             Err(reason) => tracing::debug!(number, reason, "the members are not known"),
         }
     }
 
     let is_single = lists.len() == 1;
     let mut unlisted = Vec::new();
-    for (source, members) in lists {
-        let (members, clusters) = missing_from(config, members).await;
+    for (number, source, members) in lists {
+        let (members, clusters) = missing_members(cluster, config, number, &members).await;
         let clusters = if is_single { clusters } else { Clusters::Several };
         unlisted.extend((!members.is_empty()).then_some(UnlistedMembers {
             asked: source,
@@ -75,7 +85,7 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
 /// The other members of a server's cluster.
 #[derive(Default)]
 pub struct Peers {
-    /// The numbers of the members that are configured by their addresses.
+    /// The numbers of the members that are configured by their addresses, or known by their node IDs.
     pub listed: Vec<usize>,
     /// The addresses of the members that are not configured.
     pub unlisted: Vec<Dial>,
@@ -105,20 +115,35 @@ async fn peers_among(
 ) -> Peers {
     members.sort_by_key(|member| member.node_id);
     let Some(dial) = cluster.servers().get(number).map(Server::dial) else { return Peers::default() };
+    let (unlisted, _) = missing_members(cluster, config, number, &members).await;
+
+    let is_member = |server: &&Server| {
+        members.iter().any(|member| server.dial().is_at(member) || is_node(cluster, number, server, member))
+    };
     let others = cluster.servers().iter().filter(|server| server.number() != number);
-    let listed = others.filter(|server| members.iter().any(|member| server.dial().is_at(member)));
-    let listed = listed.map(Server::number).collect();
-    let (unlisted, _) = missing_from(config, members).await;
+    let listed = others.filter(is_member).map(Server::number).collect();
     Peers { listed, unlisted: unlisted.iter().map(|member| dial.with_address_of(member)).collect() }
 }
 
 /// Returns the enabled servers of a configuration, followed by all other members of their clusters. A server that does
 /// not respond, or does not authenticate, adds none.
 pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
+    let (seeds, dials): (Vec<_>, Vec<_>) =
+        config.servers().filter_map(|seed| Some((seed, Dial::new(seed).ok()?))).unzip();
+    let mut cluster = Cluster::new(dials, limits, Interrupt::default());
+    cluster.open(&cluster.server_numbers(), |_| (), |_, _| ()).await;
+
+    // An impostor would name servers of its own.
+    let trusted: Vec<_> =
+        cluster.servers().iter().filter(|server| server.is_trusted()).map(Server::number).collect();
+    let lists = cluster.read(&trusted, ListMembers).await.unwrap_or_default();
+
     let mut servers: Vec<ServerConfig> = config.servers().cloned().collect();
-    let lists = join_all(config.servers().map(|server| authenticated_members(server, limits))).await;
-    for (seed, members) in config.servers().zip(lists) {
-        let (missing, _) = missing_from(&Config::of(servers.clone()), members.unwrap_or_default()).await;
+    for (number, members) in trusted.into_iter().zip(lists) {
+        let (Some(seed), Ok(mut members)) = (seeds.get(number), members) else { continue };
+        members.sort_by_key(|member| member.node_id);
+        let (missing, _) =
+            missing_members(&mut cluster, &Config::of(servers.clone()), number, &members).await;
         for member in missing {
             let mut server = ServerConfig::new(&member.hostname, member.port, seed.owner_cert_path());
             server.certificate.clone_from(&seed.certificate);
@@ -126,6 +151,8 @@ pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
             servers.push(server);
         }
     }
+
+    cluster.close().await;
     Config::of(servers)
 }
 
@@ -141,7 +168,59 @@ impl Dial {
     }
 }
 
-/// Returns the members that the configuration lacks, and whether all of its entries are members.
+/// Returns those members of the cluster of server `source` that are neither in the configuration nor behind a server.
+async fn missing_members(
+    cluster: &mut Cluster,
+    config: &Config,
+    source: usize,
+    members: &[Member],
+) -> (Vec<Member>, Clusters) {
+    // With a tunnel, the clusters stay `Several`: the advice for one would replace the tunnel's address.
+    let (mut missing, clusters) = missing_from(config, members.to_vec()).await;
+    if !missing.is_empty() {
+        request_node_ids(cluster, source, members).await;
+        missing.retain(|member| {
+            !cluster.servers().iter().any(|server| is_node(cluster, source, server, member))
+        });
+    }
+    (missing, clusters)
+}
+
+/// Requests the unknown node IDs of the servers that are in the cluster of `source`, but at no member's address.
+async fn request_node_ids(cluster: &mut Cluster, source: usize, members: &[Member]) {
+    let is_unidentified = |server: &&Server| {
+        server.is_trusted()
+            && node_id(server).is_none()
+            && in_same_cluster(cluster, source, server.number()) == Some(true)
+            && !members.iter().any(|member| server.dial().is_at(member))
+    };
+    let scope: Vec<_> = cluster.servers().iter().filter(is_unidentified).map(Server::number).collect();
+    let responses = cluster.uncounted(async |cluster| cluster.read(&scope, DescribePartition).await).await;
+
+    for (number, response) in scope.iter().zip(responses.unwrap_or_default()) {
+        let reached = cluster.servers.get_mut(*number).and_then(|server| server.history.latest.as_mut());
+        if let (Some(reached), Ok(partition)) = (reached, response) {
+            reached.node_id = Some(partition.node_id);
+        }
+    }
+}
+
+/// Returns whether a server has last led to this member of the cluster of `source`.
+fn is_node(cluster: &Cluster, source: usize, server: &Server, member: &Member) -> bool {
+    node_id(server) == Some(member.node_id) && in_same_cluster(cluster, source, server.number()) == Some(true)
+}
+
+fn node_id(server: &Server) -> Option<u32> {
+    server.history.latest.as_ref()?.node_id
+}
+
+/// Returns whether two servers have last led to one cluster; `None` if one was never reached, or is too old to tell.
+fn in_same_cluster(cluster: &Cluster, one: usize, other: usize) -> Option<bool> {
+    let latest = |number: usize| cluster.servers().get(number)?.history.latest.as_ref();
+    latest(one)?.cluster.matches(&latest(other)?.cluster)
+}
+
+/// Returns the members whose addresses the configuration lacks, and whether all of its entries have a member's.
 async fn missing_from(config: &Config, all: Vec<Member>) -> (Vec<Member>, Clusters) {
     let is_at = |entry: &ServerConfig, member: &Member| entry.is_at(&member.hostname, member.port);
     let mut missing = all.clone();

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::net::sockopt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, TryAcquireError};
@@ -25,6 +24,7 @@ use super::throttle::Throttle;
 use super::unauthenticated::{Stage, TrackedConnection};
 use crate::faults::damage;
 use crate::faults::fault::ConnectionFault;
+use wire::keepalive;
 
 pub(crate) use super::listener::bind;
 pub use super::listener::{accept, close, listen};
@@ -44,14 +44,6 @@ const ACCEPT_BATCH: u32 = 1024;
 
 /// How long to wait for a permit before evicting another unauthenticated connection.
 const EVICTION_INTERVAL: Duration = Duration::from_millis(100);
-
-/// How long a connection may be idle before TCP probes the client. Otherwise a client that vanished without
-/// closing would keep its login and its connection slot forever.
-const KEEPALIVE: Duration = Duration::from_secs(60);
-
-/// The interval between further probes, of which `KEEPALIVE_COUNT` may go unanswered.
-const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
-const KEEPALIVE_COUNT: u32 = 3;
 
 /// Serves until `stop`, then finishes the requests in progress.
 pub fn serve(
@@ -226,10 +218,7 @@ fn report(shared: &Shared, log: impl FnOnce(Option<u64>)) {
 fn set_options(tcp: &TcpStream) -> io::Result<()> {
     // A response is one small frame that the client waits for: Nagle's algorithm would only delay it.
     tcp.set_nodelay(true)?;
-    sockopt::set_socket_keepalive(tcp, true)?;
-    sockopt::set_tcp_keepidle(tcp, KEEPALIVE)?;
-    sockopt::set_tcp_keepintvl(tcp, KEEPALIVE_INTERVAL)?;
-    Ok(sockopt::set_tcp_keepcnt(tcp, KEEPALIVE_COUNT)?)
+    keepalive::enable(tcp)
 }
 
 /// Gives the client time to read the alert: closing a socket with unread input sends a reset, which discards it.

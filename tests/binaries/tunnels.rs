@@ -1,0 +1,283 @@
+//! Through tunnels, the two older tools know an HSM by what it is, and not by its address.
+
+use std::fs;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use serde_json::json;
+use testutils::cluster::Cluster;
+use testutils::family::Family;
+use testutils::process::{Exited, PROMPT, Process, cli, console, hsmd, kmu, program_path, run, utf8};
+use testutils::raw_client::socket_address;
+use testutils::tunnel::Tunnel;
+
+const LOGIN: &str = "loginHSM CO admin officer123";
+const KMU_LOGIN: &str = "loginHSM -u CU -s alice -p crypto123";
+const KMU_PROMPT: &str = "Command:";
+const REFUSED: &str = "is at this address; correct the tunnel";
+const CHANGED: &str = "has changed from cluster ";
+
+/// HSMs 0 and 1 are a cluster, and 2 and 3 its clone. Each row has the HSMs of two servers at startup, and for each
+/// server the HSMs that the console then accepts.
+const ACCEPTED: [([usize; 2], [&[usize]; 2]); 2] =
+    [([0, 2], [&[0, 1], &[2, 3]]), ([0, 1], [&[0, 2, 3], &[1, 2, 3]])];
+
+#[test]
+fn the_console_refuses_every_mix_up_until_the_tunnels_are_corrected() {
+    let family = Family::start();
+    for (first, accepted) in ACCEPTED {
+        for later in pairs() {
+            let mut tunnels = Tunnels::to(&family, &first);
+            let mut session = tunnels.console(&[]);
+            tunnels.reopen(&later);
+
+            let mut works = [0, 1].map(|server| accepted[server].contains(&later[server]));
+            // Of two servers that lead to a new HSM, the first claims it.
+            if works[0] && later[0] == later[1] {
+                works[1] = false;
+            }
+            let output = session.command(LOGIN);
+            let logged_in = [0, 1].map(|server| output.contains(&format!("success on server {server}")));
+            assert_eq!(logged_in, works, "{first:?}, then {later:?}: {output}");
+            assert_eq!(output.contains(REFUSED), works.contains(&false), "{output}");
+
+            tunnels.reopen(&first);
+            assert_eq!(session.command(LOGIN).matches("loginHSM success").count(), 2, "{first:?}, {later:?}");
+
+            let moved = (0..2).filter(|server| works[*server] && first[*server] / 2 != later[*server] / 2);
+            let log = session.end().stderr;
+            assert_eq!(log.matches(CHANGED).count(), moved.count(), "{first:?}, then {later:?}: {log}");
+        }
+    }
+}
+
+#[test]
+fn the_key_tool_refuses_every_mix_up_and_names_the_cause() {
+    let family = Family::start();
+    for later in pairs() {
+        let mut tunnels = Tunnels::to(&family, &[0, 1]);
+        let mut session = Process::start(&mut kmu(&[utf8(&tunnels.config)]));
+        session.wait_for(KMU_PROMPT);
+
+        for hsms in [later, [0, 1]] {
+            tunnels.reopen(&hsms);
+            session.send(&format!("{KMU_LOGIN}\ngenSymKey -t 31 -s 32 -l both -min_srv 2 -timeout 1\n"));
+            let output = session.wait_for(KMU_PROMPT) + &session.wait_for(KMU_PROMPT);
+            assert_eq!(output.contains("Symmetric Key Created"), hsms == [0, 1], "{hsms:?}: {output}");
+        }
+
+        let log = session.end().stderr;
+        for (server, hsm) in later.into_iter().enumerate() {
+            let is_cause =
+                |line: &str| line.starts_with(&format!("Node id {server}(")) && line.contains(REFUSED);
+            assert_eq!(log.lines().any(is_cause), hsm != server, "{later:?}: {log}");
+        }
+    }
+}
+
+#[test]
+fn retry_and_enable_e2e_refuse_the_hsm_of_a_server_that_is_down() {
+    let family = Family::start();
+    let mut tunnels = Tunnels::to(&family, &[0, 1]);
+    let mut session = tunnels.console(&["--yes"]);
+    session.send(&format!("{LOGIN}\nserver 0\n"));
+    session.wait_for("server0>");
+    tunnels.all.iter_mut().for_each(Tunnel::close);
+    session.send("createUser CU carol crypto123\n");
+    session.wait_for("(R/I/A):");
+
+    tunnels.reopen(&[1]);
+    session.send("R\n");
+    assert!(session.wait_for("(R/I/A):").contains(REFUSED));
+    tunnels.reopen(&[0]);
+    session.send("R\n");
+    assert!(session.wait_for("server0>").contains("createUser success"));
+    assert_eq!([0, 1].map(|hsm| family.contents(hsm).contains("CU carol")), [true, false]);
+
+    tunnels.reopen(&[1]);
+    session.command("exit");
+    assert!(session.command("enable_e2e").contains(REFUSED));
+}
+
+#[test]
+fn a_server_that_was_down_at_startup_accepts_any_unclaimed_hsm() {
+    let family = Family::start();
+    for hsm in 0..4 {
+        let mut tunnels = Tunnels::to(&family, &[0, 1]);
+        tunnels.all[1].close();
+        let mut session = tunnels.console(&["--allow-unreachable"]);
+
+        tunnels.reopen(&[0, hsm]);
+        assert_eq!(session.command(LOGIN).contains("success on server 1"), hsm != 0);
+        assert!(!session.end().stderr.contains(CHANGED));
+    }
+}
+
+#[test]
+fn an_earlier_hsm_stays_claimed_but_not_that_of_a_limited_connection() {
+    let family = Family::start();
+    let mut tunnels = Tunnels::to(&family, &[1, 0]);
+    let certificate = family.clusters[0].path("customerCA.crt");
+    let hidden = certificate.with_extension("hidden");
+    fs::rename(&certificate, &hidden).unwrap();
+    let mut session = tunnels.console(&[]);
+    fs::rename(hidden, certificate).unwrap();
+
+    for (hsms, trusted) in [([0, 1], 2), ([2, 1], 2), ([2, 0], 1)] {
+        tunnels.reopen(&hsms);
+        assert_eq!(session.command("enable_e2e").matches("E2E enabled").count(), trusted, "{hsms:?}");
+    }
+    assert_eq!(session.end().stderr.matches(CHANGED).count(), 1);
+}
+
+#[test]
+fn only_members_without_a_tunnel_are_called_missing() {
+    let family = Family::start();
+    let lines = "createUser CU carol crypto123\ndeleteUser CU carol\ncompareHSM\nserver 0\nsyncHSM all\nsyncUser bob 1";
+    for (hsms, missing) in
+        [(&[1, 0][..], &[][..]), (&[0, 1, 2, 3], &[]), (&[0, 1, 3], &[2]), (&[1, 2], &[0, 3])]
+    {
+        let tunnels = Tunnels::to(&family, hsms);
+        let log = tunnels.play(&[], lines).with_code(0).stderr;
+        assert_eq!(named_in(&family, &log), missing, "{log}");
+        assert!(!log.contains("a new member") && !log.contains("configure --cmu"), "{log}");
+
+        let all = tunnels.play(&["--all-members"], lines).with_code(0);
+        assert_eq!(all.stdout.matches("E2E enabled").count(), hsms.len() + missing.len());
+        assert!(named_in(&family, &all.stderr).is_empty(), "{}", all.stderr);
+    }
+
+    for (hsms, missing) in [(&[1, 0][..], &[][..]), (&[1], &[0])] {
+        let tunnels = Tunnels::to(&family, hsms);
+        let log = run(&mut kmu(&[utf8(&tunnels.config)]), "").with_code(0).stderr;
+        assert_eq!(named_in(&family, &log), missing, "{log}");
+    }
+}
+
+#[test]
+fn a_member_stays_known_while_its_tunnel_is_down() {
+    let family = Family::start();
+    let mut tunnels = Tunnels::to(&family, &[0, 1]);
+    let mut session = tunnels.console(&["--yes", "--allow-unreachable"]);
+    tunnels.all[1].close();
+
+    session.command(LOGIN);
+    assert!(session.command("createUser CU carol crypto123").contains("success on server 0"));
+    let log = session.end().stderr;
+    assert!(named_in(&family, &log).is_empty(), "{log}");
+}
+
+#[test]
+fn a_forwarded_member_that_lacks_a_copied_user_is_named_by_its_number() {
+    let family = Family::start();
+    let lines = "server 0\ncreateUser CU carol crypto123\nsyncUser carol 2";
+    let log = Tunnels::to(&family, &[0, 1, 2, 3]).play(&[], lines).with_code(0).stderr;
+    assert!(log.contains("is still missing on server 3: syncUser carol 3"), "{log}");
+}
+
+#[test]
+fn the_request_for_a_node_id_does_not_count_toward_a_fault() {
+    let family = Family::start();
+    let tunnels = Tunnels::to(&family, &[0, 1]);
+    let directory = family.clusters[0].path("");
+    // The two requests are the list of members and the login.
+    run(&mut hsmd(&["fault", "--dir", utf8(&directory), "server 1 dies after 2"]), "").with_code(0);
+
+    let output = tunnels.play(&[], "listUsers").stdout;
+    assert!(
+        output.contains("loginHSM success on server 1") && output.contains("listUsers failed"),
+        "{output}"
+    );
+}
+
+#[test]
+fn the_cli_names_the_port_that_it_has_tried() {
+    let cluster = Cluster::new(1);
+    for (configured, tried) in [(2223, 2225), (cluster.port, cluster.port)] {
+        cluster.configure_applications(|config| config["servers"][0]["port"] = json!(configured));
+        let mut list = cli(&["user", "list"]);
+        let exited =
+            run(list.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "").with_code(1);
+
+        assert!(exited.stderr.contains(&format!("{} port {tried}", cluster.address(0))), "{}", exited.stderr);
+        assert_eq!(exited.stderr.contains("configure-cli --port"), configured != tried);
+        assert!(!exited.stdout.contains("port"), "{}", exited.stdout);
+    }
+}
+
+#[test]
+fn under_exec_the_console_warns_if_no_server_is_in_the_test_cluster() {
+    let lasting = Cluster::new(1);
+    let _daemon = lasting.run();
+    let renamed = r#"sed s/127.0.0.1/localhost/g "$CLOUDHSM_CONSOLE_CONFIG" > "$1.copy"; "$0" "$1.copy""#;
+    for (line, warns) in [
+        (r#""$0" "$1""#, true),
+        (r#""$0" "$1" "$CLOUDHSM_CONSOLE_CONFIG""#, false),
+        (r#""$0" "$CLOUDHSM_CONSOLE_CONFIG""#, false),
+        (r#""$0" --dev 1"#, false),
+        (renamed, false),
+    ] {
+        let mut exec = hsmd(&["exec", "--", "sh", "-c", &format!("{line} -c listUsers")]);
+        let exited = run(exec.args([program_path("cloudhsm_mgmt_util"), lasting.config()]), "").with_code(0);
+
+        assert!(exited.stdout.contains("app_user"));
+        assert_eq!(
+            exited.stderr.contains("\"$CLOUDHSM_CONSOLE_CONFIG\""),
+            warns,
+            "{line}: {}",
+            exited.stderr
+        );
+        assert_eq!(exited.stderr.contains(&format!("{}, not to", utf8(&lasting.config()))), warns);
+    }
+}
+
+/// Tunnels to HSMs of a family, and a configuration that lists them.
+struct Tunnels<'f> {
+    family: &'f Family,
+    all: Vec<Tunnel>,
+    config: PathBuf,
+}
+
+impl<'f> Tunnels<'f> {
+    fn to(family: &'f Family, hsms: &[usize]) -> Self {
+        let all: Vec<_> = hsms.iter().map(|hsm| Tunnel::to(address(family, *hsm))).collect();
+        let trust = json!({ "owner_cert_path": family.clusters[0].path("customerCA.crt") });
+        let server = |tunnel: &Tunnel| json!({ "hostname": "localhost", "port": tunnel.port, "e2e_encryption": trust });
+
+        let config = family.clusters[0].path("tunnels.cfg");
+        fs::write(&config, json!({ "servers": all.iter().map(server).collect::<Vec<_>>() }).to_string())
+            .unwrap();
+        Self { family, all, config }
+    }
+
+    /// Reopens the first tunnels to these HSMs.
+    fn reopen(&mut self, hsms: &[usize]) {
+        for (tunnel, hsm) in self.all.iter_mut().zip(hsms) {
+            tunnel.reopen(address(self.family, *hsm));
+        }
+    }
+
+    fn console(&self, options: &[&str]) -> Process {
+        let mut session = Process::start(console(options).arg(&self.config));
+        session.wait_for(PROMPT);
+        session
+    }
+
+    fn play(&self, options: &[&str], lines: &str) -> Exited {
+        run(console(options).arg("--yes").arg(&self.config), &format!("{LOGIN}\n{lines}\n"))
+    }
+}
+
+/// Returns every way to lead two tunnels to the four HSMs.
+fn pairs() -> impl Iterator<Item = [usize; 2]> {
+    (0..4).flat_map(|one| (0..4).map(move |other| [one, other]))
+}
+
+/// Returns the HSMs whose own address and port a log has.
+fn named_in(family: &Family, log: &str) -> Vec<usize> {
+    (0..4).filter(|hsm| log.contains(&address(family, *hsm).to_string())).collect()
+}
+
+fn address(family: &Family, hsm: usize) -> SocketAddr {
+    socket_address(&family.clusters[hsm / 2], (hsm % 2).try_into().unwrap())
+}
