@@ -37,6 +37,8 @@ pub(crate) enum FindingKind {
     NoTestInDirectory,
     #[error("neither a session with its prompts nor a script of commands")]
     NoSession,
+    #[error("nothing was run, because of a merge conflict from here to line {0}; resolve it by hand")]
+    MergeConflict(usize),
     #[error("this password is masked; write it out, or use -env NAME in its place")]
     MaskedInTranscript,
     #[error("this password is masked; write a placeholder such as <password>")]

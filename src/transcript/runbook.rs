@@ -11,7 +11,7 @@ use super::password::{has_stars, masked_passwords};
 use super::play::player::PlayedAs;
 use super::play::sessions;
 use super::read::layout::Layout;
-use super::read::turns;
+use super::read::{conflict, turns};
 use super::step::{ClusterKind, Source, Step, Turn};
 use super::{Playback, Player, Strictness};
 use crate::testbed::Testbed;
@@ -76,6 +76,12 @@ impl Runbook {
         given: &[String],
         cluster: ClusterKind,
     ) -> Result<Prepared<'_>, Vec<Finding>> {
+        // Other errors would be the conflict's consequences.
+        let conflicts = conflict::in_runbook(&self.layout, self.page.as_ref());
+        if !conflicts.is_empty() {
+            return Err(conflicts);
+        }
+
         let mut errors = Vec::new();
         let mut filled = self.layout.clone();
         let mut values = Values::default();

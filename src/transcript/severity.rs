@@ -40,6 +40,7 @@ impl FindingKind {
             | Self::NoCluster
             | Self::NoTestInDirectory
             | Self::NoSession
+            | Self::MergeConflict(_)
             | Self::MaskedInTranscript
             | Self::MaskedInPage
             | Self::WouldRecordPassword(_)

@@ -1,6 +1,7 @@
 //! `check` and `record`, run as programs.
 
 mod alignment;
+mod conflicts;
 mod containers;
 mod deletions;
 mod earlier_wording;

@@ -71,6 +71,7 @@ impl RecordArguments {
             Kind::Transcript => return Err(invalid(vec![FindingKind::Transcript.into()])),
             Kind::Other => return Err(invalid(vec![FindingKind::NoScript.into()])),
         }
+        transcript::refuse_conflicts(&file.saved.text).map_err(invalid)?;
         reject_passwords(&self.hsms, &file).map_err(invalid)?;
 
         let hsms = self.hsms.load()?;

@@ -81,4 +81,18 @@ impl Element {
             | Self::Container(start, _) => *start,
         }
     }
+
+    /// Returns the indices of the lines that a reader sees as code.
+    pub(super) fn code_lines(&self) -> Vec<usize> {
+        match self {
+            Self::Code(block) => block.lines.iter().map(|line| line.index).collect(),
+            Self::Preformatted(first, last) => (*first..=*last).collect(),
+            Self::Container(_, elements) => elements.iter().flat_map(Self::code_lines).collect(),
+            Self::Directive(..)
+            | Self::ClusterComment(_)
+            | Self::UnreadDirective(_)
+            | Self::Strays(..)
+            | Self::Heading(_) => Vec::new(),
+        }
+    }
 }

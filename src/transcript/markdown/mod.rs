@@ -25,7 +25,7 @@ mod spellings;
 mod stray;
 mod turns;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use super::compare::pattern::ESCAPE;
 use super::finding::Finding;
@@ -56,6 +56,10 @@ pub(crate) struct Page {
     pub(super) gaps: Vec<(usize, Gap)>,
     /// The numbers of the lines above a block's first prompt that count as the output of the block above, in order.
     pub(super) captions: Vec<usize>,
+    /// The indices of the lines in code blocks, whether those run or not.
+    pub(super) code_lines: BTreeSet<usize>,
+    /// The indices of the directives that were read.
+    pub(super) directive_lines: BTreeSet<usize>,
     /// The tools that lines have started, each with the configuration that was named.
     starts: Vec<(Tool, Option<String>)>,
     /// The words of `#! shell`, each with the number of its line.

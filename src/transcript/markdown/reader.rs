@@ -88,7 +88,8 @@ pub(super) enum Continued {
 pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     let mut layout = Layout::of_prose(text);
     let mut elements = elements(&layout.lines.iter().map(|line| line.saved.as_str()).collect::<Vec<_>>());
-    let mut page = Page::default();
+    let mut page =
+        Page { code_lines: elements.iter().flat_map(Element::code_lines).collect(), ..Page::default() };
     page.spellings.collect(&elements);
     page.spellings.apply(&mut elements);
     let respell = |line: &mut Line| {
@@ -197,6 +198,7 @@ impl Reader {
 
     /// Reads a directive in a comment or in a block.
     pub(super) fn read_directive(&mut self, index: usize, line: &str, role: Role) {
+        self.page.directive_lines.insert(index);
         match PageDirective::parse(line) {
             Some(PageDirective::Skip) => self.announce(index, Mode::Skip),
             Some(PageDirective::RunBlock) => self.announce(index, Mode::Script),

@@ -24,7 +24,9 @@ use crate::programs::error::ProgramError;
 use crate::sanitize::printed;
 
 use crate::testbed::Testbed;
-use crate::transcript::{Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule};
+use crate::transcript::{
+    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, refuse_conflicts,
+};
 use case::Case;
 use search::Found;
 use verdict::{Mode, Verdict};
@@ -261,6 +263,7 @@ impl CheckArguments {
                 }
             }
             (None, Kind::Script) if self.update => {
+                refuse_conflicts(&file.saved.text)?;
                 reject_passwords(&self.hsms, file)?;
                 self.refuse_warnings(hsms, file)?;
                 let setup = self.hsms.setup.as_deref();
