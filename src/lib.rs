@@ -42,7 +42,7 @@
 //! | [`wire`] | TLS connections, framing, and the verification of certificates |
 //! | [`client`] | Fan-out to all servers; discovery, failover and key operations on a cluster |
 //! | `pkcs11`, `openssl`, `jce` | The PKCS #11 library, the OpenSSL engine and provider, and the JCE provider's native part |
-//! | `embedding` | Logging, threads and `fork` safety for those libraries, which run in other programs' processes |
+//! | `embedding` | Logging, import errors, threads and `fork` safety for those libraries, which run in other programs' processes |
 //! | [`hsmd`] | The daemon, which gives an HSM its store, clock and network |
 //! | `monitoring` | Metrics, health checks and systemd notifications |
 //! | `service` | The emulated CloudHSM API, which creates, runs and backs up HSMs |

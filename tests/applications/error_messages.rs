@@ -73,3 +73,16 @@ fn the_debug_log_of_the_library_has_each_request() {
     let log = exec("--nodes 2", script).stderr;
     assert!(log.contains("operation=Login outcome=ok") && !log.contains("reconnecting"), "{log}");
 }
+
+#[test]
+fn a_refused_import_names_what_is_wrong_with_the_key() {
+    testutils::needs!("python");
+    let output = exec("--nodes 1", r#"python3 -B "$PROJECT/tests/applications/refused_imports.py""#);
+    let errors: Vec<_> =
+        output.stderr.lines().filter(|line| line.contains("C_CreateObject failed")).collect();
+
+    assert_eq!(errors.len(), output.stdout.lines().count(), "{}", output.stderr);
+    for (error, cause) in errors.into_iter().zip(output.stdout.lines()) {
+        assert_contains_all(error, &[cause]);
+    }
+}

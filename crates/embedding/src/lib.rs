@@ -3,6 +3,7 @@
 //! The host program may fork, drop its privileges, clear its environment, and call from any thread with any stack.
 
 pub mod config;
+pub mod import;
 pub mod log;
 mod process_local;
 mod thread;

@@ -75,7 +75,7 @@ impl JceCluster {
                     KeyClass::Private => KeyValue::Private(template.key_type, value.expose()),
                     KeyClass::Public => KeyValue::Public(value.expose()),
                 };
-                self.client.import_key(value, template.to_new_key()?)
+                Ok(embedding::import::import_key(&self.client, value, &template.to_new_key()?)?)
             }
             Creation::Unwrap { key, mechanism, wrapped, template } => {
                 let wrapped =

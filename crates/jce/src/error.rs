@@ -7,6 +7,7 @@ use serde::Serialize;
 use client::cluster::PrepareError;
 use client::ops::{InputError, Usage};
 use embedding::config::SetupError;
+use embedding::import::{ImportError, KeyValueError};
 use protocol::Refusal;
 
 /// The reason why a request has failed.
@@ -17,6 +18,9 @@ pub(crate) enum JceError {
     /// A login was refused, and the password ends in a line break.
     #[error("{0}. {1}")]
     LineBreak(client::Error, &'static str),
+    /// The client's error chooses the exception's class.
+    #[error("the key cannot be imported: {0}")]
+    KeyValue(KeyValueError, client::Error),
     #[error(transparent)]
     Setup(#[from] SetupError),
     #[error("the configuration has no cluster")]
@@ -71,6 +75,15 @@ impl From<client::Error> for JceError {
     }
 }
 
+impl From<ImportError> for JceError {
+    fn from(error: ImportError) -> Self {
+        match error {
+            ImportError::Value(cause, error) => Self::KeyValue(cause, error),
+            ImportError::Other(error) => error.into(),
+        }
+    }
+}
+
 impl From<InputError> for JceError {
     fn from(error: InputError) -> Self {
         Self::Client(error.into())
@@ -88,7 +101,7 @@ impl JceError {
 
     pub(crate) fn kind(&self) -> JceErrorKind {
         match self {
-            Self::Client(error) | Self::LineBreak(error, _) => client_kind(error),
+            Self::Client(error) | Self::LineBreak(error, _) | Self::KeyValue(_, error) => client_kind(error),
             Self::NotLoggedIn => JceErrorKind::Unauthenticated,
             Self::Setup(_) | Self::NoCluster | Self::NoSuchKey | Self::Usage(_) | Self::Request(_) => {
                 JceErrorKind::InvalidRequest

@@ -10,6 +10,7 @@ use der::asn1::OctetStringRef;
 use zeroize::Zeroizing;
 
 use client::ops::{KeyValue, NewKey};
+use embedding::import::ImportError;
 use key_file::encoding::{self, EncodingError, RsaComponents};
 use protocol::key::{KeyClass, KeyType};
 
@@ -33,17 +34,19 @@ pub(crate) fn import_key(
         )?,
         properties: template.properties((class, key_type))?,
     };
-    let lifetime = new.template.lifetime;
+
+    let import = |value: KeyValue<'_>| embedding::import::import_key(&slot.client, value, &new);
     let key = match class {
-        KeyClass::Public => slot.client.import_key(KeyValue::Public(&public_key(template, key_type)?), new),
-        KeyClass::Private => {
-            slot.client.import_key(KeyValue::Private(key_type, &value(template, key_type)?), new)
-        }
-        KeyClass::Secret => {
-            slot.client.import_key(KeyValue::Secret(key_type, &value(template, key_type)?), new)
-        }
+        KeyClass::Public => import(KeyValue::Public(&public_key(template, key_type)?)),
+        KeyClass::Private => import(KeyValue::Private(key_type, &value(template, key_type)?)),
+        KeyClass::Secret => import(KeyValue::Secret(key_type, &value(template, key_type)?)),
     };
-    Ok(slot.register(key?, lifetime, session))
+
+    match key {
+        Ok(key) => Ok(slot.register(key, new.template.lifetime, session)),
+        Err(ImportError::Value(cause, _)) => Err(Error::AttributeValueInvalid.about(cause)),
+        Err(ImportError::Other(error)) => Err(error.into()),
+    }
 }
 
 /// Returns the attributes that make up the value of such a key.

@@ -201,6 +201,28 @@ class KeyTest {
   }
 
   @Test
+  void aRefusedImportNamesWhatIsWrongWithTheKey() throws Exception {
+    Map<SecretKey, String> causes =
+        Map.of(
+            new SecretKeySpec(bytes(65), "AES"), "an AES key of 65 bytes",
+            new SecretKeySpec(new byte[24], "DESede"), "three different parts");
+    causes.forEach(
+        (key, cause) -> {
+          Exception error = assertThrows(InvalidKeyException.class, () -> imported(key));
+          assertTrue(error.getMessage().contains(cause), error.getMessage());
+        });
+
+    KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA", "SunRsaSign");
+    generator.initialize(1024);
+    KeyPair small = generator.generateKeyPair();
+    KeyFactory factory = KeyFactory.getInstance("RSA", HSM);
+    for (Key key : List.of(small.getPublic(), small.getPrivate())) {
+      Exception error = assertThrows(InvalidKeyException.class, () -> factory.translateKey(key));
+      assertTrue(error.getMessage().contains("an RSA key of 1024 bits"), error.getMessage());
+    }
+  }
+
+  @Test
   void keyFactoriesImportAttributesAndSpecifications() throws Exception {
     RSAPrivateCrtKey rsa = (RSAPrivateCrtKey) softwarePair("RSA").getPrivate();
     KeyAttributesMap rsaPublic =
