@@ -1,4 +1,4 @@
-//! Keeps passwords out of the errors about a program's arguments.
+//! Corrects clap's errors about a program's arguments, which may quote a password or give a misleading tip.
 
 use std::ffi::OsString;
 
@@ -37,6 +37,25 @@ pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap
         }
         error
     })
+}
+
+/// Shows this tip in place of clap's guesses.
+pub(super) fn replace_tip(error: &mut clap::Error, tip: &'static str) {
+    // The usage line has the option that clap has guessed, too.
+    error.remove(ContextKind::Usage);
+    error.remove(ContextKind::SuggestedArg);
+    error.remove(ContextKind::SuggestedSubcommand);
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+}
+
+/// Removes clap's tip to put `--` before an unknown option, which would turn it into the name of a missing file.
+pub(super) fn remove_value_tip(error: &mut clap::Error) {
+    let Some(option) = error.get(ContextKind::InvalidArg).map(ToString::to_string) else { return };
+    let Some(ContextValue::StyledStrs(mut tips)) = error.remove(ContextKind::Suggested) else { return };
+    tips.retain(|tip| !tip.to_string().contains(&format!("-- {option}")));
+    if !tips.is_empty() {
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+    }
 }
 
 /// Returns the arguments before the last one that begins with this text, or has it as its value.

@@ -233,6 +233,13 @@ impl Listener {
             }
             Err(error) => {
                 console::report(&format!("{}: warning: ignored {line}: {error}", self.own.name()));
+                if let (TestbedError::NotDevelopment, Ok(Directive::Fault(fault))) =
+                    (&error, Directive::parse(text))
+                {
+                    console::report(&format!(
+                        "On a lasting cluster, run `hsmd fault --dir DIR {fault}` in a shell"
+                    ));
+                }
                 self.has_failed.set(true);
                 None
             }

@@ -95,6 +95,11 @@ pub(crate) enum FindingKind {
     NoPassword,
     #[error("{0} needs a test cluster, so nothing was run; leave out --config to get one")]
     NeedsTestCluster(&'static str),
+    #[error(
+        "{}, or remove this line, and run `hsmd fault --dir DIR FAULT` in a shell",
+        Self::NeedsTestCluster("a fault")
+    )]
+    FaultOnLastingCluster,
 
     #[error("{reason}: {line}")]
     Unplayed { reason: UnplayedReason, line: String },
@@ -171,6 +176,11 @@ pub(crate) enum FindingKind {
         "hint: if the user has another ID, <!-- #! next user ID --> above the user's creation chooses it"
     )]
     NeedsUser,
+    #[error(
+        "hint: this line has another cluster's address, which a page may show; to keep it, put the session into a \
+         fenced block (```) of a .md file"
+    )]
+    OtherAddress,
     #[error("hint: the output goes on below the last line that is shown; end the excerpt with a line `...`")]
     EndsEarly,
     #[error(

@@ -14,7 +14,7 @@ use super::read::layout::Layout;
 use super::read::{conflict, turns};
 use super::step::{ClusterKind, Source, Step, Turn};
 use super::{Playback, Player, Strictness};
-use crate::testbed::Testbed;
+use crate::testbed::{Directive, Testbed};
 use files::Protection;
 
 /// The lines and the turns of a file.
@@ -147,12 +147,14 @@ pub(crate) fn first_test_step(script: &str) -> Option<Finding> {
 
 fn first_of_test_steps<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Finding> {
     (1..).zip(steps).find_map(|(number, step)| {
-        let what = if step.source == Source::Hidden {
-            "a hidden line"
+        let kind = if step.source == Source::Hidden {
+            FindingKind::NeedsTestCluster("a hidden line")
+        } else if let Directive::Fault(_) = step.directive()? {
+            FindingKind::FaultOnLastingCluster
         } else {
-            step.directive()?.only_for_tests()?
+            FindingKind::NeedsTestCluster(step.directive()?.only_for_tests()?)
         };
-        Some(FindingKind::NeedsTestCluster(what).at(number))
+        Some(kind.at(number))
     })
 }
 

@@ -63,7 +63,8 @@ impl FindingKind {
             | Self::NoValue { .. }
             | Self::LineBreak(_)
             | Self::NoPassword
-            | Self::NeedsTestCluster(_) => Severity::Error,
+            | Self::NeedsTestCluster(_)
+            | Self::FaultOnLastingCluster => Severity::Error,
             Self::Unplayed { .. }
             | Self::MoreUnplayed(_)
             | Self::OtherPrompt { .. }
@@ -90,6 +91,7 @@ impl FindingKind {
             | Self::NeedsKey
             | Self::OtherHandle
             | Self::NeedsUser
+            | Self::OtherAddress
             | Self::EndsEarly
             | Self::TooLongToAlign
             | Self::MayBeShell(_)

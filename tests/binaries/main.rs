@@ -56,6 +56,7 @@ mod partial_change;
 mod password_files;
 mod quiet;
 mod quorum_and_mfa;
+mod recovery_hints;
 mod rejected_keys;
 mod replication;
 mod request_counts;

@@ -5,7 +5,7 @@ use std::io::{self, Cursor, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process;
 
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgGroup, Parser, Subcommand};
 
 use super::check::CheckArguments;
@@ -228,6 +228,8 @@ pub(super) fn parse() -> Arguments {
             let has_subcommand = words.get(1).is_some_and(|word| Subcommands::has_subcommand(word));
             if !has_subcommand {
                 correct_tip(&mut error);
+            } else if words.get(1) == Some(&"check") {
+                correct_check_tip(&mut error);
             }
             // If printing the error fails, there is nowhere to report that.
             let _ = error.print();
@@ -263,21 +265,19 @@ fn correct_tip(error: &mut clap::Error) {
         Some("-q") => "to print only results, use --quiet",
         Some("-v" | "--verbose") => "to log connections and requests, set RUST_LOG=debug",
         Some("-n" | "--dry-run" | "--check") => "to check a script without running it, use --syntax-check",
-        Some(option) => return remove_value_tip(error, option),
-        None => return,
+        _ => return usage::remove_value_tip(error),
     };
-    // The usage line has the option that clap has guessed, too.
-    error.remove(ContextKind::Usage);
-    error.remove(ContextKind::SuggestedArg);
-    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    usage::replace_tip(error, tip);
 }
 
-/// Removes clap's tip to put `--` before an unknown option, which would turn it into a missing configuration file.
-fn remove_value_tip(error: &mut clap::Error, option: &str) {
-    let Some(ContextValue::StyledStrs(mut tips)) = error.remove(ContextKind::Suggested) else { return };
-    tips.retain(|tip| !tip.to_string().contains(&format!("-- {option}")));
-    if !tips.is_empty() {
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+/// Names the directives that `check` has in place of the console's options.
+fn correct_check_tip(error: &mut clap::Error) {
+    match error.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
+        Some("--clone") => usage::replace_tip(error, "for a clone, write `#! clone N` in the file"),
+        Some("--fault") => {
+            usage::replace_tip(error, "for a fault, write a line such as `#! server 1 is down` in the file");
+        }
+        _ => usage::remove_value_tip(error),
     }
 }
 

@@ -123,7 +123,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             if let Some(file) = from_backup {
                 let mut backup = read_backup(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir, &new, &mut backup, first_node, &options)?;
-                next::warn_of_shared_addresses(&dir, &backup.settings.members);
+                next::warn_of_shared_addresses(&dir, &backup.settings.members, options.host.as_deref());
                 return next::print_start_steps("Created", &dir, Users::OfBackup);
             }
 

@@ -1,13 +1,14 @@
 //! `hsmd fault`: injects a fault into running HSMs, through their control sockets.
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec, Injector};
 
 pub(super) use crate::testbed::FAULTS;
 
 use super::error::HsmdError;
+use crate::sanitize::shell_argument;
 
 #[derive(clap::Args)]
 pub(super) struct FaultArguments {
@@ -23,9 +24,9 @@ pub(super) struct FaultArguments {
 }
 
 /// Injects a fault, and returns once it is in effect; or checks that it has fired.
-pub(super) fn run(FaultArguments { dir, fired, words }: FaultArguments) -> Result<(), HsmdError> {
-    let words = words.join(" ");
-    let fault: FaultSpec = words.parse().map_err(|_| HsmdError::UnknownFault { words })?;
+pub(super) fn run(arguments: FaultArguments) -> Result<(), HsmdError> {
+    let fault: FaultSpec = arguments.words.join(" ").parse().map_err(|_| arguments.parse_error())?;
+    let FaultArguments { dir, fired, .. } = arguments;
     let dir = dir.or_else(|| env::var_os(CLUSTER_VARIABLE).map(PathBuf::from));
     let dir = dir.ok_or(HsmdError::NoCluster)?;
     let servers = Injector::all_in(&dir)?;
@@ -39,5 +40,21 @@ pub(super) fn run(FaultArguments { dir, fired, words }: FaultArguments) -> Resul
         Ok(true) => Ok(()),
         Ok(false) => Err(HsmdError::NeverFired(fault)),
         Err(error) => Err(HsmdError::FaultQuery(fault, Box::new(error))),
+    }
+}
+
+impl FaultArguments {
+    /// Explains why the words are no fault. One may be the directory, which `hsmd run` takes without an option.
+    fn parse_error(&self) -> HsmdError {
+        for (word, rest) in self.words.split_first().into_iter().chain(self.words.split_last()) {
+            if let Ok(fault) = rest.join(" ").parse::<FaultSpec>()
+                && Path::new(word).is_dir()
+            {
+                let fired = if self.fired { " --fired" } else { "" };
+                let command = format!("hsmd fault --dir {}{fired} {fault}", shell_argument(word));
+                return HsmdError::FaultBesideDirectory { word: word.clone(), command };
+            }
+        }
+        HsmdError::UnknownFault { words: self.words.join(" ") }
     }
 }

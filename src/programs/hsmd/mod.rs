@@ -20,7 +20,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
 use daemon::Options;
 use hsm::Unlock;
@@ -40,6 +40,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use self::error::HsmdError;
+use super::usage::{remove_value_tip, replace_tip};
 use crate::console::{self, Stream};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::plural::counted;
@@ -177,7 +178,8 @@ enum Command {
 pub(super) fn main(explanation: Option<&str>) -> ExitCode {
     let usage_error =
         |kind, reason: &str| exit_with_usage(&Arguments::command().error(kind, reason), explanation);
-    let arguments = Arguments::try_parse().unwrap_or_else(|usage| exit_with_usage(&usage, explanation));
+    let arguments =
+        Arguments::try_parse().unwrap_or_else(|usage| exit_with_usage(&with_correct_tip(usage), explanation));
     // `exec` leaves the output to its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
     start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
@@ -216,6 +218,16 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
         Command::Unlock { dir, user_type, name } => unlock(&dir, &user_type, name),
         Command::Zeroize { dir } => zeroize(&dir),
     }
+}
+
+fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
+    const FROM_BACKUP: &str =
+        "to clone or restore a cluster, run `hsmd cluster init --dir DIR --from-backup FILE`";
+    match usage.get(ContextKind::InvalidSubcommand).map(ToString::to_string).as_deref() {
+        Some("clone" | "restore") => replace_tip(&mut usage, FROM_BACKUP),
+        _ => remove_value_tip(&mut usage),
+    }
+    usage
 }
 
 fn exit_with_usage(usage: &clap::Error, explanation: Option<&str>) -> ! {

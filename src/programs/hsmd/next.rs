@@ -106,8 +106,8 @@ pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), HsmdError> {
 }
 
 /// Warns if a clone shares addresses with its source. Both have the same certificate, so a client cannot tell
-/// them apart.
-pub(super) fn warn_of_shared_addresses(clone: &Path, source: &[Member]) {
+/// them apart. That is allowed, because a restored cluster takes the addresses of the lost one.
+pub(super) fn warn_of_shared_addresses(clone: &Path, source: &[Member], host: Option<&str>) {
     let address = |member: &Member| format!("{}:{}", member.hostname, member.port);
     let members = read_settings(&clone.join("hsm0")).map(|settings| settings.members).unwrap_or_default();
     let shared: Vec<_> =
@@ -115,9 +115,23 @@ pub(super) fn warn_of_shared_addresses(clone: &Path, source: &[Member]) {
     if !shared.is_empty() {
         console::report(&format!(
             "hsmd: warning: the source cluster also has {}; while it runs, {} reaches the source, not the clone. \
-             To run both, create the clone with another --net",
+             To run both, remove {}, and create the clone again with another address, such as `{}`",
             shared.join(", "),
-            clone.join(CONFIG).display()
+            clone.join(CONFIG).display(),
+            shell_argument(clone),
+            other_address_option(source, host)
         ));
     }
+}
+
+/// Returns an option of `cluster init` that avoids the source's addresses. With `--host`, that cannot be `--net`.
+fn other_address_option(source: &[Member], host: Option<&str>) -> String {
+    if host.is_some() {
+        let last = source.iter().map(|member| member.port).max().unwrap_or_default();
+        return format!("--port {}", last.saturating_add(100));
+    }
+
+    let is_free = |net: &String| !source.iter().any(|member| member.hostname.starts_with(net));
+    let net = (2..=u8::MAX).map(|octet| format!("127.0.{octet}.")).find(is_free);
+    format!("--net {}0", net.unwrap_or_default())
 }

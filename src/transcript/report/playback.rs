@@ -12,6 +12,7 @@ use crate::testbed::{Testbed, Unused};
 use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::reason::activation_hint;
+use crate::transcript::compare::tolerance::addresses::first_foreign_address;
 use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines};
 use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{Finding, FindingKind};
@@ -59,6 +60,9 @@ impl Playback {
         findings.append(&mut evaluation.findings);
         findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
         findings.extend(activation_hint(&log, form));
+        if !form.shows_excerpts() {
+            findings.extend(address_hint(&log, &compared, &evaluation.hsms));
+        }
 
         // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
         let bindings = &evaluation.comparison.bindings;
@@ -162,6 +166,14 @@ impl Playback {
         let regressions = self.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
         self.changes.iter().filter(is_lost).count() + self.unplayed.len() + regressions.count()
     }
+}
+
+/// Advises a page for a session that was saved on another cluster, whose addresses an update would overwrite.
+fn address_hint(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<Finding> {
+    log.entries.iter().zip(compared).find_map(|(entry, changes)| {
+        let Entry::Output(output) = entry else { return None };
+        Some(FindingKind::OtherAddress.at(first_foreign_address(output.number, changes, hsms)?))
+    })
 }
 
 fn unstable(result: &CommandResult, testbed: &Testbed) -> Vec<Unstable> {

@@ -1,10 +1,15 @@
 //! The addresses of HSMs in output. A page shows those of its author's cluster.
 
+use std::collections::HashSet;
 use std::net::Ipv4Addr;
 use std::ops::Range;
 
-/// Returns a printed line with the addresses of a shown one in place of its HSMs', or `None` if they do not correspond.
-/// An address that is not among `hsms`, such as one in a key's label, stays.
+use crate::transcript::compare::part::words;
+use crate::transcript::compare::whole::{Change, removed_lines};
+
+/// Replaces the HSMs' addresses in a printed line by those at the same positions in the line that the page shows. Returns
+/// `None` if the two lines differ in their number of addresses, or have none. An address that is not among `hsms`, such as
+/// one in a key's label, stays.
 pub(crate) fn readdressed(printed: &str, shown: &str, hsms: &[String]) -> Option<String> {
     let own = addresses(printed);
     let others = addresses(shown);
@@ -18,6 +23,36 @@ pub(crate) fn readdressed(printed: &str, shown: &str, hsms: &[String]) -> Option
         }
     }
     Some(line)
+}
+
+/// Returns the number of the first expected line that was printed with an HSM's address in place of a foreign one.
+/// `start` is the number of the line at which the changes begin.
+pub(crate) fn first_foreign_address(start: usize, changes: &[Change], hsms: &[String]) -> Option<usize> {
+    let names_hsm = |line: &str| {
+        addresses(line).into_iter().any(|at| hsms.iter().any(|hsm| line.get(at.clone()) == Some(hsm)))
+    };
+
+    let mut printed = HashSet::new();
+    for change in changes {
+        if let Change::Added(text) = change {
+            printed.extend(text.lines().filter(|line| names_hsm(line)).map(without_addresses));
+        }
+    }
+    if printed.is_empty() {
+        return None;
+    }
+
+    let is_foreign =
+        |(_, line): &(usize, &str)| !names_hsm(line) && printed.contains(&without_addresses(line));
+    removed_lines(start, changes).into_iter().find(is_foreign).map(|(number, _)| number)
+}
+
+fn without_addresses(line: &str) -> String {
+    let mut rest = line.to_owned();
+    for address in addresses(line).into_iter().rev() {
+        rest.replace_range(address, "*");
+    }
+    words(&rest)
 }
 
 /// Finds the names in `server 0(name)`, and IPv4 addresses.

@@ -29,7 +29,7 @@
 //! | no `-2fa` in the login of a repair | a page | [`advice::with_shown_logins`] |
 //! | any text of help | a page | `Command::is_help` |
 
-mod addresses;
+pub(crate) mod addresses;
 pub(crate) mod advice;
 pub(super) mod earlier_wording;
 pub(super) mod handles;
