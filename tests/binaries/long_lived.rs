@@ -3,8 +3,9 @@
 use std::fs;
 
 use testutils::cluster::Cluster;
-use testutils::openssl::{expired_dates, renew};
-use testutils::process::{PROMPT, Process, console, hsmd, run, utf8};
+use testutils::openssl::{expired_dates, renew, renew_script};
+use testutils::process::{PROMPT, Process, console, hsmd, run, utf8, wait_until};
+use testutils::terminal::Session;
 
 use crate::followed_hints::{between, shell};
 use crate::replication::{REPLICATED, key_listings, keys_of, singlecmd, start_two_hsms};
@@ -51,6 +52,42 @@ fn an_expired_cluster_and_its_backup_are_renewed_with_their_keys() {
         let _daemons = (cluster.run(), restored.run());
         assert_eq!(keys_of(&key_listings(&cluster)), ["6(o)"; 2]);
         assert_eq!(key_listings(&restored), key_listings(&cluster));
+    }
+}
+
+#[test]
+fn a_renewal_hides_the_pass_phrase_and_restores_the_terminal() {
+    let cluster = Cluster::new(1);
+    let encrypt = "openssl pkey -in owner/customerCA.key -aes128 -passout pass:sesame42 -out ca.key";
+    run(&mut shell(encrypt, &cluster.path("")), "").with_code(0);
+
+    let [directory, key] = ["", "ca.key"].map(|name| cluster.path(name));
+    let arguments = ["sh", "-c", renew_script(), "renew", utf8(&directory), utf8(&key)];
+    let mut session = Session::start(&arguments.map(str::to_owned), "xterm");
+    for _ in 0..4 {
+        session.wait_for("Enter pass phrase");
+        // OpenSSL prints the prompt before it turns echo off.
+        wait_until(|| !session.echoes());
+        session.send("sesame42\n");
+    }
+
+    assert!(session.wait_for_end().success(), "{}", session.everything());
+    assert!(!session.everything().contains("sesame42"));
+    session.assert_modes_restored();
+}
+
+#[test]
+fn a_renewal_covers_all_members_whatever_their_names_and_no_removed_one() {
+    for names in [["hsm0", "hsm10", "hsm2.removed"], ["hsm-abcdefghijk", "hsm-abcdefghij2", "hsm2.removed"]] {
+        let cluster = Cluster::new(3);
+        let before = fs::read(cluster.path("hsm0/cluster.crt")).unwrap();
+        for (node, name) in names.iter().enumerate() {
+            fs::rename(cluster.path(&format!("hsm{node}")), cluster.path(name)).unwrap();
+        }
+
+        renew(&cluster.path(""), &cluster.path("owner/customerCA.key")).with_code(0);
+        let is_renewed = |name| fs::read(cluster.path(name).join("cluster.crt")).unwrap() != before;
+        assert_eq!(names.map(is_renewed), [true, true, false]);
     }
 }
 

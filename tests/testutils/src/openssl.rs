@@ -24,9 +24,13 @@ pub fn expired_dates() -> &'static str {
 
 /// Renews a stopped cluster's certificates with the shell function of docs/hsmd.md.
 pub fn renew(cluster: &Path, ca_key: &Path) -> Exited {
+    run(clean_command("sh").args(["-c", renew_script(), "renew"]).args([cluster, ca_key]), "")
+}
+
+/// Returns the body of that function.
+pub fn renew_script() -> &'static str {
     let (_, rest) = include_str!("../../../docs/hsmd.md").split_once("\nrenew() (\n").unwrap();
-    let (body, _) = rest.split_once("\n)\n").unwrap();
-    run(clean_command("sh").args(["-c", body, "renew"]).args([cluster, ca_key]), "")
+    rest.split_once("\n)\n").unwrap().0
 }
 
 fn has_option(command: &str, option: &str) -> bool {
