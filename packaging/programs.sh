@@ -20,3 +20,12 @@ install_programs() {
 install_templates() {
     install --mode 644 config/{cloudhsm-cli,cloudhsm-pkcs11,cloudhsm_client,cloudhsm_mgmt_util}.cfg "$1/"
 }
+
+# install_notices SHARE TARGET CRATES
+# Our licence, and the notices of Rust's standard library and of the crates that the programs and CRATES link.
+install_notices() {
+    local doc=$1/doc/cloudhsm-mgmt-util
+    install -D --mode 644 LICENSE "$1/licenses/cloudhsm-mgmt-util/LICENSE"
+    install --mode 644 packaging/debian/copyright "$(rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html" "$doc/"
+    packaging/licences "$2" "$3" >"$doc/third-party-licences"
+}

@@ -14,6 +14,9 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
+        with:
+          # Build scripts of dependencies must not find a token that can write.
+          persist-credentials: false
       - run: packaging/release
       - name: Check that the tag names this version
         run: test -e "target/dist/cloudhsm-mgmt-util-${GITHUB_REF_NAME#v}-linux-x86_64.tar.gz"
