@@ -6,6 +6,8 @@ use std::marker::PhantomData;
 use super::script::{Format, Script};
 
 /// The constructor of a [`Script`] that collects each command's text for its JSON line.
+///
+/// The tools here do not use it. It is kept for programs that run a session on streams of their own.
 pub struct JsonConsole<R, W>(PhantomData<(R, W)>);
 
 impl<R: Read, W: Write> JsonConsole<R, W> {

@@ -62,6 +62,14 @@ struct Backup {
     pending_since: Option<u64>,
 }
 
+#[derive(Clone, Copy)]
+enum Step {
+    PassTime,
+    AddAndDeleteHsm,
+    SetRetention,
+    ChangeBackup,
+}
+
 impl Model {
     async fn new() -> Self {
         let fixture = Fixture::open().await;
@@ -72,13 +80,21 @@ impl Model {
     }
 
     async fn step(&mut self, random: &mut SeededRandom) {
-        match (random.below(10), self.retention) {
-            (0..3, _) => self.pass_time([1, 2, 7, 8, 91, 400][random.below(6)] * DAY - 1, random).await,
-            (3..5, Some(_)) => {
+        let steps = [
+            (3, Step::PassTime),
+            (2, Step::AddAndDeleteHsm),
+            (1, Step::SetRetention),
+            (4, Step::ChangeBackup),
+        ];
+        match (random.weighted(&steps), self.retention) {
+            (Step::PassTime, _) => {
+                self.pass_time([1, 2, 7, 8, 91, 400][random.below(6)] * DAY - 1, random).await;
+            }
+            (Step::AddAndDeleteHsm, Some(_)) => {
                 self.fixture.new_hsm(&self.cluster, "us-east-1a").await;
                 self.delete_hsm().await;
             }
-            (5, Some(_)) => {
+            (Step::SetRetention, Some(_)) => {
                 let days = [7, 90, 379][random.below(3)];
                 let policy = json!({"Type": "DAYS", "Value": days.to_string()});
                 let input = json!({"ClusterId": self.cluster, "BackupRetentionPolicy": policy});
@@ -117,14 +133,19 @@ impl Model {
         let backup = &mut self.backups[index];
         let mut input = json!({"BackupId": backup.id});
 
-        let operation = match (backup.pending_since.take(), random.below(4)) {
+        let wanted = random.weighted(&[
+            (1, Operation::ModifyBackupAttributes),
+            (2, Operation::CopyBackupToRegion),
+            (1, Operation::DeleteBackup),
+        ]);
+        let operation = match (backup.pending_since.take(), wanted) {
             (Some(_), _) => Operation::RestoreBackup,
-            (None, 0) => {
+            (None, Operation::ModifyBackupAttributes) => {
                 backup.never_expires = !backup.never_expires;
                 input["NeverExpires"] = backup.never_expires.into();
                 Operation::ModifyBackupAttributes
             }
-            (None, 1 | 2) if backup.region == EAST => {
+            (None, Operation::CopyBackupToRegion) if backup.region == EAST => {
                 input["DestinationRegion"] = WEST.into();
                 Operation::CopyBackupToRegion
             }

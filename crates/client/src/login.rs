@@ -115,7 +115,8 @@ impl SharedLogin {
         &self.login
     }
 
-    /// Sets the password for connections that join from now on.
+    /// Sets the password for connections that join from now on. Nothing here calls it; it is kept for programs that
+    /// change their own password while they hold this login.
     pub fn set_password(&mut self, password: Secret) {
         self.login.password = password;
         self.responses = Mutex::default();

@@ -159,6 +159,7 @@ impl Keys {
         }
     }
 
+    /// Deletes the keys that end with a session, or for `None` those of all sessions.
     pub(super) fn end_session(&mut self, session: Option<SessionId>) {
         let is_over = |of: SessionId| session.is_none_or(|ended| of == ended);
         let over = self.session.iter().filter(|(_, (of, _))| is_over(*of)).map(|(handle, _)| *handle);

@@ -78,6 +78,15 @@ impl Decide for Logout {
     }
 }
 
+/// A ticket's proof has these fields. Only its hash grants a login; the fields tell [`JoinLogin`] why it does not.
+///
+/// | Offset | Bytes | Field |
+/// | --- | --- | --- |
+/// | 0 | 8 | `issuer`: the beginning of the hash of the HSM's ID |
+/// | 8 | 8 | `closed`: when the user's sessions were last closed |
+/// | 16 | 16 | random bytes |
+/// | 32 | 32 | `method`: the hash of the password's parameters |
+/// | 64 | 32 | `password`: the hash of the password's hash |
 impl Decide for GetTicket {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Ticket> {
         let Some(WorkOutput::Random(random)) = context.env.worked else {
@@ -93,7 +102,7 @@ impl Decide for GetTicket {
     }
 }
 
-/// A wrong ticket does not count as a failed login, because tickets cannot be guessed.
+/// A wrong ticket does not count as a failed login, because tickets cannot be guessed. Their layout is described above.
 impl Decide for JoinLogin {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let Ticket { session, proof } = &self.ticket;

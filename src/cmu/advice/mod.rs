@@ -19,6 +19,7 @@ mod owner;
 pub(super) mod refused_login;
 mod remedy;
 pub(super) mod repair;
+pub(super) mod second_factors;
 mod sharing;
 pub(super) mod steps;
 

@@ -1,6 +1,6 @@
 //! Builds suggested command lines, with the `server` and `exit` lines that the current mode requires.
 
-use crate::cmu::{Row, Session};
+use crate::cmu::Session;
 use client::cluster::{LoggedInUser, Server};
 use protocol::user::UserType;
 
@@ -113,23 +113,6 @@ pub(in crate::cmu) fn login_line(
         }
         (None, Some(user_type)) => format!("loginHSM {user_type} <user-name> -hpswd"),
         (None, None) => "loginHSM <user-type> <user-name> -hpswd".to_owned(),
-    }
-}
-
-/// Records for [`login_line`] which `-2fa` option, if any, the current command has used with a user's credentials. It is
-/// forgotten only if no server needs it, because the others ignore it.
-pub(in crate::cmu) fn note_second_factor(
-    session: &mut Session<'_>,
-    user: &LoggedInUser,
-    option: Option<String>,
-) {
-    let mut servers = session.cluster.server_numbers().into_iter();
-    let has_accepted = |number| matches!(session.tally.row(number), Some(Row::Done(_)));
-    let is_settled = if option.is_some() { servers.any(has_accepted) } else { servers.all(has_accepted) };
-
-    if is_settled {
-        session.second_factors.retain(|(other, _)| !is_user(other, user.user_type, &user.name));
-        session.second_factors.extend(option.map(|option| (user.clone(), option)));
     }
 }
 

@@ -1,6 +1,7 @@
 //! The `changePswd` command.
 
-use crate::cmu::advice::steps::{is_user, note_second_factor, suitable_user};
+use crate::cmu::advice::second_factors::note_second_factor;
+use crate::cmu::advice::steps::{is_user, suitable_user};
 use crate::cmu::arguments::rules::{check_password, check_type};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::credentials::{self, Credentials};

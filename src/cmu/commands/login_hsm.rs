@@ -1,7 +1,7 @@
 //! The `loginHSM` command.
 
 use crate::cmu::advice::refused_login::note_login;
-use crate::cmu::advice::steps::note_second_factor;
+use crate::cmu::advice::second_factors::note_second_factor;
 use crate::cmu::arguments::rules::check_known_type;
 use crate::cmu::credentials::{self, Credentials};
 use crate::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};

@@ -46,8 +46,10 @@ pub(super) enum KeyToolError {
 /// Returns the hint for `hsmd exec` if the installed configuration is unusable, as a package's unedited template is.
 fn exec_hint(cause: &ConfigError) -> String {
     let (ConfigError::Invalid(path, _) | ConfigError::NoServer(path)) = cause else { return String::new() };
-    let advice = exec_advice(PROGRAM).filter(|_| path == Path::new(DEFAULT_CONFIG));
-    advice.map(|advice| format!("\n{advice}")).unwrap_or_default()
+    if path != Path::new(DEFAULT_CONFIG) {
+        return String::new();
+    }
+    exec_advice(PROGRAM).map(|advice| format!("\n{advice}")).unwrap_or_default()
 }
 
 /// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.

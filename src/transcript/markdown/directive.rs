@@ -47,14 +47,15 @@ impl<'a> PageDirective<'a> {
     }
 }
 
+/// The characters at which the comments of other languages end: `*/`, `%}` and `%%`, `#}`, the `)`, quote or `]` of a
+/// Markdown link definition, a template's `{% endcomment %}` or `}}`, and a closing tag.
+const COMMENT_ENDS: [char; 10] = ['*', '%', '#', ')', '"', '\'', ']', '{', '}', '<'];
+
 /// Returns whether a line that is not read as a directive has a valid one, other than in inline code. It may stand in a
 /// comment of another language, or behind other text.
 pub(super) fn is_unread_directive(line: &str) -> bool {
     let Some((before, rest)) = line.split_once("#!") else { return false };
     let is_code = before.matches('`').count() % 2 == 1 || before.matches("code>").count() % 2 == 1;
-    let text = format!(
-        "#! {}",
-        rest.split(['*', '%', '#', ')', '"', '\'', ']', '{', '}', '<']).next().unwrap_or_default().trim()
-    );
+    let text = format!("#! {}", rest.split(COMMENT_ENDS).next().unwrap_or_default().trim());
     !is_code && (PageDirective::parse(&text).is_some() || Directive::in_line(&text).is_some())
 }

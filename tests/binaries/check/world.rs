@@ -24,6 +24,14 @@ fn files() -> [(&'static str, &'static str, &'static str); 5] {
     ]
 }
 
+fn content_of(file: &str) -> &'static str {
+    files().into_iter().find_map(|(name, content, _)| (name == file).then_some(content)).unwrap()
+}
+
+fn other_content_of(file: &str) -> &'static str {
+    files().into_iter().find_map(|(name, _, other)| (name == file).then_some(other)).unwrap()
+}
+
 /// The secrets of those files, as text, bytes and Base64.
 const SECRETS: [&str; 3] = ["ZZZZZZZZ", "\n5A ", "WlpaWlpa"];
 
@@ -44,15 +52,21 @@ const ROTATION: &str = "genSymKey -t 31 -s 32 -l next";
 /// A login, commands, and the part of the world that their output depends on.
 type Step = (&'static str, &'static str, Option<&'static str>);
 
+const IMPORTED_KCV: Step = (CONSOLE, "getAttribute 7 371", Some("aes.key"));
+const WRAP_AND_UNWRAP: Step =
+    (KEYS, "aesWrapUnwrap -f plain -w 6 -m 1 -out a\naesWrapUnwrap -f a -w 6 -m 0 -out b", Some("plain"));
+const GENERATED_KCVS: Step = (CONSOLE, "getAttribute 6 371\ngetAttribute 9 371", Some(ROTATION));
+const RANDOM_SIGNATURE: Step = (KEYS, "sign -f plain -k 8 -m 6 -out signature\n#! file signature", None);
+
 const STEPS: &[Step] = &[
-    (CONSOLE, "getAttribute 7 371", Some("aes.key")),
+    IMPORTED_KCV,
     (CONSOLE, "getAttribute 8 288", Some("rsa.pem")),
     (CONSOLE, "getAttribute 7 512 dump\n#! file dump", Some("aes.key")),
     (KEYS, "getAttribute -o 8 -a 512 -out dump\n#! file dump", Some("rsa.pem")),
     (KEYS, "exSymKey -k 7 -w 6 -out raw\n#! file raw", Some("aes.key")),
     (KEYS, "exportPrivateKey -k 8 -w 6 -out copy.pem\n#! file copy.pem", Some("rsa.pem")),
     (KEYS, "aesWrapUnwrap -f plain -w 7 -m 1 -out sealed", Some("plain")),
-    (KEYS, "aesWrapUnwrap -f plain -w 6 -m 1 -out a\naesWrapUnwrap -f a -w 6 -m 0 -out b", Some("plain")),
+    WRAP_AND_UNWRAP,
     (KEYS, "aesWrapUnwrap -f tiny -w 6 -m 1 -out a\naesWrapUnwrap -f a -w 6 -m 0 -out b", Some("tiny")),
     (KEYS, "sign -f plain -k 8 -m 1 -out signature\n#! file signature", Some("plain")),
     (KEYS, "#! file notes\nlistUsers", Some("notes")),
@@ -67,14 +81,14 @@ const STEPS: &[Step] = &[
         "key wrap aes-pkcs5-pad --payload-filter attr.label=rsa --wrapping-filter attr.label=aes",
         Some("aes.key"),
     ),
-    (CONSOLE, "getAttribute 6 371\ngetAttribute 9 371", Some(ROTATION)),
+    GENERATED_KCVS,
     (
         KEYS,
         "exSymKey -k 6 -w 7 -out old\nexSymKey -k 9 -w 7 -out new\n#! file old\n#! file new",
         Some(ROTATION),
     ),
     // These are random, although they use a stable key.
-    (KEYS, "sign -f plain -k 8 -m 6 -out signature\n#! file signature", None),
+    RANDOM_SIGNATURE,
     (KEYS, "extractMaskedObject -o 7 -out masked\n#! file masked", None),
     (
         CLI,
@@ -183,17 +197,18 @@ fn each_step_alone_notices_another_world() {
 #[test]
 fn an_update_keeps_a_stable_value_exact() {
     let world = World::new();
-    let transcript = world.run(console(&["record", "-"]), &script(&[STEPS[0], STEPS[7]])).with_code(0).stdout;
+    let transcript =
+        world.run(console(&["record", "-"]), &script(&[IMPORTED_KCV, WRAP_AND_UNWRAP])).with_code(0).stdout;
     world.write("aes.key", [7; 32]);
-    world.write("plain", files()[2].2);
+    world.write("plain", other_content_of("plain"));
     world.check(&["--update"], &transcript).with_code(0);
     let updated = world.read("test.transcript");
     world.check(&[], &updated).with_code(0);
-    for (name, content, _) in [files()[0], files()[2]] {
+    for name in ["aes.key", "plain"] {
         let world = World::new();
         world.write("aes.key", [7; 32]);
-        world.write("plain", files()[2].2);
-        world.write(name, content);
+        world.write("plain", other_content_of("plain"));
+        world.write(name, content_of(name));
         world.check(&[], &updated).with_code(1);
     }
 }
@@ -215,19 +230,19 @@ fn a_value_that_repeats_by_chance_is_still_random() {
 fn a_second_play_leaves_no_trace() {
     let world = World::new();
     world.write("setup", "#! file tiny\n");
-    let steps = [STEPS[7], (CONSOLE, "getAttribute 7 371 notes\nloginHSM CU nobody crypto123", None)];
+    let steps = [WRAP_AND_UNWRAP, (CONSOLE, "getAttribute 7 371 notes\nloginHSM CU nobody crypto123", None)];
     let recorded = world.run(console(&["record", "--setup", "setup", "-"]), &script(&steps)).with_code(0);
     assert!(recorded.stdout.contains("\n[sha256:"), "{}", recorded.stdout);
     let count = |text: &str| recorded.stderr.lines().filter(|line| line.contains(text)).count();
     assert_eq!((count("Z"), count("loginHSM failed")), (1, 1), "{}", recorded.stderr);
-    assert_eq!(world.read("notes"), files()[4].1);
+    assert_eq!(world.read("notes"), content_of("notes"));
     assert_eq!(fs::read_dir(world.0.path()).unwrap().count(), files().len() + 1);
 }
 
 #[test]
 fn a_pipe_is_used_once_and_its_key_is_still_compared() {
     let world = World::new();
-    let steps = [STEPS[0], STEPS[14], STEPS[16]];
+    let steps = [IMPORTED_KCV, GENERATED_KCVS, RANDOM_SIGNATURE];
     for (part, pipe, redirection) in [
         ("CU alice crypto123\ngetAttribute", "CU alice -fd 3\ngetAttribute", "3< <(echo crypto123)"),
         ("-f aes.key", "-f /dev/fd/3", "3< <(cat aes.key)"),
@@ -240,9 +255,9 @@ fn a_pipe_is_used_once_and_its_key_is_still_compared() {
         world.write("test.transcript", recorded.stdout);
         let check = format!("\"$CONSOLE\" check test.transcript {redirection}");
         world.shell(&check, "").with_code(0);
-        world.write("aes.key", files()[0].2);
+        world.write("aes.key", other_content_of("aes.key"));
         world.shell(&check, "").with_code(1);
-        world.write("aes.key", files()[0].1);
+        world.write("aes.key", content_of("aes.key"));
     }
 }
 

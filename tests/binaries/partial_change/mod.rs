@@ -10,7 +10,8 @@ use std::fs;
 
 use clap::CommandFactory;
 use cloudhsm::cmu::COMMANDS;
-use testutils::process::{Exited, console, run};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Exited, console, hsmd, run, utf8};
 use testutils::test_keys::nth_pem_key;
 
 use operator::{answered, following_advice};
@@ -74,6 +75,31 @@ fn advice_repairs_the_clis_quorums_and_trust_anchors() {
     table::CLI_SETTINGS.iter().for_each(assert_repaired);
 }
 
+#[test]
+fn advice_closes_the_session_that_close_sessions_has_missed() {
+    let cluster = Cluster::activated(2);
+    let _daemon = cluster.run();
+    cluster.logged_in().command("createUser CU alice password1\ny");
+
+    // The fault meets the dry run, and then the commit. It closes only the officer's connection.
+    for requests in [0, 1] {
+        let mut alice = cluster.at_prompt();
+        alice.command("loginHSM CU alice password1");
+        let mut ended_sessions = || alice.command("getMValue 3").matches("No user is logged in").count();
+
+        let mut officer = cluster.logged_in();
+        let fault = format!("server 1 hangs up on a call after {requests}");
+        run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), &fault]), "").with_code(0);
+        let output = officer.command("closeSessions CU alice\nI");
+        assert_eq!(ended_sessions(), 1, "{output}");
+
+        let (_, advice) = output.split_once("one at a time:\n").expect(&output);
+        let answered = advice.replace("-hpswd", CO_PASSWORD);
+        let output = officer.command(answered.trim_end());
+        assert_eq!(ended_sessions(), 2, "{output}");
+    }
+}
+
 /// Takes the HSM down before the change, and then at each of its requests.
 fn assert_repaired(row: &Row) {
     let deaths = (0..MAX_REQUESTS).map(|count| format!("dies after {count}"));
@@ -96,7 +122,7 @@ fn assert_repaired(row: &Row) {
         let report = format!("{script}\n{}{}", repaired.stdout, repaired.stderr);
         assert!(hsms_agree(&repaired) && row.has_effect(&repaired), "{report}");
         assert_eq!(failures(&repaired), failures(&unrepaired), "an advised line has failed:\n{report}");
-        repairs += usize::from(row.effect.is_empty() || !row.has_effect(&unrepaired));
+        repairs += usize::from(!row.has_effect(&unrepaired));
     }
     assert!(repairs > 0, "no fault has left anything to repair: {}", row.change);
 }

@@ -48,6 +48,7 @@ pub(super) const EXEMPT: &[(&str, &str)] = &[
          quorum token-sign list, quorum token-sign list-quorum-values, user list",
     ),
     ("changes only the session", "enable_e2e, exit, loginHSM, logoutHSM, quit, server, login, logout"),
+    ("an outage itself closes the sessions, so mod.rs has a test without one", "closeSessions"),
     ("new keys replicate", "key generate-asymmetric-pair, key generate-symmetric, key import, key unwrap"),
     (
         "tokens end with the login",
@@ -118,8 +119,6 @@ pub(super) const CONSOLE_USERS: &[Row] = &[
     row(AS_CO, "changePswd CU alice password2", NEW_ALICE),
     row(AS_CO, "changePswd CO admin password2", NEW_ADMIN),
     row(AS_CU, "changePswd CU alice password2", NEW_ALICE),
-    // The outage itself closes the sessions, so only the success of the advised lines is left to check.
-    row(AS_CO, "closeSessions CU alice", ("", "")),
 ];
 
 pub(super) const CONSOLE_KEYS: &[Row] = &[

@@ -4,7 +4,7 @@ use std::fs;
 
 use testutils::process::{Exited, console};
 
-use super::{ALL, Case, path};
+use super::{Case, path};
 
 fn check(scripts: &[&str]) -> Exited {
     Case::new("").run(console(&["translate", "--check"]).args(scripts.iter().copied().map(path)))
@@ -12,7 +12,7 @@ fn check(scripts: &[&str]) -> Exited {
 
 #[test]
 fn the_rules_do_the_same_as_the_old_commands() {
-    let output = check(&ALL[..3]).with_code(0);
+    let output = check(&["users.txt", "keys.txt", "sharing.txt"]).with_code(0);
     let ran: usize = output.stderr.split(' ').nth(2).unwrap().parse().unwrap();
     let all_succeeded = format!("Old script: {ran} commands ran, {ran} succeeded. New script: ");
     assert!(ran >= 57 && output.stderr.starts_with(&all_succeeded), "{}", output.stderr);

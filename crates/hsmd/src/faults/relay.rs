@@ -128,7 +128,8 @@ impl Relay {
         let _ = last.await;
     }
 
-    /// Sets the HSM's address for new connections.
+    /// Sets the HSM's address for new connections. Nothing here calls it; it is kept for the tests of other programs,
+    /// which may restart an HSM on another port.
     pub fn lead_to(&self, hsm: SocketAddr) {
         self.plan.state().hsm = hsm;
     }

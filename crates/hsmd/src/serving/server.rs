@@ -106,7 +106,11 @@ async fn permit(shared: &Shared, warnings: &Throttle) -> Option<OwnedSemaphorePe
         let permits = Arc::clone(&shared.connections);
         match permits.try_acquire_owned() {
             Ok(permit) => return Some(permit),
-            Err(TryAcquireError::NoPermits) => has_evicted |= shared.strangers.evict_one(),
+            Err(TryAcquireError::NoPermits) => {
+                if shared.strangers.evict_one() {
+                    has_evicted = true;
+                }
+            }
             Err(TryAcquireError::Closed) => return None,
         }
 

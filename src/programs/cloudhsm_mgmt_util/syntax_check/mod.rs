@@ -38,18 +38,23 @@ pub(super) fn run(arguments: &Arguments) -> u8 {
         }
     }
 
-    let reads_stdin = verdicts.is_empty() && (unread.is_empty() || !arguments.is_typed());
+    // Without another script, standard input is checked. At a terminal, a name that cannot be read was the script.
+    let has_unread_script = !unread.is_empty() && arguments.is_typed();
+    let reads_stdin = verdicts.is_empty() && !has_unread_script;
     if reads_stdin {
         verdicts.push(check_session_input(arguments));
     }
 
     let has_command = verdicts.iter().any(|verdict| verdict.has_command);
-    let unread_code =
-        report_unread(arguments, &unread, |path| has_command && !has_named_script && !path.is_dir());
+    // If all commands come from `-f`, `-c` or a pipe, this is the command line of a real run, whose configuration need
+    // not exist on this machine.
+    let is_like_real_run = has_command && !has_named_script;
+    let unread_code = report_unread(arguments, &unread, |path| is_like_real_run && !path.is_dir());
     let exit_code = verdicts.iter().map(|verdict| verdict.exit_code).fold(unread_code, u8::max);
 
-    // Every name was taken for a configuration, so nothing has been checked.
-    if reads_stdin && !has_command && exit_code == 0 && !arguments.config.is_empty() {
+    let names_only_configs = reads_stdin && !arguments.config.is_empty();
+    let passes_unchecked = !has_command && exit_code == 0;
+    if names_only_configs && passes_unchecked {
         console::warn(PROGRAM, &["warning: standard input has no command; name a script with -f"]);
     }
     exit_code
