@@ -124,6 +124,11 @@ fn the_manual_of_30ef4b7_works() {
 }
 
 #[test]
+fn the_manual_of_c826233_works() {
+    play_changed("c826233", 10);
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);
