@@ -3,8 +3,6 @@
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::thread;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 use testutils::environment::clean_command;
@@ -120,14 +118,6 @@ impl Cluster {
 
     pub(crate) fn signal(&self, node: usize, name: &str) {
         send_signal(self.daemons[node].id(), name);
-        // Signals are asynchronous, so wait until the process has stopped.
-        while name == "-STOP"
-            && !fs::read_to_string(format!("/proc/{}/stat", self.daemons[node].id()))
-                .unwrap()
-                .contains(") T ")
-        {
-            thread::sleep(Duration::from_millis(1));
-        }
     }
 }
 

@@ -115,6 +115,9 @@ pub fn quoted(word: impl AsRef<Path>) -> String {
 }
 
 /// Sends a signal, such as `TERM` or `-TERM`. A minimal system has no program `kill`.
+///
+/// After `STOP`, this waits until the process has stopped. A signal is asynchronous, so on a busy machine the process
+/// could otherwise still answer the test's next request.
 pub fn send_signal(process: u32, name: &str) {
     let signal = match name.trim_start_matches('-') {
         "CONT" => Signal::CONT,
@@ -128,6 +131,22 @@ pub fn send_signal(process: u32, name: &str) {
         other => panic!("unknown signal {other}"),
     };
     kill_process(Pid::from_raw(process.cast_signed()).unwrap(), signal).unwrap();
+    if signal == Signal::STOP {
+        wait_for_thread_state(process, 'T');
+    }
+}
+
+/// Waits until every thread of a process has this state in `/proc`: `T` for stopped, or `S` for asleep.
+fn wait_for_thread_state(process: u32, state: char) {
+    // The state follows the program's name, as in `7 (hsmd) T 1 …`.
+    let pattern = format!(") {state} ");
+    wait_until(|| {
+        let threads = fs::read_dir(format!("/proc/{process}/task")).unwrap();
+        // A thread that has just exited has no state.
+        let mut statuses =
+            threads.filter_map(|thread| fs::read_to_string(thread.unwrap().path().join("stat")).ok());
+        statuses.all(|status| status.contains(&pattern))
+    });
 }
 
 impl Process {
@@ -188,13 +207,7 @@ impl Process {
 
     /// Waits until all threads of the program sleep, which means that it has processed all input.
     pub fn wait_until_asleep(&self) {
-        wait_until(|| {
-            let threads = fs::read_dir(format!("/proc/{}/task", self.id())).unwrap();
-            // A thread that has just exited has no state.
-            let states =
-                threads.filter_map(|thread| fs::read_to_string(thread.unwrap().path().join("stat")).ok());
-            states.into_iter().all(|state| state.contains(") S "))
-        });
+        wait_for_thread_state(self.id(), 'S');
     }
 
     /// Sends a signal, such as `-TERM` or `-INT`.
