@@ -290,7 +290,10 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn mention_directives(&mut self) {
-        self.journal.log().hints.push(directive_summary());
+        // Up to 1.8.0, the summary ended with this line. The line looks like a directive, so an entry in
+        // retired_hints.txt is not enough: in a copied session, only a hint of this run keeps it from being played.
+        const EARLIER_LAST_LINE: &str = "#! help explains them.";
+        self.journal.log().hints.extend([directive_summary(), EARLIER_LAST_LINE.to_owned()]);
     }
 
     fn has_diagnostics(&self) -> bool {
