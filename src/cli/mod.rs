@@ -19,6 +19,7 @@ mod password;
 mod quorum;
 mod quoting;
 mod redact;
+mod replication;
 mod response;
 mod session;
 mod token_file;

@@ -178,6 +178,11 @@ impl<'a> Session<'a> {
         self.account().is_some_and(|account| account.user_type == UserType::Cu)
     }
 
+    /// Returns whether to send requests that only serve a warning.
+    pub(super) fn wants_diagnostics(&self) -> bool {
+        self.console.has_diagnostics() && !self.interrupt.is_raised()
+    }
+
     /// Runs `work` on the selected cluster, and tells an operator which HSMs are slow.
     pub(crate) fn wait<T>(&mut self, work: impl AsyncFnOnce(&mut Connection) -> T) -> T {
         let pending = self.cluster().pending();

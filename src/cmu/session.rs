@@ -22,6 +22,7 @@ use client::cluster::{
 };
 use client::interrupt::Interrupt;
 use files::config::Config;
+use protocol::user::UserType;
 use protocol::{Operation, Secret};
 
 /// The time that requests get to finish after Ctrl-C, which is meant for a hung server. A server that responds in time
@@ -320,6 +321,11 @@ impl<'a> Session<'a> {
     #[must_use]
     pub fn server(&self, number: usize) -> Option<&Server> {
         self.cluster.servers().get(number)
+    }
+
+    /// Returns the type of the user who is logged in on a server, if any.
+    pub(super) fn login_type(&self, number: usize) -> Option<UserType> {
+        Some(self.server(number)?.login()?.user_type)
     }
 
     /// Returns the server to name in a failure line, or `None` in server mode, where the prompt names it.

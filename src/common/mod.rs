@@ -1,9 +1,10 @@
-//! Code that the commands of `cloudhsm_mgmt_util` and `key_mgmt_util` share.
+//! Code that the commands of `cloudhsm_mgmt_util`, `key_mgmt_util` and `cloudhsm-cli` share.
 
 mod approvals;
 mod attribute;
 mod certificate;
 mod hsm_info;
+mod key_copy;
 mod key_text;
 mod lockout;
 mod output_file;
@@ -12,11 +13,16 @@ mod similar;
 mod start;
 mod tilde;
 mod trust;
+mod user_copy;
 
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;
 pub(crate) use hsm_info::hsm_info;
+pub(crate) use key_copy::{
+    KeyUsers, KeyVersion, explain_remaining_differences, key_attribute_changes, key_user_changes,
+    remaining_differences,
+};
 pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{after_login, nearest_to_lockout, tries_left};
 pub(crate) use output_file::{OutputFile, OutputFileError};
@@ -25,3 +31,4 @@ pub(crate) use similar::{did_you_mean, similar_user};
 pub(crate) use start::{start_advice, start_advice_after};
 pub(crate) use tilde::tilde_hint;
 pub(crate) use trust::{TrustAdvice, trust_advice};
+pub(crate) use user_copy::{Passwords, has_same_credentials, stays_locked, user_changes};

@@ -17,6 +17,7 @@ mod client;
 mod commands;
 mod compared_state;
 mod configure;
+mod copy_warnings;
 mod daemon;
 mod data_directory;
 mod dead_ends;

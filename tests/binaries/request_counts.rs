@@ -17,6 +17,10 @@ const MAX_AGE: Duration = Duration::from_secs(5);
 
 const WARNING: &str = "alice(CU), who can use key 6, has different credentials on server 1";
 
+/// A copy within one cluster sends the same requests as a copy to a clone.
+const REPLICATE_KEY: &str =
+    "key replicate --filter key-reference=6 --source-cluster-id east --destination-cluster-id east";
+
 /// A command, and the requests that it sends to two HSMs together. A dry run and its commit are two requests.
 type Row = (&'static str, &'static str);
 
@@ -36,7 +40,7 @@ fn the_console_as_a_co() {
             "compareHSM",
             "2 DescribeMutualTls, 4 GetMValue, 2 ListCertificates, 1 ListMembers, 2 PrintKeys, 2 PrintUsers",
         ),
-        ("server 0\nsyncUser 3 1", "1 ExtractUser, 1 InsertUser, 1 ListMembers, 1 ListUsers"),
+        ("server 0\nsyncUser 3 1", "1 ExtractUser, 1 InsertUser, 1 ListMembers, 1 ListUsers, 2 PrintUsers"),
         ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 PrintUsers"),
         ("server 0\nsyncHSM 1", "1 ListMembers, 2 PrintKeys, 2 PrintUsers"),
         ("logoutHSM", "2 Logout"),
@@ -52,7 +56,7 @@ fn the_console_as_a_cu() {
         ("getAttribute 6 3", "2 ReadAttributes"),
         ("shareKey 6 4 1", "2 ListUsers, 4 ShareKey"),
         ("setAttribute 6 3 renamed", "4 SetAttribute"),
-        ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey"),
+        ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 InspectKey"),
     ];
     check(cmu, ("loginHSM CU alice crypto12", "1 ListMembers, 2 Login"), &table);
 }
@@ -97,6 +101,14 @@ fn cloudhsm_cli_as_an_admin() {
             "4 ChangePassword, 4 ListMembers, 2 ListUsers",
         ),
         ("user delete --username carol --role crypto-user", "4 DeleteUser, 4 ListMembers, 2 ListUsers"),
+        (
+            "user replicate --username bob --role crypto-user --source-cluster-id east --destination-cluster-id east",
+            "1 ExtractUser, 4 InsertUser, 6 ListMembers, 4 ListUsers, 4 PrintUsers",
+        ),
+        (
+            REPLICATE_KEY,
+            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 4 PrintUsers, 2 SearchKeys",
+        ),
     ];
     let login = format!("login --username admin --role admin --password {CO_PASSWORD}");
     check(interactive, (&login, "2 DescribePartition, 2 GetTicket, 4 ListMembers, 2 Login"), &table);
@@ -127,6 +139,7 @@ fn cloudhsm_cli_as_a_crypto_user() {
             "crypto sign ecdsa --key-filter attr.label=b --hash-function sha256 --data AAAA",
             "1 InspectKey, 2 ListMembers, 2 SearchKeys, 1 Sign",
         ),
+        (REPLICATE_KEY, "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 2 SearchKeys"),
         ("key delete --filter attr.label=renamed", "4 DeleteKey, 2 DescribeKey, 4 ListMembers, 2 SearchKeys"),
     ];
     check(
@@ -192,6 +205,7 @@ fn interactive(cluster: &Cluster) -> Command {
 /// Starts two HSMs with the CUs alice and bob, and alice's AES key 6 and EC keys 7 and 8.
 fn with_keys() -> (Cluster, Process) {
     let cluster = Cluster::activated(2);
+    cluster.configure_applications(|entry| entry["cluster_id"] = "east".into());
     let daemon = with_metrics(&cluster);
     let users = "createUser CU alice crypto12\ncreateUser CU bob crypto12";
     sent_by(&cluster, cmu, &format!("loginHSM CO admin {CO_PASSWORD}\n{users}"));

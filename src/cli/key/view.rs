@@ -9,6 +9,8 @@ use serde::Serialize;
 
 use crate::cli::response::CliError;
 use crate::cli::session::Session;
+use crate::common::{KeyUsers, KeyVersion};
+use crate::sanitize::shown;
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyClass, KeyDescription, KeyHandle, KeyType, Lifetime, ParameterSet};
 use protocol::key_id;
@@ -239,6 +241,17 @@ impl UserNames {
 
     pub(super) fn has(&self, name: &str) -> bool {
         self.0.values().any(|known| known.eq_ignore_ascii_case(name))
+    }
+
+    /// Returns the names of the users of a key's version on the HSM with this number.
+    pub(super) fn of_key(&self, number: usize, (description, _): &KeyVersion) -> KeyUsers {
+        let shown_names = |users: &[UserId]| -> Vec<String> {
+            self.named(number, users.iter().copied()).iter().map(|name| shown(name).into_owned()).collect()
+        };
+        KeyUsers {
+            owner: shown_names(&[description.owner]).pop(),
+            shared_with: shown_names(&description.shared_with),
+        }
     }
 
     fn named(&self, number: usize, users: impl IntoIterator<Item = UserId>) -> BTreeSet<String> {

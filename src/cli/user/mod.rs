@@ -3,6 +3,7 @@
 mod list;
 mod mfa;
 mod repeat;
+mod replicate;
 
 use std::collections::BTreeMap;
 
@@ -17,10 +18,10 @@ use crate::common::similar_user;
 use crate::outcome::Effect;
 use crate::sanitize::shown;
 use client::Error;
-use protocol::masked::{ExtractUser, InsertUser, OnConflict};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
 use protocol::{Refusal, Secret};
 use repeat::own_account_advice;
+use replicate::Replicate;
 
 pub(super) use repeat::check_password;
 
@@ -127,18 +128,6 @@ pub(super) struct ChangePasswordCommand {
     deregister_quorum: Option<bool>,
 }
 
-#[derive(Args)]
-pub(super) struct Replicate {
-    #[command(flatten)]
-    user: UserOptions,
-    /// Cluster to copy the user from
-    #[arg(long)]
-    source_cluster_id: String,
-    /// Cloned cluster to copy the user to
-    #[arg(long)]
-    destination_cluster_id: String,
-}
-
 impl Command {
     pub(super) fn is_public(&self) -> bool {
         matches!(self, Self::List)
@@ -222,38 +211,6 @@ impl ChangePasswordCommand {
         change_password_of(session, ChangePassword { user_type, name, password, second_factor: None })?;
         success(self.user.shown())
     }
-}
-
-impl Replicate {
-    pub(in crate::cli) fn clusters(&self) -> Vec<Option<String>> {
-        vec![Some(self.source_cluster_id.clone()), Some(self.destination_cluster_id.clone())]
-    }
-
-    fn run(self, session: &mut Session<'_>) -> CliResult {
-        session.choose(Some(&self.source_cluster_id))?;
-        session.connect()?;
-        let found = self.user.existing(session)?;
-        let missed = session.cluster().missed_besides(&Vec::from_iter(found.keys().copied()));
-        let (number, id) = found
-            .iter()
-            .find_map(|(number, user)| Some((*number, user.as_ref()?.id)))
-            .ok_or_else(|| CliError::from(Refusal::NoSuchUser).unless_missed("such a user", &missed))?;
-        if found.values().any(Option::is_none) {
-            return Err(CliError::new("Specified user is inconsistent across the cluster"));
-        }
-        let object = session.run(async |cluster| cluster.send_to(number, ExtractUser { id }).await)?;
-        session.choose(Some(&self.destination_cluster_id))?;
-        session.connect()?;
-        session.insert("User", InsertUser { object, existing: OnConflict::Replace }, session.coverage)?;
-        let user = list::users(session)?.into_iter().find(|user| user.is(&self.user));
-        success(Replicated { user, message: "Successfully replicated user" })
-    }
-}
-
-#[derive(serde::Serialize)]
-struct Replicated {
-    user: Option<list::Row>,
-    message: &'static str,
 }
 
 fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), CliError> {

@@ -12,8 +12,10 @@ use crate::cmu::compare::{
     format_preview, plan_copies, warn_before_plan,
 };
 use crate::cmu::failure::{default_context, failure_lines};
+use crate::cmu::fan_out::left_behind::warn_after_sync_hsm;
 use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
+use crate::cmu::transfer::route::CopyRoute;
 use crate::cmu::transfer::{ObjectCounts, TransferProgress, TransferResult, execute_plans};
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Permission};
@@ -78,10 +80,12 @@ impl Action for SyncHsm {
         };
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
-        let mut sync = SyncRun { session, source, scope, selection: Selection::Everything };
+        let mut sync =
+            SyncRun { session, source, scope, selection: Selection::Everything, covered_users: Vec::new() };
 
         let inventories = sync.gather()?;
         sync.selection = self.selection(sync.session, &inventories, source)?;
+        sync.covered_users = sync.selected_users(&inventories);
 
         let plans = sync.plans(&inventories);
         let count = plans.len();
@@ -141,9 +145,18 @@ impl SyncHsm {
             (SyncScope::Keys, None) => return Ok(Selection::Keys),
             (SyncScope::KeysOf(user), _) => user.id_on(session, source)?,
         };
-        let name = inventories.of(source).and_then(|inventory| inventory.name(id)).cloned();
-        let no_such_user = || Stop::failed(format!("server {source} has no user {id}"));
-        name.map(Selection::KeysOf).ok_or_else(no_such_user)
+        let Some(owner) = inventories.of(source).and_then(|inventory| inventory.name(id)) else {
+            return Err(Stop::failed(format!("server {source} has no user {id}")));
+        };
+
+        // An HSM shows a CU only their own keys. Another user would seem to have no keys, and so nothing to copy.
+        if inventories.only.as_ref().is_some_and(|crypto_user| crypto_user != owner) {
+            return Err(Stop::refused(
+                Refusal::KeyAccessDenied,
+                "Only a CO can copy the keys of another user.",
+            ));
+        }
+        Ok(Selection::KeysOf(owner.clone()))
     }
 }
 
@@ -154,6 +167,8 @@ struct SyncRun<'a, 'b> {
     /// The servers that take part, with the source first.
     scope: Vec<usize>,
     selection: Selection,
+    /// The source's users if the command copies users, including those that need no copy. Otherwise, it is empty.
+    covered_users: Vec<Name>,
 }
 
 impl SyncRun<'_, '_> {
@@ -170,6 +185,16 @@ impl SyncRun<'_, '_> {
             Err(Stop::Servers)
         } else {
             Ok(inventories)
+        }
+    }
+
+    /// Returns the source's users, or none if only keys are selected.
+    fn selected_users(&self, inventories: &Inventories) -> Vec<Name> {
+        match (&self.selection, inventories.of(self.source)) {
+            (Selection::Everything | Selection::Users, Some(source)) => {
+                source.users.keys().cloned().collect()
+            }
+            (Selection::Keys | Selection::KeysOf(_), _) | (_, None) => Vec::new(),
         }
     }
 
@@ -321,8 +346,25 @@ impl SyncRun<'_, '_> {
             text.push_str("syncHSM success\n");
         }
         self.session.console.print(&text);
+        self.warn_of_servers_left_behind();
         warn_of_unlisted(self.session, "Not synchronized");
         if all_match { Ok(()) } else { Err(Stop::Different) }
+    }
+
+    /// After a copy of users to a single server, names the other servers of its cluster whose users still differ.
+    fn warn_of_servers_left_behind(&mut self) {
+        let [source, destination] = self.scope[..] else { return };
+        if self.covered_users.is_empty() {
+            return;
+        }
+        let choice = if self.selection == Selection::Users { " users" } else { "" };
+        let command_for = |number| format!("syncHSM {number}{choice}");
+        warn_after_sync_hsm(
+            self.session,
+            CopyRoute { source, destination },
+            &self.covered_users,
+            command_for,
+        );
     }
 }
 

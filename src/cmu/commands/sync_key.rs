@@ -1,7 +1,7 @@
 //! The `syncKey` command.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
-use crate::cmu::compare::warn_after_key_copy;
+use crate::cmu::compare::{warn_after_key_copy, warn_if_key_differs};
 use crate::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
@@ -38,7 +38,8 @@ struct SyncKey {
 impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
-        copy_and_report(session, route, &*self)?;
+        let inserted = copy_and_report(session, route, &*self)?;
+        warn_if_key_differs(session, route, self.handle, &inserted);
         warn_after_key_copy(session, route.source, route.destination, self.handle);
         Ok(())
     }

@@ -9,6 +9,7 @@ use super::inventory::{Inventory, Name};
 use super::plan::CopyPlan;
 use super::recent_users::users_of_both;
 use crate::cmu::Session;
+use crate::common::Passwords;
 use protocol::compare::{KeyFingerprint, PrintKeys};
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
@@ -39,12 +40,7 @@ pub(in crate::cmu) fn warn_after_key_copy(
     destination: usize,
     handle: KeyHandle,
 ) {
-    let is_officer = |number| {
-        session
-            .server(number)
-            .and_then(|server| server.login())
-            .is_some_and(|user| user.user_type == UserType::Co)
-    };
+    let is_officer = |number| session.login_type(number) == Some(UserType::Co);
     if !(session.wants_diagnostics() && is_officer(source) && is_officer(destination)) {
         return;
     }
@@ -85,12 +81,7 @@ fn warn_of_other_credentials<'a>(
     }
 }
 
-/// Returns the verb for a user whose credentials differ. Hashes with different parameters may be of the same password.
+/// Returns "has" or "may have" for a user whose passwords differ, and `None` for any other user.
 fn mismatch_verb(from: &Inventory, to: &Inventory, name: &Name) -> Option<&'static str> {
-    let (ours, theirs) = from.details(name).zip(to.details(name))?;
-    (ours.password != theirs.password).then_some(if ours.method == theirs.method {
-        "has"
-    } else {
-        "may have"
-    })
+    Passwords::compare(from.details(name)?, to.details(name)?).mismatch_verb()
 }

@@ -3,6 +3,7 @@
 
 mod brief;
 mod consistency;
+mod copy_result;
 mod difference;
 mod gather;
 mod inventory;
@@ -15,6 +16,7 @@ mod recent_users;
 
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
+pub(super) use copy_result::{warn_if_key_differs, warn_if_user_stays_locked};
 pub(super) use difference::{Difference, find_differences, format_differences, format_servers, json_rows};
 pub(super) use gather::{Inventories, fetch_inventories};
 pub(super) use inventory::{Inventory, Name};
@@ -22,4 +24,4 @@ pub(super) use labels::Labels;
 pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan_copies};
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
-pub(super) use recent_users::RecentUsers;
+pub(super) use recent_users::{RecentUsers, users_of_each};

@@ -7,8 +7,9 @@ use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
 use super::labels::Labels;
 use super::plan::{CopyPlan, Items};
+use crate::common::{KeyUsers, key_user_changes, user_changes};
 use crate::plural::counted;
-use protocol::compare::{KeyFingerprint, UserDetails};
+use protocol::compare::KeyFingerprint;
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 
@@ -102,20 +103,7 @@ impl Preview<'_> {
 
     fn key_changes(&self, old: &KeyFingerprint, new: &KeyFingerprint) -> String {
         let Self { from, to, labels, .. } = self;
-        let mut changes = Vec::new();
-        if let Some((old, new)) = to.owner(old).zip(from.owner(new)).filter(|(old, new)| old != new) {
-            changes.push(format!("changes the owner from {} to {}", old.word(), new.word()));
-        }
-
-        let before = to.shared_with(old);
-        let after = from.shared_with(new);
-        for (verb, these, others) in
-            [("shares with", &after, &before), ("stops sharing with", &before, &after)]
-        {
-            let names: Vec<_> =
-                these.iter().filter(|name| !others.contains(name)).map(|name| name.word()).collect();
-            changes.extend((!names.is_empty()).then(|| format!("{verb} {}", names.join(", "))));
-        }
+        let mut changes = key_user_changes(&key_users(to, old), &key_users(from, new));
 
         if (old.attributes, old.marks()) != (new.attributes, new.marks()) {
             changes.push(match labels.on(to.number, old.handle).zip(labels.on(from.number, new.handle)) {
@@ -141,24 +129,9 @@ impl Preview<'_> {
     }
 }
 
-fn user_changes(old: &UserDetails, new: &UserDetails) -> String {
-    let credentials = match old.method == new.method {
-        true => "changes the credentials",
-        false => "may change the credentials (different hash parameters)",
-    };
-    let key = match (old.quorum_key, new.quorum_key) {
-        (None, _) => "registers a key",
-        (_, None) => "removes the registered key",
-        (Some(_), Some(_)) => "changes the registered key",
-    };
-    let changes = [
-        (old.password != new.password, credentials),
-        (old.quorum_key != new.quorum_key, key),
-        (
-            old.second_factor != new.second_factor,
-            if new.second_factor { "turns 2FA on" } else { "turns 2FA off" },
-        ),
-        (old.locked, "unlocks the user"),
-    ];
-    changes.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect::<Vec<_>>().join("; ")
+fn key_users(inventory: &Inventory, key: &KeyFingerprint) -> KeyUsers {
+    KeyUsers {
+        owner: inventory.owner(key).map(Name::word),
+        shared_with: inventory.shared_with(key).into_iter().map(Name::word).collect(),
+    }
 }

@@ -36,23 +36,37 @@ impl RecentUsers {
     }
 }
 
-/// Returns the users of two servers, unless one does not respond. Those that are not known are requested concurrently.
+/// Returns the users of two servers, or `None` if either server does not respond.
 pub(super) fn users_of_both(session: &mut Session<'_>, servers: [usize; 2]) -> Option<[Rc<Inventory>; 2]> {
+    let mut users = users_of_each(session, &servers);
+    let [first, second] = servers.map(|number| users.remove(&number));
+    Some([first?, second?])
+}
+
+/// Returns the users of each of these servers that responds, by the server's number. The servers whose users have not been
+/// fetched lately get their requests concurrently.
+pub(in crate::cmu) fn users_of_each(
+    session: &mut Session<'_>,
+    servers: &[usize],
+) -> BTreeMap<usize, Rc<Inventory>> {
     let requested_at = Instant::now();
     let recent = &mut session.recent_users;
     let directives = recent.directives.load(Ordering::Relaxed);
     recent
         .by_server
         .retain(|_, known| known.directives == directives && known.requested_at.elapsed() < MAX_AGE);
+
     let unknown: Vec<usize> =
-        servers.into_iter().filter(|number| !recent.by_server.contains_key(number)).collect();
+        servers.iter().copied().filter(|number| !recent.by_server.contains_key(number)).collect();
     if !unknown.is_empty() {
-        let responses = session.uncounted(async |cluster| cluster.read(&unknown, PrintUsers).await).ok()?;
-        for (number, response) in unknown.into_iter().zip(responses) {
-            let users = Rc::new(Inventory::new(number, response.ok()?));
+        let responses = session.uncounted(async |cluster| cluster.read(&unknown, PrintUsers).await);
+        for (number, response) in unknown.into_iter().zip(responses.unwrap_or_default()) {
+            let Ok(users) = response else { continue };
+            let users = Rc::new(Inventory::new(number, users));
             session.recent_users.by_server.insert(number, Fetched { users, requested_at, directives });
         }
     }
-    let [first, second] = servers.map(|number| session.recent_users.by_server.get(&number));
-    Some([Rc::clone(&first?.users), Rc::clone(&second?.users)])
+
+    let known = session.recent_users.by_server.iter().filter(|(number, _)| servers.contains(number));
+    known.map(|(number, fetched)| (*number, Rc::clone(&fetched.users))).collect()
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use proptest::collection::vec;
 use proptest::prelude::Strategy;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::cluster::{CO_PASSWORD, Cluster, listed_users};
 use crate::process::{Exited, Process, console, hsmd, kmu, run, utf8};
@@ -47,6 +47,11 @@ impl Family {
         self.daemons[server] = Some(self.clusters[server / 2].run_hsm((server % 2).try_into().unwrap()));
     }
 
+    /// Sends a signal, such as `-STOP`, to an HSM that is running.
+    pub fn signal(&self, server: usize, name: &str) {
+        self.daemons[server].as_ref().unwrap().signal(name);
+    }
+
     /// Runs lines on all four servers, as a CO.
     pub fn play(&self, lines: &str) -> Exited {
         self.play_with(&[], &format!("loginHSM CO admin {CO_PASSWORD}\n{lines}\n"))
@@ -71,6 +76,21 @@ impl Family {
         let cluster = &self.clusters[server / 2];
         let path = cluster.path("one.cfg");
         fs::write(&path, json!({ "servers": [cluster.servers()[server % 2]] }).to_string()).unwrap();
+        path
+    }
+
+    /// Writes a configuration for `cloudhsm-cli` that lists the clusters under the IDs `east` and `west`.
+    pub fn config_for_cli(&self) -> PathBuf {
+        let mut entries = Vec::new();
+        for (cluster, id) in self.clusters.iter().zip(["east", "west"]) {
+            let config: Value =
+                serde_json::from_slice(&fs::read(cluster.path("cloudhsm-pkcs11.cfg")).unwrap()).unwrap();
+            let mut entry = config["clusters"][0].clone();
+            entry["cluster"]["cluster_id"] = id.into();
+            entries.push(entry);
+        }
+        let path = self.clusters[0].path("both.cfg");
+        fs::write(&path, json!({ "clusters": entries }).to_string()).unwrap();
         path
     }
 

@@ -89,7 +89,7 @@ pub use server::{Dial, Limitation, OpenOutcome, Owner, Server};
 pub use unlisted::{
     Clusters, Peers, UnlistedMembers, all_unlisted, peers, peers_of_each, unlisted, with_all_members,
 };
-pub use users::authenticated_users;
+pub use users::{authenticated_users, authenticated_users_uncounted};
 
 pub use crate::deprecated::cluster::*;
 

@@ -16,6 +16,7 @@ mod probe;
 mod quorum;
 mod refresh;
 mod session_keys;
+mod uncounted;
 
 use std::collections::BTreeMap;
 use std::mem::take;

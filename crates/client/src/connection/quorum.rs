@@ -36,13 +36,8 @@ impl Connection {
         read: O,
         is_selected: impl Fn(&O::Reply) -> bool,
     ) -> Result<Vec<usize>, Error> {
-        let request = PreparedRequest::new(read)?;
-
-        self.cluster.is_uncounted = true;
-        let results = self.send_round(&self.members(), &request).await;
-        self.cluster.is_uncounted = false;
-
-        let selected = results.iter().filter(|(_, result)| result.as_ref().is_ok_and(&is_selected));
+        let replies = self.send_uncounted(&PreparedRequest::new(read)?).await;
+        let selected = replies.iter().filter(|(_, reply)| is_selected(reply));
         Ok(selected.map(|(number, _)| *number).collect())
     }
 }

@@ -6,10 +6,11 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use super::inventory::{Inventory, Name};
+use crate::common::{has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint};
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
-use protocol::user::UserId;
+use protocol::user::{UserId, UserType};
 
 /// The part of a server's contents to copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -144,22 +145,14 @@ impl Planner<'_> {
             return Ok(None);
         };
 
-        let taken = |other: &UserFingerprint| {
-            other.details.as_ref().is_some_and(|other| other.quorum_key == ours.quorum_key)
-        };
-        let is_taken = ours.quorum_key.is_some()
-            && self.destination.users.iter().any(|(other, user)| other != name && taken(user));
-
         match theirs {
-            Some(Some(theirs)) if is_equal(ours, theirs) => {
-                let is_locked = !ours.locked && theirs.locked;
-                if is_locked {
-                    Err("locked on the destination: unlock with changePswd".to_owned())
-                } else {
-                    Ok(None)
-                }
+            Some(Some(theirs)) if stays_locked(ours, theirs) => {
+                Err("locked on the destination: unlock with changePswd".to_owned())
             }
-            _ if is_taken => Err("another user on the destination has the same registered key".to_owned()),
+            Some(Some(theirs)) if has_same_credentials(ours, theirs) => Ok(None),
+            _ if self.is_registered_key_taken(name, ours) => {
+                Err("another user on the destination has the same registered key".to_owned())
+            }
             Some(_) if self.login == Some(name) => {
                 Err("this console is logged in to the destination as this user: log in as another CO"
                     .to_owned())
@@ -167,6 +160,21 @@ impl Planner<'_> {
             Some(_) => Ok(Some(OnConflict::Replace)),
             None => Ok(Some(OnConflict::Compare)),
         }
+    }
+
+    /// Returns whether the destination would refuse a user because another user there has registered the same key. One
+    /// person may have a CO's account and a CU's account with the same key, so CUs are compared only with CUs, and all other
+    /// users with each other.
+    fn is_registered_key_taken(&self, name: &Name, details: &UserDetails) -> bool {
+        if details.quorum_key.is_none() {
+            return false;
+        }
+        let is_cu = |name: &Name| name.user_type == UserType::Cu;
+        self.destination.users.iter().any(|(other_name, other)| {
+            let has_same_key =
+                other.details.as_ref().is_some_and(|other| other.quorum_key == details.quorum_key);
+            has_same_key && other_name != name && is_cu(other_name) == is_cu(name)
+        })
     }
 
     fn plan_keys(&mut self, is_selected: impl Fn(&Name) -> bool) {
@@ -260,11 +268,6 @@ impl Planner<'_> {
             .map(|(reason, handles)| Skipped { items: Items::Keys(handles), reason });
         CopyPlan { skipped: users.chain(keys).collect(), ..self.plan }
     }
-}
-
-fn is_equal(ours: &UserDetails, theirs: &UserDetails) -> bool {
-    (ours.password, ours.quorum_key, ours.second_factor)
-        == (theirs.password, theirs.quorum_key, theirs.second_factor)
 }
 
 impl CopyPlan {

@@ -1,0 +1,62 @@
+//! Warns if the destination of `syncKey` or `syncUser` still differs from the source after it has accepted the copy.
+
+use super::recent_users::users_of_both;
+use crate::cmu::Session;
+use crate::cmu::transfer::route::CopyRoute;
+use crate::common::{explain_remaining_differences, remaining_differences, stays_locked};
+use protocol::amendment::InspectKey;
+use protocol::key::KeyHandle;
+use protocol::masked::InsertOutcome;
+use protocol::user::{UserId, UserType};
+
+/// Warns of the attributes and the M value in which a key's copy differs from the original.
+pub(in crate::cmu) fn warn_if_key_differs(
+    session: &mut Session<'_>,
+    CopyRoute { source, destination }: CopyRoute,
+    handle: KeyHandle,
+    inserted: &InsertOutcome<KeyHandle>,
+) {
+    let Some(copier) = session.login_type(destination) else { return };
+    // A CO's copy of a new or identical key equals the original, so a series of such copies saves this round trip.
+    let may_differ = copier == UserType::Cu || matches!(inserted, InsertOutcome::Replaced(_));
+    if !may_differ || !session.wants_diagnostics() {
+        return;
+    }
+
+    let inspect = InspectKey { handle };
+    let responses = session.uncounted(async |cluster| cluster.read(&[source, destination], inspect).await);
+    let Ok([Ok(original), Ok(copy)]) = <[_; 2]>::try_from(responses.unwrap_or_default()) else { return };
+    let original = original.into_parts();
+    let copy = copy.into_parts();
+    let Some(differences) = remaining_differences(&original, &copy) else { return };
+
+    let source = format!("server {source}");
+    let mut lines =
+        vec![format!("Key {handle} on server {destination} still differs from {source}: {differences}")];
+    lines.extend(explain_remaining_differences(&original, &copy, copier, &source));
+    session.console.warn(&lines.join("\n"));
+}
+
+/// Warns if the destination has called a user identical who is locked only there. `id` is the user's ID on the source.
+pub(in crate::cmu) fn warn_if_user_stays_locked(
+    session: &mut Session<'_>,
+    CopyRoute { source, destination }: CopyRoute,
+    id: UserId,
+    inserted: &InsertOutcome<UserId>,
+) {
+    // A user who was created or replaced is not locked.
+    if !matches!(inserted, InsertOutcome::Equal(_)) || !session.wants_diagnostics() {
+        return;
+    }
+
+    let Some([from, to]) = users_of_both(session, [source, destination]) else { return };
+    let Some(name) = from.name(id) else { return };
+    if let (Some(original), Some(copy)) = (from.details(name), to.details(name))
+        && stays_locked(original, copy)
+    {
+        session.console.warn(&format!(
+            "{name} is still locked on server {destination}, because an identical copy changes nothing; unlock the user \
+             with changePswd"
+        ));
+    }
+}
