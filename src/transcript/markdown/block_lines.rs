@@ -40,6 +40,7 @@ impl Reader {
     pub(super) fn read_lines(&mut self, code: &CodeBlock, mode: Mode) {
         let mut lines = Vec::new();
         for span in &code.lines {
+            self.page.running_lines.insert(span.index);
             let Some(line) = self.layout.lines.get_mut(span.index) else { continue };
             line.is_doubtful = code.is_doubtful || code.place() == Place::Yaml;
             if let Some((margin, text)) = line.saved.split_at_checked(span.margin) {

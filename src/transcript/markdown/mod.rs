@@ -58,6 +58,8 @@ pub(crate) struct Page {
     pub(super) captions: Vec<usize>,
     /// The indices of the lines in code blocks, whether those run or not.
     pub(super) code_lines: BTreeSet<usize>,
+    /// The indices of the lines in the code blocks that run.
+    pub(super) running_lines: BTreeSet<usize>,
     /// The indices of the directives that were read.
     pub(super) directive_lines: BTreeSet<usize>,
     /// The tools that lines have started, each with the configuration that was named.

@@ -25,6 +25,33 @@ fn conflicts_with(text: &str) -> [String; 4] {
     ]
 }
 
+/// Returns a conflict as each of these writes it: git with `conflict-marker-size=32`, `patch --merge`, and jj in a file
+/// that has lines like markers, in its styles `diff` and `snapshot`.
+fn with_other_markers(ours: &str, theirs: &str) -> [String; 4] {
+    let git = |character: &str| character.repeat(32);
+    let jj = |character: &str| character.repeat(14);
+    let added: String = theirs.lines().flat_map(|line| ["+", line, "\n"]).collect();
+    let in_jj = |rest: String| {
+        format!(
+            "{} conflict 1 of 1\n{} ours\n{ours}{rest}{} conflict 1 of 1 ends\n",
+            jj("<"),
+            jj("+"),
+            jj(">")
+        )
+    };
+    [
+        format!("{} HEAD\n{ours}{}\n{theirs}{} topic\n", git("<"), git("="), git(">")),
+        format!("<<<<<<<\n{ours}=======\n{theirs}>>>>>>>\n"),
+        in_jj(format!("{} diff from: base\n{} to: theirs\n{added}", jj("%"), jj("\\"))),
+        in_jj(format!("{} base\n{} theirs\n{theirs}", jj("-"), jj("+"))),
+    ]
+}
+
+/// Returns a conflict of jj in which one side is empty, and the other has made these changes.
+fn jj_diff(changes: &str) -> String {
+    format!("<<<<<<< conflict 1 of 1\n%%%%%%% diff\n{changes}+++++++ theirs\n>>>>>>> conflict 1 of 1 ends\n")
+}
+
 #[test]
 fn a_step_in_a_conflict_stops_the_file_in_every_form() {
     let steps =
@@ -52,6 +79,61 @@ fn a_step_in_a_conflict_stops_the_file_in_every_form() {
 }
 
 #[test]
+fn longer_and_unlabelled_markers_count() {
+    for conflict in [with_other_markers(DELETE, ""), with_other_markers("", DELETE)].concat() {
+        assert_refused(&Page::with(&fenced(&format!("{LOGIN}{conflict}"))));
+        assert_transcript_refused(&conflict);
+    }
+
+    for conflict in with_other_markers("server 0\n", "info\n") {
+        assert_refused(&Page::with(&(fenced(LOGIN) + &conflict)));
+        let script = Kept::new(&format!("{SETUP}listUsers\n{conflict}"));
+        for command in [&["check", "--update"][..], &["record"]] {
+            assert_has(&run(console(command).arg(script.path()), "").with_code(2).stderr, REFUSED);
+        }
+    }
+}
+
+#[test]
+fn a_step_behind_the_sign_of_a_diff_counts() {
+    for changes in
+        ["+#! clone 1\n", "-#! clone 1\n", &format!("+{DELETE}"), &format!(" {DELETE}-old\n+new\n")]
+    {
+        let conflict = jj_diff(changes);
+        assert_transcript_refused(&conflict);
+        assert_refused(&Page::with(&fenced(&format!("{LOGIN}{conflict}"))));
+        // Above the first prompt, a line that is no step is neither played nor compared.
+        assert_refused(&Page::with(&fenced(&format!("{conflict}{LOGIN}"))));
+
+        let skipped = format!("{}<!-- #! skip -->\n{}", fenced(LOGIN), fenced(&format!("{LOGIN}{conflict}")));
+        Page::with(&skipped).report(&["--strict"], 0);
+    }
+}
+
+#[test]
+fn lines_that_only_resemble_markers_pass() {
+    let page = |opening: &str, separator: &str, closing: &str| {
+        Page::with(&format!("{opening}\n\n{}{separator}\n\n{closing}", fenced(LOGIN)))
+    };
+    let opening = "<<<<<<<<<<<< PRODUCTION ONLY";
+    let closing = ">>>>>>>>>>>> END";
+
+    for separator in ["", "===========", "=============", "************"] {
+        page(opening, separator, closing).report(&["--strict"], 0);
+    }
+    page(opening, "============", ">>>>>>>>>>>>> END").report(&["--strict"], 0);
+    page("<<<<<<<<<<<<PRODUCTION", "============", closing).report(&["--strict"], 0);
+    page(&format!("============\n\n{opening}"), "", closing).report(&["--strict"], 0);
+    page("<<<<<<<", "", ">>>>>>>").report(&["--strict"], 0);
+
+    for character in ["=", "|", "+", "-", "%"] {
+        assert_refused(&page(opening, &character.repeat(12), closing));
+    }
+    // Git's default markers need no separator.
+    assert_refused(&page("<<<<<<< HEAD", "", ">>>>>>> topic"));
+}
+
+#[test]
 fn a_conflict_in_prose_or_in_a_script_is_refused() {
     assert_refused(&Page::with(&(fenced(LOGIN) + &conflict("Go on.\n", "Stop.\n"))));
 
@@ -76,15 +158,33 @@ fn what_does_not_run_may_have_a_conflict() {
 
 #[test]
 fn an_update_resolves_a_conflict_of_output() {
-    let sides =
-        conflict("loginHSM success on server 0(127.0.1.1)\n", "loginHSM success on server 9(127.0.1.1)\n");
-    let file = Kept::new(&format!("{SETUP}{LOGIN}{sides}"));
-    check(&["--update", file.path()]).with_code(0);
-    let page = Page::with(&fenced(&format!("{LOGIN}{sides}")));
-    page.report(&["--update"], 0);
+    let ours = "loginHSM success on server 0(127.0.1.1)\n";
+    let theirs = "loginHSM success on server 9(127.0.1.1)\n";
 
-    for text in [file.read(), page.text()] {
-        assert!(!["<<<", "===", ">>>", "server 9"].iter().any(|rest| text.contains(rest)), "{text}");
+    for sides in with_other_markers(ours, theirs).into_iter().chain([conflict(ours, theirs)]) {
+        let file = Kept::new(&format!("{SETUP}{LOGIN}{sides}"));
+        check(&["--update", file.path()]).with_code(0);
+        let page = Page::with(&fenced(&format!("{LOGIN}{sides}")));
+        page.report(&["--update"], 0);
+
+        for text in [file.read(), page.text()] {
+            let remains = ["<<<", "===", "+++", "%%%", ">>>", "server 9"];
+            assert!(!remains.iter().any(|rest| text.contains(rest)), "{text}");
+        }
+    }
+}
+
+/// Asserts that a transcript with this conflict below a login gets one message, and stays as it is.
+#[track_caller]
+fn assert_transcript_refused(conflict: &str) {
+    let text = format!("{SETUP}{LOGIN}{conflict}");
+    let file = Kept::new(&text);
+    let message = format!(":4: nothing was run, {REFUSED} from here to line {}", text.lines().count());
+    for mode in MODES {
+        let log = check(&[mode, &[file.path()]].concat()).with_code(2).stderr;
+        assert_has(&log, &message);
+        assert_eq!(log.lines().count(), 1, "{log}");
+        assert_eq!(file.read(), text);
     }
 }
 
