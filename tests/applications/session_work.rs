@@ -40,6 +40,17 @@ fn session_work_takes_few_requests_and_leaves_no_key_on_disk() {
 }
 
 #[test]
+fn the_audit_log_traces_the_commands_of_all_threads_to_a_login() {
+    needs!("python");
+    let (daemon, _) = daemon();
+    shell(&format!(
+        r#"{daemon}
+        export PKCS11_MODULE_PATH=$LIBRARY CLOUDHSM_CONFIG_FILENAME=cluster/cloudhsm-pkcs11.cfg CLOUDHSM_PIN=app:password1
+        python3 -B "$PROJECT/tests/applications/audited_threads.py" cluster/hsm0 cluster/hsm1"#
+    ));
+}
+
+#[test]
 fn a_cluster_that_persists_syncs_every_new_file_and_audit_record() {
     let (daemon, _) = daemon();
     let output = shell(&format!(

@@ -1,17 +1,17 @@
 //! The requests behind PKCS #11: joined logins, a template for each half of a pair, and searches for one's own keys.
 
-use hsm::SessionId;
+use hsm::{Event, SessionId, audit};
 use protocol::cipher::{CipherMechanism, Decrypt, Encrypt};
 use protocol::flags::Flags;
 use protocol::key::{
-    FindHeldKeys, FindKeys, GenerateByTemplate, GenerateKey, Hash, KeyClass, KeyHandle, KeyTemplate,
-    Lifetime, MAX_ID, Sign, SignMechanism, SignScheme, Template,
+    DeleteKey, FindHeldKeys, FindKeys, GenerateByTemplate, GenerateKey, Hash, KeyClass, KeyHandle,
+    KeyTemplate, Lifetime, MAX_ID, Sign, SignMechanism, SignScheme, Template,
 };
 use protocol::session::{GetTicket, JoinLogin, Logout, Ticket};
 use protocol::user::UserType;
 use protocol::wrap::{UnwrapByTemplate, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
-use protocol::{Refusal, SecretBytes};
+use protocol::{Operation, Refusal, Request, SecretBytes};
 
 use crate::key_users::{AES, ALICE, BOB, OFFICER, RSA, Simulation};
 use crate::keys::key_template;
@@ -52,6 +52,77 @@ fn joining_does_not_reset_the_failure_count() {
         users.iter().find(|user| user.name == "alice").map(|user| user.login_failures)
     };
     assert_eq!(counted(&sim), Some(1));
+}
+
+/// Describes the audit records among these events, such as `CN_LOGIN alice`. All must be of the session [`NEW`].
+fn records(events: &[Event]) -> Vec<String> {
+    let mut records = Vec::new();
+    for record in events.iter().filter_map(Event::record) {
+        assert_eq!(record.session, NEW);
+        let mut words = vec![record.opcode.name().to_owned()];
+        words.extend(record.user.map(|(_, name)| name));
+        words.extend(record.refusal.map(|_| "refused".to_owned()));
+        records.push(words.join(" "));
+    }
+    records
+}
+
+#[test]
+fn a_joined_connection_gets_one_login_record_before_its_first_audited_command() {
+    let mut sim = Simulation::new();
+    let mechanism = SignMechanism { scheme: SignScheme::RsaRaw, hash: Hash::Sha256 };
+    let handle = sim.generate(ALICE, RSA)[1];
+    let hash = vec![0; sim.attributes(ALICE, handle).modulus.unwrap().len()];
+    let sign = Sign { handle, mechanism, hash }.into_request();
+    let [join_alice, join_bob] = [(ALICE, "ALICE"), (BOB, "bob")].map(|(session, name)| {
+        let ticket = sim.send(session, GetTicket).unwrap();
+        JoinLogin { user_type: UserType::Cu, name: name.to_owned(), ticket }.into_request()
+    });
+    let generate = GenerateKey { spec: AES, template: Template::default() }.into_request();
+    let delete_unknown = DeleteKey { handle: KeyHandle(999) }.into_request();
+    let [login, wrong_login] = [true, false].map(|right| crate::model::login(UserType::Cu, "carl", right));
+
+    let steps: [(&Request, &[&str]); 15] = [
+        (&join_alice, &[]),
+        (&sign, &[]),
+        (&generate, &["CN_LOGIN alice", "CN_GENERATE_KEY"]),
+        (&generate, &["CN_GENERATE_KEY"]),
+        // The connection changes its user, and a refused login leaves it with that user.
+        (&join_bob, &[]),
+        (&wrong_login, &["CN_LOGIN carl refused"]),
+        (&delete_unknown, &["CN_LOGIN bob", "CN_DESTROY_OBJECT refused"]),
+        (&generate, &["CN_GENERATE_KEY"]),
+        // A logout and a login name their user themselves.
+        (&join_alice, &[]),
+        (&Logout.into_request(), &["CN_LOGOUT alice"]),
+        (&join_alice, &[]),
+        (&login, &["CN_LOGIN carl"]),
+        (&generate, &["CN_GENERATE_KEY"]),
+        (&join_alice, &[]),
+        (&generate, &["CN_LOGIN alice", "CN_GENERATE_KEY"]),
+    ];
+    for (number, (request, expected)) in steps.into_iter().enumerate() {
+        // The daemon applies a whole decision at once, whereas the model applies each event.
+        let mut daemon = sim.world.hsm.clone();
+        let events = sim.world.execute(request, NEW).events;
+        assert_eq!(records(&events), expected, "step {number}");
+        let stored = daemon.apply_decision(events);
+        assert_eq!(stored.is_empty(), expected.is_empty(), "step {number}");
+        assert!(daemon == sim.world.hsm, "step {number}");
+    }
+    let log: Vec<_> = sim.world.history.iter().flatten().filter_map(Event::record).collect();
+    assert_eq!(audit::verify(&log), Ok(()));
+}
+
+#[test]
+fn a_dry_run_records_a_joined_login_only_if_it_is_refused() {
+    let mut sim = Simulation::new();
+    let key = sim.generate_aes(ALICE);
+    let ticket = sim.send(ALICE, GetTicket).unwrap();
+    join(&mut sim, "alice", &ticket).unwrap();
+    let dry_run = |handle| records(&sim.world.dry_run(&DeleteKey { handle }.into_request(), NEW).events);
+    assert_eq!(dry_run(key), Vec::<String>::new());
+    assert_eq!(dry_run(KeyHandle(999)), ["CN_LOGIN alice", "CN_DESTROY_OBJECT refused"]);
 }
 
 #[test]

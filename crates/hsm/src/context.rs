@@ -120,6 +120,13 @@ impl Context<'_> {
         if self.user().is_err() && !events.iter().any(Event::is_lasting) {
             return Decision { verdict, events, by_stranger: commands.pop() };
         }
+
+        if let Some(first) = commands.first()
+            && let Some(login) = self.unrecorded_login_before(first)
+        {
+            commands.insert(0, login);
+        }
+
         let mut head = self.hsm.audit.clone();
         for command in commands {
             let record = head.next(command, self.env.now, self.hsm.reboots);

@@ -225,9 +225,11 @@ impl Hsm {
         let is_record = |event: &Event| matches!(event, Event::Recorded(_) | Event::KeyRecorded(_));
         let last = events.iter().rposition(is_record);
         for (at, event) in events.iter().enumerate() {
-            match event {
-                event if is_record(event) && Some(at) != last => self.histories.clear_touched(),
-                event => self.apply(event),
+            if is_record(event) && Some(at) != last {
+                self.histories.clear_touched();
+                self.sessions.note_login_record(event);
+            } else {
+                self.apply(event);
             }
         }
     }
@@ -235,6 +237,7 @@ impl Hsm {
     /// Applies an event that is already durable. This cannot fail, because the decision has validated it.
     #[expect(clippy::too_many_lines, reason = "a table with an arm for each event")]
     pub fn apply(&mut self, event: &Event) {
+        self.sessions.note_login_record(event);
         match event {
             Event::Made(identity) => self.identity = identity.clone(),
             Event::TypeSet(cluster_type) => self.cluster_type = *cluster_type,

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::audit::{AuditHead, KeyField, Opcode};
+use super::audit::{AuditHead, KeyField, LOGIN, LOGOUT, Opcode};
 use super::idempotency::CommittedOperation;
 use super::version::{History, Version, VersionOrder};
 use super::{AuditedCommand, CopiedKey, Event, Hsm, Key, MAX_KEYS, SessionId};
@@ -45,8 +45,6 @@ pub struct ReplicationOutcome {
 }
 
 /// The opcodes of replication's audit records.
-const LOGIN: Opcode = Opcode(0x0d);
-const LOGOUT: Opcode = Opcode(0x0e);
 const DESTROY: Opcode = Opcode(0x11);
 const EXTRACT: Opcode = Opcode(0xf0);
 const INSERT: Opcode = Opcode(0xf1);

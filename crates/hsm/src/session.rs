@@ -2,9 +2,10 @@
 
 use std::fmt;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
+use super::audit::LOGIN;
 use super::hash::sha256;
 use super::{Accepted, Context, Decide, Event, Hsm, RuleError, RuleResult, User, Work, WorkOutput};
 use protocol::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket};
@@ -27,6 +28,8 @@ pub(super) struct Sessions {
     users: OrdMap<SessionId, UserId>,
     /// The hash of each session's ticket.
     tickets: OrdMap<SessionId, [u8; 32]>,
+    /// The sessions that have joined a login with a ticket, and have no login record in the audit log yet.
+    unrecorded_joins: OrdSet<SessionId>,
 }
 
 impl Sessions {
@@ -36,6 +39,22 @@ impl Sessions {
 
     pub(super) fn give_ticket(&mut self, session: SessionId, hash: [u8; 32]) {
         self.tickets.insert(session, hash);
+    }
+
+    /// Returns whether a session has joined a login with a ticket, and has no login record in the audit log yet.
+    pub(super) fn is_join_unrecorded(&self, session: SessionId) -> bool {
+        self.unrecorded_joins.contains(&session)
+    }
+
+    /// Takes note of an event that is applied. If the event is the audit record of a successful login, that
+    /// session needs no further login record.
+    pub(super) fn note_login_record(&mut self, event: &Event) {
+        if let Event::Recorded(record) = event
+            && record.opcode == LOGIN
+            && record.refusal.is_none()
+        {
+            self.unrecorded_joins.remove(&record.session);
+        }
     }
 
     /// Logs a user in. The previous user's ticket is invalidated.
@@ -145,6 +164,7 @@ impl Hsm {
     /// ended.
     pub(super) fn log_out(&mut self, session: SessionId) {
         self.sessions.users.remove(&session);
+        self.sessions.unrecorded_joins.remove(&session);
         self.tokens.end_session(session);
         self.challenges.remove(session);
         self.keys.end_session(Some(session));
@@ -178,12 +198,18 @@ impl Hsm {
     }
 
     pub(super) fn log_in(&mut self, session: SessionId, user: UserId) {
-        self.join(session, user);
+        self.set_session_user(session, user);
         self.forget_failures(user);
     }
 
-    /// Like [`log_in`](Self::log_in), but does not reset the failure count.
+    /// Logs in a session that has presented a ticket. Unlike a login with a password, this does not reset the
+    /// failure count, and the audit log has no record of it yet.
     pub(super) fn join(&mut self, session: SessionId, user: UserId) {
+        self.set_session_user(session, user);
+        self.sessions.unrecorded_joins.insert(session);
+    }
+
+    fn set_session_user(&mut self, session: SessionId, user: UserId) {
         // The session's previous user may have been a different one.
         self.tokens.end_session(session);
         self.sessions.open(session, user);

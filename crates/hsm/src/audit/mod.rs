@@ -56,6 +56,12 @@ pub struct AuditRecord {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Opcode(pub u16);
 
+/// The opcode `CN_LOGIN`.
+pub(crate) const LOGIN: Opcode = Opcode(0x0d);
+
+/// The opcode `CN_LOGOUT`.
+pub(crate) const LOGOUT: Opcode = Opcode(0x0e);
+
 /// The position after a record in the hash chain: the end of a log or segment, and the start of the next.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditHead {
@@ -177,6 +183,28 @@ impl Context<'_> {
             key: key.or(request.key()).map(|key| (key, self.field(key, request, events))),
         };
         items.iter().map(command).collect()
+    }
+
+    /// Returns the login that must be recorded before this command, if there is one.
+    ///
+    /// The record of a command names its session, and only the session's login record tells who sent the
+    /// command. Joining a login with a ticket writes no record, so that an application's connections that only
+    /// sign cost no write. Such a session gets its login record before its first audited command instead. A
+    /// login or a logout needs no such record, because it names a user itself.
+    pub(super) fn unrecorded_login_before(&self, command: &AuditedCommand) -> Option<AuditedCommand> {
+        let is_login_or_logout = command.opcode == LOGIN || command.opcode == LOGOUT;
+        if is_login_or_logout || !self.hsm.sessions.is_join_unrecorded(self.caller) {
+            return None;
+        }
+
+        let (_, user) = self.user().ok()?;
+        Some(AuditedCommand {
+            opcode: LOGIN,
+            refusal: None,
+            session: self.caller,
+            user: Some((user.user_type, user.name.as_str().to_owned())),
+            key: None,
+        })
     }
 
     /// Returns the user who is logging out, whom the request does not name.
