@@ -6,10 +6,11 @@ use std::path::PathBuf;
 use serde_json::Value;
 use tempfile::TempDir;
 use testutils::environment::clean_command;
+use testutils::process::{Exited, program_path, run, utf8};
 use testutils::slot::unused_port;
 
 use crate::client::{send, snapshot};
-use crate::model::Call;
+use crate::model::{Call, REGIONS};
 use crate::service::Service;
 
 /// A service, and a home directory with the packaged configuration.
@@ -20,8 +21,14 @@ struct Client {
 
 impl Client {
     fn new() -> Self {
+        Self::with_service_options(&[])
+    }
+
+    fn with_service_options(options: &[&str]) -> Self {
         let home = tempfile::tempdir().unwrap();
-        let service = Service::start(&home.path().join("account"), &unused_port().to_string());
+        let port = unused_port().to_string();
+        let options = [&["--port", &port], options].concat();
+        let service = Service::start_with(&home.path().join("account"), &options);
         let client = Self { service, home };
         fs::copy("config/cloudhsm-pkcs11.cfg", client.file()).unwrap();
         client
@@ -33,15 +40,35 @@ impl Client {
 
     /// Creates a cluster in us-east-1. Returns its id and the address of its HSM.
     fn create_cluster(&self) -> (String, String) {
+        self.create_cluster_in("us-east-1")
+    }
+
+    fn create_cluster_in(&self, region: &str) -> (String, String) {
+        let region = REGIONS.iter().position(|name| *name == region).unwrap();
         let clusters = || snapshot(&self.service.address).unwrap().clusters;
         let done =
-            |call: Call| assert_eq!(send(&self.service.address, 0, &call, ""), Some(Ok(())), "{call:?}");
+            |call: Call| assert_eq!(send(&self.service.address, region, &call, ""), Some(Ok(())), "{call:?}");
         let before = clusters();
-        done(Call::CreateCluster { region: 0, source: None });
+        done(Call::CreateCluster { region, source: None });
         let id = clusters().into_keys().find(|id| !before.contains_key(id)).unwrap();
         done(Call::CreateHsm { cluster: id.clone(), zone: 'a' });
         let address = clusters()[&id].hsms.values().next().unwrap().1.clone();
         (id, address)
+    }
+
+    /// Runs a configure tool on a new file, with no AWS variables but these.
+    fn look_up(&self, tool: &str, words: &[&str], variables: &[(&str, &str)]) -> Exited {
+        fs::copy("config/cloudhsm-pkcs11.cfg", self.file()).unwrap();
+        let mut program = clean_command(program_path(tool));
+        program.args(words).arg("--config").arg(self.file());
+        program.args(["--endpoint", &format!("http://{}", self.service.address)]);
+        run(program.envs(variables.iter().copied()), "")
+    }
+
+    /// Returns the first address in the file.
+    fn configured_address(&self) -> String {
+        let config: Value = serde_json::from_slice(&fs::read(self.file()).unwrap()).unwrap();
+        config["clusters"][0]["cluster"]["servers"][0]["hostname"].as_str().unwrap().to_owned()
     }
 
     /// Returns the id and the first address of each cluster in the file, or the error.
@@ -112,4 +139,49 @@ fn the_region_is_found_as_the_aws_tools_find_it() {
     }
     assert!(search(&["--region", "sa-east-1"], &[("AWS_REGION", "us-east-2")]).contains("in sa-east-1;"));
     assert!(search(&[], &[("AWS_REGION", "Frankfurt")]).contains("is not the name of a region"));
+}
+
+#[test]
+fn without_keys_every_tool_searches_the_region_that_is_named() {
+    let client = Client::new();
+    let (id, address) = client.create_cluster_in("us-west-2");
+    for tool in ["cli", "pkcs11", "jce", "dyn", "openssl-provider"] {
+        let words = ["--cluster-id", &id, "--region", "us-west-2"];
+        client.look_up(&format!("configure-{tool}"), &words, &[]).with_code(0);
+        assert_eq!(client.configured_address(), address, "{tool}");
+    }
+
+    let profile = client.home.path().join("profile");
+    fs::write(&profile, "[default]\nregion = us-west-2\n").unwrap();
+    for variables in [
+        &[("AWS_REGION", "us-west-2")][..],
+        &[("AWS_CONFIG_FILE", utf8(&profile))],
+        &[("AWS_DEFAULT_REGION", "us-west-2"), ("AWS_ACCESS_KEY_ID", ""), ("AWS_SECRET_ACCESS_KEY", "")],
+    ] {
+        client.look_up("configure-cli", &["add-cluster", "--cluster-id", &id], variables).with_code(0);
+        assert!(fs::read_to_string(client.file()).unwrap().contains(&address), "{variables:?}");
+    }
+
+    for (variables, region) in [(&[][..], "us-east-1"), (&[("AWS_REGION", "eu-west-1")], "eu-west-1")] {
+        let error = client.look_up("configure-cli", &["--cluster-id", &id], variables).with_code(1).stderr;
+        assert!(error.contains(&format!("has no HSM in {region};")), "{error}");
+    }
+}
+
+#[test]
+fn without_keys_the_region_of_the_service_is_searched_first() {
+    let client = Client::with_service_options(&["--region", "us-west-2"]);
+    let (west, address) = client.create_cluster_in("us-west-2");
+    for variables in [&[][..], &[("AWS_REGION", "eu-west-1")]] {
+        client.look_up("configure-cli", &["--cluster-id", &west], variables).with_code(0);
+        assert_eq!(client.configured_address(), address, "{variables:?}");
+    }
+
+    // With keys, only the region that is named is searched.
+    let keys = [("AWS_REGION", "eu-west-1"), ("AWS_ACCESS_KEY_ID", "any"), ("AWS_SECRET_ACCESS_KEY", "any")];
+    client.look_up("configure-cli", &["--cluster-id", &west], &keys).with_code(1);
+
+    let (east, address) = client.create_cluster_in("us-east-1");
+    client.look_up("configure-cli", &["--cluster-id", &east, "--region", "us-east-1"], &[]).with_code(0);
+    assert_eq!(client.configured_address(), address);
 }

@@ -19,6 +19,11 @@ impl Service {
         Self::launch(account, port).ready()
     }
 
+    /// Starts a service with these options of `hsmd service`.
+    pub(crate) fn start_with(account: &Path, options: &[&str]) -> Self {
+        Self::spawn(account, options).ready()
+    }
+
     /// Starts a service in which each transitional state lasts a second.
     pub(crate) fn start_slow(account: &Path, port: &str) -> Self {
         Self::spawn(account, &["--port", port, "--pace", "1"]).ready()

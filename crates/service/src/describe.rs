@@ -1,8 +1,8 @@
 //! A `DescribeClusters` client, with which the configure tools find a cluster's HSMs by its ID.
 
+use std::io;
 use std::net::TcpStream;
 use std::time::SystemTime;
-use std::{env, io};
 
 use aws_credential_types::Credentials;
 use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, sign};
@@ -48,6 +48,9 @@ pub enum DescribeError {
 
 const DEFAULT_ENDPOINT: &str = "http://127.0.0.1:4225";
 
+/// The region of a signed request, if neither the caller nor the environment nor the AWS profile names one.
+const DEFAULT_REGION: &str = "us-east-1";
+
 impl ClusterLookup {
     /// Returns the addresses of a cluster's HSMs in creation order.
     ///
@@ -58,41 +61,72 @@ impl ClusterLookup {
         let endpoint = self.endpoint.clone();
         let endpoint = endpoint.or_else(|| variable(&["AWS_ENDPOINT_URL_CLOUDHSM_V2", "AWS_ENDPOINT_URL"]));
         let endpoint = endpoint.unwrap_or_else(|| DEFAULT_ENDPOINT.to_owned());
-        let region = self.region.clone().map_or_else(default_region, Ok)?;
+        let named_region = match &self.region {
+            Some(region) => Some(region.as_str().to_owned()),
+            None => configured_region()?,
+        };
+        let region = named_region.as_deref().unwrap_or(DEFAULT_REGION);
+        let region = Region::parse(region).map_err(|_| DescribeError::Region(region.to_owned()))?;
 
-        let host = endpoint.strip_prefix("http://").map(|rest| rest.trim_end_matches('/'));
-        let host = host.filter(|host| host.contains(':') && !host.contains('/'));
-        let host = host.ok_or_else(|| DescribeError::Endpoint(endpoint.clone()))?;
+        // Without credentials the request is unsigned, and the service searches the region of its own `--region`.
+        let credentials = environment_credentials();
+        let is_unsigned = credentials.is_none();
+        let mut description = describe(&endpoint, cluster, &region, credentials)?;
 
-        let body = json!({ "Filters": { "clusterIds": [cluster] } }).to_string();
-        let request = request(host, &region, &body)?;
-        let response = TcpStream::connect(host).and_then(|tcp| exchange(tcp, request.as_bytes()));
-        let response = response.map_err(|error| DescribeError::Unreachable(endpoint.clone(), error))?;
-
-        let read: Value = serde_json::from_str(&response.body).unwrap_or_default();
-        if !response.is_ok {
-            let message = read.get("Message").or_else(|| read.get("message")).and_then(Value::as_str);
-            return Err(DescribeError::Refused(
-                endpoint,
-                message.unwrap_or("the request was refused").to_owned(),
-            ));
+        // Only a signature can name another region. A service that has answered an unsigned request verifies no
+        // signature, so any keys will do.
+        if description.is_none() && is_unsigned && named_region.is_some() {
+            let placeholder = Credentials::new("placeholder", "placeholder", None, None, "placeholder");
+            description = describe(&endpoint, cluster, &region, Some(placeholder))?;
         }
 
-        let hsms = read.pointer("/Clusters/0/Hsms").and_then(Value::as_array).into_iter().flatten();
+        let description = description.unwrap_or_default();
+        let hsms = description.get("Hsms").and_then(Value::as_array).into_iter().flatten();
         let addresses: Vec<_> =
             hsms.filter_map(|hsm| hsm.get("EniIp")?.as_str().map(str::to_owned)).collect();
         if addresses.is_empty() { Err(DescribeError::NoHsm(cluster.clone(), region)) } else { Ok(addresses) }
     }
 }
 
-fn default_region() -> Result<Region, DescribeError> {
-    let name = configured_region()?.unwrap_or_else(|| "us-east-1".to_owned());
-    Region::parse(&name).map_err(|_| DescribeError::Region(name))
+/// Returns the credentials in the environment. An empty variable counts as unset.
+fn environment_credentials() -> Option<Credentials> {
+    let key = variable(&["AWS_ACCESS_KEY_ID"])?;
+    let secret = variable(&["AWS_SECRET_ACCESS_KEY"])?;
+    Some(Credentials::new(key, secret, variable(&["AWS_SESSION_TOKEN"]), None, "environment"))
 }
 
-/// Builds the request, and signs it if the environment has credentials. Only a service started with `--credentials`
-/// requires a signature.
-fn request(host: &str, region: &Region, body: &str) -> Result<String, DescribeError> {
+/// Sends one request, and returns the cluster's description, or `None` if the response has no such cluster.
+fn describe(
+    endpoint: &str,
+    cluster: &ClusterId,
+    region: &Region,
+    credentials: Option<Credentials>,
+) -> Result<Option<Value>, DescribeError> {
+    let host = endpoint.strip_prefix("http://").map(|rest| rest.trim_end_matches('/'));
+    let host = host.filter(|host| host.contains(':') && !host.contains('/'));
+    let host = host.ok_or_else(|| DescribeError::Endpoint(endpoint.to_owned()))?;
+
+    let body = json!({ "Filters": { "clusterIds": [cluster] } }).to_string();
+    let request = request(host, &body, region, credentials)?;
+    let response = TcpStream::connect(host).and_then(|tcp| exchange(tcp, request.as_bytes()));
+    let response = response.map_err(|error| DescribeError::Unreachable(endpoint.to_owned(), error))?;
+
+    let read: Value = serde_json::from_str(&response.body).unwrap_or_default();
+    if !response.is_ok {
+        let message = read.get("Message").or_else(|| read.get("message")).and_then(Value::as_str);
+        let message = message.unwrap_or("the request was refused");
+        return Err(DescribeError::Refused(endpoint.to_owned(), message.to_owned()));
+    }
+    Ok(read.pointer("/Clusters/0").cloned())
+}
+
+/// Builds the request, and signs it for the region if there are credentials. An unsigned request names no region.
+fn request(
+    host: &str,
+    body: &str,
+    region: &Region,
+    credentials: Option<Credentials>,
+) -> Result<String, DescribeError> {
     let headers = [
         ("host", host),
         ("content-type", "application/x-amz-json-1.1"),
@@ -103,9 +137,8 @@ fn request(host: &str, region: &Region, body: &str) -> Result<String, DescribeEr
     headers.iter().for_each(|(name, value)| add(name, value));
     add("content-length", &body.len().to_string());
 
-    if let (Ok(key), Ok(secret)) = (env::var("AWS_ACCESS_KEY_ID"), env::var("AWS_SECRET_ACCESS_KEY")) {
-        let identity =
-            Credentials::new(key, secret, env::var("AWS_SESSION_TOKEN").ok(), None, "environment").into();
+    if let Some(credentials) = credentials {
+        let identity = credentials.into();
         let signed = SigningParams::builder()
             .identity(&identity)
             .region(region.as_str())
