@@ -2,9 +2,12 @@
 
 use std::fs;
 
-use testutils::cluster::{Cluster, edit_servers};
+use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers, listed_users};
 use testutils::environment::clean_command;
-use testutils::process::{PROMPT, Process, configure, console, hsmd, kmu, quoted, run, utf8};
+use testutils::needs;
+use testutils::process::{
+    Exited, PROMPT, Process, configure, console, hsmd, kmu, program_path, quoted, run, utf8,
+};
 
 #[test]
 fn unlisted_hsms_are_reported_on_standard_error_with_the_remedy() {
@@ -154,4 +157,105 @@ fn key_mgmt_util_warns_too_if_it_uses_the_consoles_file() {
         config = config.display()
     );
     assert_eq!((stderr_of(&[]), stderr_of(&["singlecmd", "listUsers"])), (warning.clone(), warning));
+}
+
+/// A host name that only [`run_with_host_name`] resolves.
+const HOST_NAME: &str = "hsms.test";
+
+/// Runs a program with the cluster's configuration, in a mount namespace in which [`HOST_NAME`] has these addresses.
+fn run_with_host_name(cluster: &Cluster, addresses: &[String], words: &[&str], input: &str) -> Exited {
+    let hosts: Vec<_> = addresses.iter().map(|address| format!("{address} {HOST_NAME}\n")).collect();
+    fs::write(cluster.path("hosts"), hosts.concat()).unwrap();
+    let script = r#"mount --bind "$HOSTS" /etc/hosts && exec "$0" "$@""#;
+    let mut command = clean_command("unshare");
+    command.args(["--map-root-user", "--mount", "sh", "-c", script]);
+    command.arg(program_path(words[0])).arg(cluster.config()).args(&words[1..]);
+    // Without `RESOLV_MULTI`, glibc may return only the first line that has the name.
+    run(command.env("HOSTS", cluster.path("hosts")).env("RESOLV_MULTI", "on"), input).with_code(0)
+}
+
+/// Replaces the first two servers of the configuration with one that has [`HOST_NAME`].
+fn list_two_hsms_by_one_name(cluster: &Cluster) {
+    edit_servers(cluster, |servers| {
+        servers.remove(1);
+        servers[0]["hostname"] = HOST_NAME.into();
+        servers[0]["name"] = HOST_NAME.into();
+    });
+}
+
+#[test]
+fn a_host_name_with_the_addresses_of_two_hsms_stands_for_the_one_that_responds() {
+    needs!("unshare");
+    let cluster = Cluster::activated(3);
+    let by_address = cluster.servers();
+    list_two_hsms_by_one_name(&cluster);
+    let addresses = [cluster.address(0), cluster.address(1)];
+    let _third = cluster.run_hsm(2);
+
+    // Only one of the name's HSMs runs, so the order of the addresses does not matter.
+    for (running, hidden) in [(0, 1), (1, 0)] {
+        let _daemon = cluster.run_hsm(running);
+        let warning = format!(" lacks: {}:{}; `configure --cmu ", cluster.address(hidden), cluster.port);
+        for program in ["cloudhsm_mgmt_util", "key_mgmt_util"] {
+            let log = run_with_host_name(&cluster, &addresses, &[program], "").stderr;
+            assert!(log.contains(&warning) && log.lines().count() == 1, "{log}");
+        }
+    }
+
+    // If the file also lists the other HSM, nothing is missing.
+    let _daemon = cluster.run_hsm(0);
+    let words = ["cloudhsm_mgmt_util", "--allow-unreachable"];
+    edit_servers(&cluster, |servers| servers.push(by_address[1].clone()));
+    let log = run_with_host_name(&cluster, &addresses, &words, "").stderr;
+    assert!(!log.contains("lacks"), "{log}");
+}
+
+#[test]
+fn all_members_adds_the_other_hsm_of_a_host_name() {
+    needs!("unshare");
+    let cluster = Cluster::activated(2);
+    let _daemon = cluster.run();
+    list_two_hsms_by_one_name(&cluster);
+    let addresses = [cluster.address(0), cluster.address(1)];
+
+    let lines = format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\nlistUsers\n");
+    let session = run_with_host_name(&cluster, &addresses, &["cloudhsm_mgmt_util", "--all-members"], &lines);
+    assert_eq!(session.stderr, "");
+    let has_alice = |users: &Vec<String>| users.contains(&"3 CU alice".to_owned());
+    assert_eq!(listed_users(&session.stdout).iter().map(has_alice).collect::<Vec<_>>(), [true, true]);
+
+    // The name is not resolved again, because it might then lead to the HSM that was added.
+    assert!(session.stdout.contains(&format!("E2E enabled on server 0({HOST_NAME})")), "{}", session.stdout);
+    for address in addresses {
+        let connected = format!("hostname '{address}', port {}.\n", cluster.port);
+        assert!(session.stdout.contains(&connected), "{}", session.stdout);
+    }
+}
+
+#[test]
+fn a_host_name_that_leads_to_no_known_hsm_stands_for_all_of_its_addresses() {
+    needs!("unshare");
+    let cluster = Cluster::new(3);
+    let _third = cluster.run_hsm(2);
+    list_two_hsms_by_one_name(&cluster);
+    let words = ["cloudhsm_mgmt_util", "--allow-unreachable"];
+
+    let log = run_with_host_name(&cluster, &[cluster.address(0), cluster.address(1)], &words, "").stderr;
+    assert!(!log.contains("lacks"), "{log}");
+    let log = run_with_host_name(&cluster, &[cluster.address(0)], &words, "").stderr;
+    assert!(log.contains(&format!(" lacks: {}:{};", cluster.address(1), cluster.port)), "{log}");
+}
+
+#[test]
+fn a_host_name_that_leads_to_a_clone_stands_for_no_hsm_of_the_original() {
+    needs!("unshare");
+    let cluster = Cluster::new(2);
+    let clone = cluster.cloned(1);
+    let _daemons = [cluster.run_hsm(1), clone.run()];
+    edit_servers(&cluster, |servers| servers[0]["hostname"] = HOST_NAME.into());
+
+    let addresses = [cluster.address(0), clone.address(0)];
+    let log = run_with_host_name(&cluster, &addresses, &["cloudhsm_mgmt_util"], "").stderr;
+    let warning = format!(" lacks: {}:{}; add them to its servers", cluster.address(0), cluster.port);
+    assert!(log.contains(&warning) && log.matches("lacks").count() == 1, "{log}");
 }

@@ -1,7 +1,8 @@
 //! HSMs of a cluster that are missing from the configuration: changes would not reach them.
 //!
 //! A member is looked for by its address. A tunnel or a port mapping gives it another one, so the remaining servers are
-//! then matched by their cluster and node ID.
+//! then matched by their cluster and node ID. The node ID also decides if a host name has the addresses of several
+//! members, because the server with that name connects to only one of them.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -127,6 +128,9 @@ async fn peers_among(
 
 /// Returns the enabled servers of a configuration, followed by all other members of their clusters. A server that does
 /// not respond, or does not authenticate, adds none.
+///
+/// If a server's host name has the addresses of several members, the server gets the address of the member that has
+/// responded. Otherwise a name server that rotates its answers could lead the next connection to a member that was added.
 pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
     let (seeds, dials): (Vec<_>, Vec<_>) =
         config.servers().filter_map(|seed| Some((seed, Dial::new(seed).ok()?))).unzip();
@@ -150,10 +154,32 @@ pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
             server.pkey.clone_from(&seed.pkey);
             servers.push(server);
         }
+
+        if let Some(reached) = member_behind_shared_name(&cluster, number, seed, &members).await
+            && let Some(server) = servers.iter_mut().find(|server| server.is_at(&seed.hostname, seed.port))
+        {
+            server.hostname = reached.hostname;
+        }
     }
 
     cluster.close().await;
     Config::of(servers)
+}
+
+/// Returns the member that server `number` has led to, if the host name of its `entry` has the addresses of several
+/// members.
+async fn member_behind_shared_name(
+    cluster: &Cluster,
+    number: usize,
+    entry: &ServerConfig,
+    members: &[Member],
+) -> Option<Member> {
+    let reached_node = node_id(cluster.servers().get(number)?)?;
+    let named = members_with_name(entry, members).await;
+    if named.len() < 2 {
+        return None;
+    }
+    named.into_iter().find(|member| member.node_id == reached_node)
 }
 
 impl Dial {
@@ -175,8 +201,9 @@ async fn missing_members(
     source: usize,
     members: &[Member],
 ) -> (Vec<Member>, Clusters) {
-    // With a tunnel, the clusters stay `Several`: the advice for one would replace the tunnel's address.
-    let (mut missing, clusters) = missing_from(config, members.to_vec()).await;
+    // The address of a tunnel is no member's, so `missing_from` returns `Clusters::Several`. That result is kept even if
+    // the node ID shows a member behind the tunnel, because the advice for one cluster would replace the tunnel's address.
+    let (mut missing, clusters) = missing_from(cluster, config, source, members).await;
     if !missing.is_empty() {
         request_node_ids(cluster, source, members).await;
         missing.retain(|member| {
@@ -220,45 +247,80 @@ fn in_same_cluster(cluster: &Cluster, one: usize, other: usize) -> Option<bool> 
     latest(one)?.cluster.matches(&latest(other)?.cluster)
 }
 
-/// Returns the members whose addresses the configuration lacks, and whether all of its entries have a member's.
-async fn missing_from(config: &Config, all: Vec<Member>) -> (Vec<Member>, Clusters) {
+/// Returns the members of the cluster of `source` that no entry of the configuration stands for by its address or its host
+/// name. If members remain, it also returns whether every entry has a member's address.
+///
+/// A host name stands for all members whose addresses it has, unless its server is known to lead elsewhere.
+async fn missing_from(
+    cluster: &mut Cluster,
+    config: &Config,
+    source: usize,
+    all: &[Member],
+) -> (Vec<Member>, Clusters) {
     let is_at = |entry: &ServerConfig, member: &Member| entry.is_at(&member.hostname, member.port);
-    let mut missing = all.clone();
+    let mut missing = all.to_vec();
     let mut clusters = Clusters::One;
     missing.retain(|member| !config.entries().iter().any(|entry| is_at(entry, member)));
+
     // Members are listed by address. Host names are looked up last, and only while members remain: a slow name server
     // must not delay the start of a console whose configuration lists addresses.
     for entry in config.entries().iter().filter(|entry| !all.iter().any(|member| is_at(entry, member))) {
         if missing.is_empty() {
             break;
         }
-        let addresses = match entry.hostname.parse::<IpAddr>() {
-            Ok(_) => Vec::new(),
-            Err(_) => addresses(entry).await,
-        };
-        let is_this = |member: &Member| member.port == entry.port && addresses.contains(&member.hostname);
-        if !all.iter().any(is_this) {
+        let mut named = members_with_name(entry, all).await;
+        if named.len() > 1 {
+            request_node_ids(cluster, source, all).await;
+        }
+        named.retain(|member| may_lead_to(cluster, source, entry, member));
+        if named.is_empty() {
             clusters = Clusters::Several;
         }
-        missing.retain(|member| !is_this(member));
+        missing.retain(|member| !named.contains(member));
     }
     (missing, clusters)
 }
 
-async fn addresses(entry: &ServerConfig) -> Vec<String> {
-    match lookup_host((entry.hostname.as_str(), entry.port)).await {
-        Ok(found) => found.map(|address| address.ip().to_string()).collect(),
-        Err(_) => Vec::new(),
+/// Returns the members that have the port of an entry, and one of the addresses of its host name. There are none if the
+/// entry has an IP address instead of a name, or if the name cannot be resolved.
+async fn members_with_name(entry: &ServerConfig, members: &[Member]) -> Vec<Member> {
+    if entry.hostname.parse::<IpAddr>().is_ok() {
+        return Vec::new();
     }
+    let Ok(found) = lookup_host((entry.hostname.as_str(), entry.port)).await else { return Vec::new() };
+
+    let addresses: Vec<_> = found.map(|address| address.ip().to_string()).collect();
+    let has_name = |member: &&Member| member.port == entry.port && addresses.contains(&member.hostname);
+    members.iter().filter(has_name).cloned().collect()
+}
+
+/// Returns whether an entry may lead to this member of the cluster of `source`. That is ruled out only if the entry's
+/// server has last led to another cluster, or to another node ID.
+fn may_lead_to(cluster: &Cluster, source: usize, entry: &ServerConfig, member: &Member) -> bool {
+    let is_of_entry = |server: &&Server| entry.is_at(&server.dial().hostname, server.dial().port);
+    let leads_elsewhere = |server: &&Server| {
+        let is_other_cluster = in_same_cluster(cluster, source, server.number()) == Some(false);
+        let is_other_node = node_id(server).is_some_and(|node_id| node_id != member.node_id);
+        is_other_cluster || is_other_node
+    };
+
+    // A disabled entry has no server, and entries with the same host name have one each.
+    let servers: Vec<_> = cluster.servers().iter().filter(is_of_entry).collect();
+    servers.is_empty() || !servers.iter().all(leads_elsewhere)
 }
 
 #[cfg(test)]
 mod tests {
     use std::path::Path;
 
-    use super::{Clusters, missing_from};
+    use super::{Cluster, Clusters, Interrupt, Limits, missing_from};
     use files::config::{Config, ServerConfig};
     use protocol::device::Member;
+
+    /// Returns a cluster without servers, so that only the configuration decides.
+    fn no_servers() -> Cluster {
+        Cluster::new(Vec::new(), Limits::default(), Interrupt::default())
+    }
 
     #[tokio::test]
     async fn a_member_is_known_by_address_and_port_even_if_listed_by_name() {
@@ -275,7 +337,7 @@ mod tests {
             (&[("10.0.0.1", 2226), ("127.0.0.1", 2225), ("127.0.0.2", 2225)], &members[..1]),
             (&[("127.0.0.2", 2225), ("127.0.0.1", 2225), ("10.0.0.1", 2225)], &[]),
         ] {
-            let (found, clusters) = missing_from(&config(entries), members.to_vec()).await;
+            let (found, clusters) = missing_from(&mut no_servers(), &config(entries), 0, &members).await;
             assert_eq!(found, missing, "{entries:?}");
             let is_foreign = |(_, port): &(&str, u16)| *port != 2225;
             let is_known = missing.is_empty() || !entries.iter().any(is_foreign);
@@ -291,7 +353,8 @@ mod tests {
             [("10.0.0.1", Clusters::One), ("10.9.0.1", Clusters::Several), ("no.invalid", Clusters::Several)]
         {
             let entries = ["10.0.0.1", other].map(|name| ServerConfig::new(name, 2225, Path::new("")));
-            let (missing, clusters) = missing_from(&Config::of(entries.into_iter()), members()).await;
+            let config = Config::of(entries.into_iter());
+            let (missing, clusters) = missing_from(&mut no_servers(), &config, 0, &members()).await;
             assert_eq!((missing, clusters), (vec![member("10.0.0.2")], expected), "{other}");
         }
     }
