@@ -3,7 +3,7 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
-use super::{CLIENT_FILE, CONSOLE_FILE};
+use super::{CLIENT_FILE, CONSOLE_FILE, ConfigureError, ReplaceError};
 use crate::sanitize::shell_argument;
 use client::cluster::{Clusters, UnlistedMembers};
 use files::config::{Config, ConfigError, KeyConfig, ServerConfig};
@@ -76,6 +76,25 @@ pub fn describe_config_error(error: &ConfigError) -> String {
         "{error}\n`hsmd cluster init --dir DIR` creates a cluster with its configuration files{install}; to try the \
          program without one, pass --dev 3"
     )
+}
+
+/// Describes the error of `configure` on a machine that has no configuration yet, if the error is a missing file.
+///
+/// The error itself says how to create the file from a template. That is not enough to reach an HSM, which also needs
+/// the CA certificate, so the command that installs everything comes first.
+pub(crate) fn describe_missing_installation(error: &ConfigureError) -> Option<String> {
+    if !matches!(error, ConfigureError::File(ReplaceError::Missing(..)) | ConfigureError::Files(..)) {
+        return None;
+    }
+    let directory = Path::new(CONSOLE_FILE).parent()?.display();
+    Some(format!(
+        "{directory} has no configuration yet\n\
+         First install the files of a cluster of hsmd: `configure --cluster DIR`\n\
+         If you have no cluster, `hsmd cluster init --dir DIR` creates one, and `hsmd run DIR` starts it.\n\n\
+         If the cluster is on another machine, create the missing files as follows, and then copy its customerCA.crt \
+         to {directory}.\n\
+         {error}"
+    ))
 }
 
 /// Finds the console's configuration beside a missing one. AWS's pages call it by another name than `configure` writes.

@@ -27,7 +27,7 @@ use wire::pem_file::PemError;
 use wire::verifier::{self, IdentityError};
 
 pub use advice::{advice, describe_config_error, update_command};
-pub(crate) use advice::{bypass_warning, exec_advice, other_cluster_warning};
+pub(crate) use advice::{bypass_warning, describe_missing_installation, exec_advice, other_cluster_warning};
 pub use component::Component;
 pub use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster};
 pub use replace::{ReplaceError, Replacement};

@@ -9,7 +9,9 @@ use tokio::runtime::Builder;
 use wire::Limits;
 
 use super::error::{ProgramError, exit};
-use crate::configure::{ConfigTemplate, Files, HostPort, Plan, Update, hostname};
+use crate::configure::{
+    ConfigTemplate, Files, HostPort, Plan, Update, describe_missing_installation, hostname,
+};
 use crate::console;
 use crate::dev::temporary_sockets;
 use crate::generate::{Artifact, ManualSection, generate};
@@ -116,9 +118,17 @@ pub fn main() -> ExitCode {
         (None, None, None) => Err(ProgramError::NothingToDo),
     };
 
-    let suggests_cluster = result.is_err() && arguments.cmu.is_some() && arguments.files().are_unconfigured();
+    // `configure --cluster` replaces the installed files, so it is advised only where that loses nothing.
+    let may_advise_cluster = result.is_err() && arguments.files().are_unconfigured();
+    if may_advise_cluster
+        && let Err(ProgramError::Configure(error)) = &result
+        && let Some(description) = describe_missing_installation(error)
+    {
+        return console::exit(PROGRAM, Err((1, description)));
+    }
+
     let exit_code = exit(PROGRAM, result.map(|()| 0), 1);
-    if suggests_cluster {
+    if may_advise_cluster && arguments.cmu.is_some() {
         console::report("Or, for a cluster of hsmd: `configure --cluster DIR`");
     }
     exit_code

@@ -87,6 +87,33 @@ fn configure_suggests_a_cluster_only_where_that_loses_nothing() {
     }
 }
 
+/// A source build has no `/opt/cloudhsm`. The script has a network of its own, because it uses the default addresses.
+#[test]
+fn the_first_configure_of_a_source_build_leads_to_a_working_console() {
+    needs!("ip", "unshare");
+    let isolated = |script: &str| {
+        let script = format!("mount -t tmpfs tmpfs /opt; ip link set lo up\n{script}");
+        shell(&["unshare", "--map-root-user", "--mount", "--net"], &script)
+    };
+    let log = isolated("! configure --cmu 127.0.1.1").stderr;
+    let quoted: Vec<&str> = log.split('`').skip(1).step_by(2).collect();
+    let [install, create, start, client_file, console_file] = quoted[..] else { panic!("{log}") };
+    assert_eq!(install, "configure --cluster DIR");
+    for options in ["-a 127.0.1.1", "-m"] {
+        assert_eq!(isolated(&format!("! configure {options}")).stderr, log, "{options}");
+    }
+
+    let ca_directory = between(&log, "copy its customerCA.crt to ", ".\n");
+    let by_hand = format!("{client_file}; {console_file}; cp DIR/customerCA.crt {ca_directory}");
+    for advised in [install, &by_hand] {
+        let output = isolated(&format!(
+            "{create}; {start} & trap \"kill $!\" EXIT; hsmd wait DIR\n{advised}\nconfigure --cmu 127.0.1.1\n\
+             cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c 'loginHSM PRECO admin password'"
+        ));
+        assert_eq!(output.stdout.matches("loginHSM success").count(), 3, "{}", output.stdout);
+    }
+}
+
 /// Only root can give files away. For other users, this shows that nothing is attempted, so the hosted workflow
 /// repeats this test by its name under `sudo`.
 #[test]
