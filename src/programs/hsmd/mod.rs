@@ -221,10 +221,15 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
 }
 
 fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
-    const FROM_BACKUP: &str =
-        "to clone or restore a cluster, run `hsmd cluster init --dir DIR --from-backup FILE`";
+    // A clone runs beside its source, and so needs other addresses than the default ones. A restored cluster takes the
+    // addresses of the lost one.
+    const CLONE: &str =
+        "to clone a cluster, run `hsmd cluster init --dir DIR --from-backup FILE --net 127.0.2.0`";
+    const RESTORE: &str = "to restore a cluster, run `hsmd cluster init --dir DIR --from-backup FILE`";
+
     match usage.get(ContextKind::InvalidSubcommand).map(ToString::to_string).as_deref() {
-        Some("clone" | "restore") => replace_tip(&mut usage, FROM_BACKUP),
+        Some("clone") => replace_tip(&mut usage, CLONE),
+        Some("restore") => replace_tip(&mut usage, RESTORE),
         _ => remove_value_tip(&mut usage),
     }
     usage
