@@ -11,11 +11,17 @@ use protocol::message::{CLIENT_PORT, PORT};
 /// Returns the command that starts the HSMs, given the reasons why they were not reached. Returns `None` if one of them is
 /// running, and for a development cluster, which runs in the program itself.
 pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'r str>) -> Option<String> {
-    // An HSM that refuses the client's certificate also counts as unreachable. The public errors say so only in their
-    // text, which is that of `OpenError`.
-    if reasons.into_iter().any(|reason| reason.to_lowercase().contains("certificate")) {
-        return None;
+    // A running HSM also counts as unreachable if it refuses the client's certificate, or if the CA certificate cannot
+    // be read to authenticate it. The public errors say so only in their text, which is that of `OpenError` or of
+    // `AnchorError`. A stopped HSM gives the error of its connection instead, whatever the state of the CA file.
+    let ca_error = dial.anchor().err().map(|error| error.to_string());
+    for reason in reasons {
+        let is_about_ca_file = ca_error.as_ref().is_some_and(|error| reason.contains(error));
+        if is_about_ca_file || reason.to_lowercase().contains("certificate") {
+            return None;
+        }
     }
+
     let Owner::File(certificate) = &dial.owner else { return None };
     // The configurations of a cluster's directory use the CA certificate beside its HSMs.
     let directory = certificate.with_file_name("");

@@ -98,6 +98,30 @@ fn only_stopped_hsms_get_the_advice_to_start_them() {
 }
 
 #[test]
+fn an_unreadable_ca_file_is_the_only_cause_that_the_cli_gives() {
+    let cluster = Cluster::new(1);
+    let ca_file = cluster.path("ca.crt");
+    cluster.configure_applications(|config| config["hsm_ca_file"] = utf8(&ca_file).into());
+    let list =
+        || run(&mut cli(&["--config", utf8(&cluster.path("cloudhsm-pkcs11.cfg")), "user", "list"]), "");
+
+    // Even root cannot read a directory as a file.
+    fs::create_dir(&ca_file).unwrap();
+    let stopped = list().with_code(1);
+    assert!(stopped.stdout.contains("Connection refused"), "{}", stopped.stdout);
+    assert!(stopped.stderr.contains("hsmd run"), "{}", stopped.stderr);
+
+    let _daemon = cluster.run();
+    let running = list().with_code(1);
+    assert!(running.stdout.contains("ca.crt: not a file"), "{}", running.stdout);
+    assert!(!running.stderr.contains("hsmd run") && !running.stderr.contains("Tried"), "{}", running.stderr);
+
+    fs::remove_dir(&ca_file).unwrap();
+    fs::copy(cluster.path("customerCA.crt"), &ca_file).unwrap();
+    list().with_code(0);
+}
+
+#[test]
 fn a_sync_names_the_server_that_is_down() {
     let script = "#! setup createUser CU alice crypto123\nloginHSM CO admin password1\n#! server 2 is down\nserver 0\nsyncHSM all\n";
     let log = run(&mut console(&["--dev", "3"]), script).with_code(4).stderr;
