@@ -68,9 +68,9 @@ impl<'a> SessionCore<'a> {
         self.console.blame(reason);
     }
 
-    /// Returns the word for a password in advice. A script may take the usual word for a prompt, and type its own.
+    /// Returns the [`secret_word`] for this session's console.
     pub(crate) fn secret_word(&self) -> &'static str {
-        if self.console.has_person() { "password" } else { "secret" }
+        secret_word(self.console)
     }
 
     /// Returns whether the cluster is a development cluster, the only kind whose CA certificate is not read from a file.
@@ -164,4 +164,9 @@ impl<'a> SessionCore<'a> {
     pub fn wait<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster, &mut dyn Console) -> T) -> T {
         watched(&self.runtime, work(&mut self.cluster, self.console), |_| ())
     }
+}
+
+/// Returns the word for a password in advice. A script may take the usual word for a prompt, and type its own.
+pub(crate) fn secret_word(console: &dyn Console) -> &'static str {
+    if console.has_person() { "password" } else { "secret" }
 }

@@ -75,6 +75,9 @@ impl Session<'_> {
         if let Some(advice) = advice {
             self.console.hint(&advice);
         }
+        if let Some(hint) = command.usage_hint(arguments, usage, self.secret_word()) {
+            self.console.hint(&hint);
+        }
         Outcome::Failed
     }
 

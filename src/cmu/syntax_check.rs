@@ -9,6 +9,7 @@ use super::second_factor::path_in;
 use super::{COMMANDS, Caution, Outcome, Stop, Tally, caution};
 use crate::command::split;
 use crate::console::{Console, Script, Verbosity};
+use crate::session::secret_word;
 
 /// What [`Action::check`](super::Action::check) has in place of a session.
 pub struct SyntaxCheck {
@@ -66,6 +67,9 @@ impl SyntaxCheck {
                     command.name,
                     usage_cause(command, arguments, &usage)
                 ));
+                if let Some(hint) = command.usage_hint(arguments, &usage, secret_word(&self.script)) {
+                    self.script.hint(&hint);
+                }
                 return Outcome::Failed;
             }
         };

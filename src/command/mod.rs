@@ -13,6 +13,7 @@ mod parsed_args;
 mod redact;
 mod redactor;
 mod unknown;
+mod usage_hint;
 mod walk;
 
 pub use crate::console::PROMPTED;

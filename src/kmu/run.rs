@@ -3,7 +3,7 @@
 use super::advice::advice;
 use super::commands::help::{list, page};
 use super::failure_summary::summarize_failure;
-use super::{COMMANDS, Session};
+use super::{COMMANDS, Command, Session};
 use crate::command::{UsageError, split};
 use crate::console::{redact_complete_line, redact_every_word};
 use crate::outcome::{ErrorKind, Outcome};
@@ -69,10 +69,19 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
         Err(usage) => usage,
     };
 
-    if usage != UsageError::Asked {
-        session.print(&format!("\n\tError: {usage}\n"));
-        session.fail(ErrorKind::Usage, &format!("{} failed: {usage}", command.name));
+    if usage == UsageError::Asked {
+        session.print(&page(command));
+        return Outcome::Done;
     }
+    report_usage(session, command, arguments, &usage);
+    Outcome::Failed
+}
+
+fn report_usage(session: &mut Session<'_>, command: &Command, arguments: &str, usage: &UsageError) {
+    session.print(&format!("\n\tError: {usage}\n"));
+    session.fail(ErrorKind::Usage, &format!("{} failed: {usage}", command.name));
     session.print(&page(command));
-    if usage == UsageError::Asked { Outcome::Done } else { Outcome::Failed }
+    if let Some(hint) = command.usage_hint(arguments, usage, session.secret_word()) {
+        session.console.hint(&hint);
+    }
 }

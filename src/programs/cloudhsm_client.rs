@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use clap::error::ContextKind;
 use clap::{CommandFactory, Parser};
 use client::cluster::{Cluster, Dial, DiscoveryError, PrepareError, Server, members};
 use client::interrupt::Interrupt;
@@ -24,6 +25,7 @@ use wire::Limits;
 use wire::pem_file::PemError;
 
 use super::error::exit;
+use super::usage::{DROP_CONFIG_OPTION, remove_value_tip, replace_tip};
 use crate::console;
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::shell::code;
@@ -78,7 +80,8 @@ enum ClientError {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments = Arguments::try_parse().unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
+    let arguments = Arguments::try_parse()
+        .unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &with_correct_tip(usage)));
     console::start_log();
     let result = match arguments.generate {
         Some(artifact) => print_artifact(artifact).map_err(ClientError::System),
@@ -86,6 +89,14 @@ pub fn main() -> ExitCode {
     };
     let is_misconfigured = matches!(result, Err(ClientError::Config(_) | ClientError::ClientCertificate(_)));
     exit(PROGRAM, result.map(|()| 0), if is_misconfigured { code::WRONG } else { code::FAILED })
+}
+
+fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
+    match usage.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
+        Some("--config") => replace_tip(&mut usage, DROP_CONFIG_OPTION),
+        _ => remove_value_tip(&mut usage),
+    }
+    usage
 }
 
 fn print_artifact(artifact: Artifact) -> io::Result<()> {

@@ -9,6 +9,10 @@ use crate::console::{LineRules, is_password_flag, redact_complete_line};
 use crate::shell::{Tool, redact_for_any_tool};
 use protocol::user::PASSWORD_LENGTHS;
 
+/// The tip for a program that takes its configuration file as a plain argument. People try `--config` there, because
+/// `cloudhsm-cli` has that option.
+pub(super) const DROP_CONFIG_OPTION: &str = "drop --config, and give only the path of the configuration file";
+
 /// Parses a tool's arguments. The error quotes no word that may be a password.
 pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap::Error> {
     A::try_parse_from(words).map_err(|mut error| {

@@ -87,6 +87,7 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     if let Some(mut advice) = other_mode
         .or_else(|| misplaced::advice(word, Prompt::Console))
         .or_else(|| misplaced::from_cli(line, Prompt::Console))
+        .or_else(|| misplaced::password_change(word, Prompt::Console, session.secret_word()))
     {
         if session.is_dev()
             && let Some(setup) = misplaced::key_by_setup(word, session.secret_word())

@@ -30,8 +30,9 @@ impl Shell for Session<'_> {
         let outcome = run_line(self, line);
         if let Some((word, _)) = split(line)
             && COMMANDS.find(word).is_err()
-            && let Some(advice) =
-                misplaced::advice(word, Prompt::Keys).or_else(|| misplaced::from_cli(line, Prompt::Keys))
+            && let Some(advice) = misplaced::advice(word, Prompt::Keys)
+                .or_else(|| misplaced::from_cli(line, Prompt::Keys))
+                .or_else(|| misplaced::password_change(word, Prompt::Keys, self.secret_word()))
         {
             let advice = self.with_dev_dir(advice, "cloudhsm_mgmt_util");
             self.console.hint(&advice);

@@ -27,6 +27,10 @@ const IN_SERVER_MODE: [&str; 5] = ["exit", "getCert", "syncHSM", "syncKey", "syn
 /// The commands of `key_mgmt_util` that generate keys. `genPBEKey` always fails.
 const KEY_GENERATORS: [&str; 4] = ["genDSAKeyPair", "genECCKeyPair", "genRSAKeyPair", "genSymKey"];
 
+/// The names that people guess for `changePswd`, in lowercase and without `-` or `_`.
+const PASSWORD_CHANGES: [&str; 5] =
+    ["changepassword", "passwd", "resetpassword", "setpassword", "updatepassword"];
+
 /// Returns a hint for an unknown command that belongs somewhere else. An unrecognized word is never repeated, because
 /// it may be a password.
 pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
@@ -58,6 +62,22 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
             other_tool_hint(cmu::COMMANDS.iter().map(|command| command.name), word, "cloudhsm_mgmt_util")
         }
     }
+}
+
+/// Returns a hint at `changePswd` for a guess such as `changePassword`.
+///
+/// Such a guess is too far from the real name for the `Did you mean` of the error. That search must not be widened,
+/// because users' transcripts contain its results.
+pub(super) fn password_change(word: &str, at: Prompt, secret_word: &str) -> Option<String> {
+    let guess = word.to_lowercase().replace(['-', '_'], "");
+    if !PASSWORD_CHANGES.contains(&guess.as_str()) {
+        return None;
+    }
+    let place = match at {
+        Prompt::Console => "",
+        Prompt::Keys => " in cloudhsm_mgmt_util",
+    };
+    Some(format!("To change a {secret_word}{place}: changePswd <user-type> <user-name> -hpswd"))
 }
 
 /// Says how the console of a development cluster runs this command, if it generates a key. The backticks keep a wrapped
@@ -108,6 +128,9 @@ pub fn for_command_line(word: &str, at: Prompt) -> Option<String> {
         (Prompt::Console, true) => format!("-c {word}"),
         (Prompt::Console, false) => format!("-c '{word} …'"),
         (Prompt::Keys, true) => format!("singlecmd {word}"),
+        (Prompt::Keys, false) if word == "loginHSM" => {
+            "singlecmd loginHSM -u CU -s <user> -hpswd <command>".to_owned()
+        }
         (Prompt::Keys, false) => format!("singlecmd [loginHSM -u CU -s <user> -hpswd] {word} …"),
     })
 }

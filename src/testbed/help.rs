@@ -31,25 +31,12 @@ pub(crate) fn page() -> String {
     fold(&format!("The directives of a test cluster:\n{forms}{FAULTS}"), COLUMNS, 6)
 }
 
-/// Returns the lines that follow a tool's own help.
+/// Returns the lines that follow a tool's own help. Neither line begins with `#!`, which `check` would take for a
+/// directive in a copy of the session.
 pub(crate) fn summary() -> String {
-    let keywords = FORMS.map(|(keyword, _)| keyword);
-    let mut names: Vec<String> = Vec::new();
-    for fault in faults() {
-        let words = fault.split(' ').take_while(|word| !is_placeholder(word) && *word != "after");
-        let name = words.collect::<Vec<_>>().join(" ");
-        let name = name.trim_end_matches(" for").trim_end_matches(" by").to_owned();
-        if !names.contains(&name) {
-            names.push(name);
-        }
-    }
-    let text = format!(
-        "On this test cluster, a line that starts with #! is a directive: {}.\n\
-         The faults, as in #! server 1 is down: {}.\n#! help explains them.",
-        keywords.join(", "),
-        names.join(", "),
-    );
-    fold(&text, COLUMNS.saturating_sub("hint: ".len()), 0)
+    "On this test cluster, directives inject faults and prepare users and keys.\n\
+     To list the directives, enter `#! help`."
+        .to_owned()
 }
 
 /// Completes the last word of the text after `#!`, on a cluster with this number of servers.

@@ -23,7 +23,7 @@ const PROMPTS: [&str; 8] = [
 ];
 
 /// Steps that begin and end as the CO, with all servers up. `PROMPT|LINE` is typed only at that prompt.
-const STEPS: [&str; 15] = [
+const STEPS: [&str; 18] = [
     "createUser CU bob password1\n(y/n)?|y\n(R/I/A):|A",
     "createUser CU no-name password1",
     "deleteUser CU alice\n(R/B/I):|B",
@@ -35,6 +35,9 @@ const STEPS: [&str; 15] = [
     "genSymKey",
     "loginHSM admin password1",
     "server 0\nsyncKey 99 1\nexit",
+    "listUsers # verify",
+    "createUser CU bob two words99",
+    "changePassword",
     "help",
     "#! help",
     "deleteUser CU alice\x1b[D\x03",
@@ -63,6 +66,7 @@ fn copied(steps: &[&str], setup: &str) -> String {
         "Enter password:" => "Enter password: password1\n".to_owned(),
         _ if line.contains('>') => {
             line.replace("no-name *********", "no-name password1")
+                .replace("bob *** *******", "bob two words99")
                 .replace("***** *********", "admin password1")
                 .replace("*********", "password1")
                 + "\n"

@@ -69,17 +69,18 @@ fn a_fault_can_be_typed_at_the_retry_prompt_and_a_clone_at_the_main_prompt() {
 }
 
 #[test]
-fn help_shows_the_directives_and_faults_of_a_test_cluster() {
+fn help_leads_to_the_directives_and_faults_of_a_test_cluster() {
     for tool in TOOLS {
         for mode in ["auto", "full"] {
             let mut session = tool.start(mode);
             let help = tool.enter(&mut session, "help");
+            let (_, summary) = help.split_once("On this test cluster, directives ").expect(&help);
+            let advised = summary.lines().nth(1).and_then(|line| line.split('`').nth(1)).expect(summary);
+            assert!(!summary.contains("trickles"), "{summary}");
+
+            let page = tool.enter(&mut session, advised);
             let mut expected =
-                ["directive", "setup-file", "options", "sign", "is down", "trickles", "#! help"].iter();
-            assert!(expected.all(|text| help.contains(text)), "{help}");
-            let page = tool.enter(&mut session, "#! help");
-            let mut expected =
-                ["#! server N FAULT\r", "#! options ", "#! sign ", "  lacks key HANDLE"].iter();
+                ["#! server N FAULT\r", "#! options ", "#! sign ", "  lacks key HANDLE", "trickles"].iter();
             assert!(expected.all(|text| page.contains(text)), "{page}");
         }
     }

@@ -12,7 +12,8 @@ pub(in crate::cmu) static COMMAND: Command = Command {
     summary: "List the commands, or explain one",
     description: "\
 Without an argument, lists all commands. With a command's name, explains that command. With any other word, lists
-the commands that mention it. No connection is needed.",
+the commands that mention it. If the word is a heading of the list, the commands under that heading come first. No
+connection is needed.",
     example: "help createUser",
     permission: None,
     build: |args| Ok(Box::new(Help { word: args.optional_value(&WORD, ParsedArgs::text)? })),
@@ -66,14 +67,28 @@ fn format_row(command: &Command) -> String {
     fold(&line, COLUMNS, width.saturating_add(6))
 }
 
-/// Lists the commands that have the word in their name or summary, followed by those that have it in their description.
+/// Lists the commands for a word, such as `users`. The group with that heading comes first, then the commands that have
+/// the word in their name or summary, and then the commands that have the word in their description.
 fn search_commands(word: &str) -> Option<String> {
     let word = word.to_lowercase();
-    let has = |text: &str| text.to_lowercase().contains(&word);
-    let is_in_summary = |command: &&Command| has(command.name) || has(command.summary);
-    let (first, others): (Vec<&Command>, Vec<&Command>) = COMMANDS.iter().partition(is_in_summary);
-    let others = others.into_iter().filter(|command| has(command.description));
-    let rows: String = first.into_iter().chain(others).map(format_row).collect();
+    let has_word = |text: &str| text.to_lowercase().contains(&word);
+
+    let mut by_heading = String::new();
+    let mut by_summary = String::new();
+    let mut by_description = String::new();
+    for Group { title, commands } in COMMANDS.groups {
+        for command in *commands {
+            if title.eq_ignore_ascii_case(&word) {
+                by_heading.push_str(&format_row(command));
+            } else if has_word(command.name) || has_word(command.summary) {
+                by_summary.push_str(&format_row(command));
+            } else if has_word(command.description) {
+                by_description.push_str(&format_row(command));
+            }
+        }
+    }
+
+    let rows = [by_heading, by_summary, by_description].concat();
     // A single letter would match every command.
     (word.len() > 1 && !rows.is_empty()).then(|| format!("\n{rows}\nhelp <command> explains one.\n\n"))
 }

@@ -262,6 +262,7 @@ pub(super) fn parse() -> Arguments {
 /// Replaces clap's tip for the options that many other programs have.
 fn correct_tip(error: &mut clap::Error) {
     let tip = match error.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
+        Some("--config") => usage::DROP_CONFIG_OPTION,
         Some("-q") => "to print only results, use --quiet",
         Some("-v" | "--verbose") => "to log connections and requests, set RUST_LOG=debug",
         Some("-n" | "--dry-run" | "--check") => "to check a script without running it, use --syntax-check",

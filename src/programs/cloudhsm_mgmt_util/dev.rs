@@ -46,8 +46,8 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
     let mode = arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok());
     let login = first_steps(testbed, mode);
     let terminal = match mode {
-        // With `| tee log`, the option has no effect.
-        _ if io::stdin().is_terminal() && !io::stdout().is_terminal() => "",
+        // If the input or the output is a pipe or a file, as with `| tee log`, the option has no effect.
+        _ if !console::is_at_terminal() => "",
         Some(TerminalMode::Full | TerminalMode::Plain) => "",
         Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
     };

@@ -8,11 +8,12 @@ use files::config::{ConfigError, ServerConfig};
 use files::os_error_text;
 use wire::pem_file::PemError;
 
-use super::{DEFAULT_CONFIG, FILE, PROGRAM};
+use super::{DEFAULT_CONFIG, FILE, PROGRAM, SINGLE};
 use crate::configure::{describe_config_error, exec_advice};
 use crate::kmu::SingleError;
 use crate::programs::cloudhsm_mgmt_util::startup_failure::of_discovery;
 use crate::programs::error::ProgramError;
+use crate::programs::usage::DROP_CONFIG_OPTION;
 use crate::shell::{Prompt, for_command_line};
 use crate::testbed::TestbedError;
 
@@ -52,9 +53,16 @@ fn exec_hint(cause: &ConfigError) -> String {
     exec_advice(PROGRAM).map(|advice| format!("\n{advice}")).unwrap_or_default()
 }
 
-/// Returns a hint about `singlecmd` or `scriptfile`, if these arguments contain a command or a command file.
+/// Returns a hint for arguments that begin with `--config`, or that contain a command without `singlecmd`, or a command
+/// file without `scriptfile`.
 fn usage_hint(words: &[String]) -> String {
-    let command = words.iter().find_map(|word| for_command_line(word.split(' ').next()?, Prompt::Keys));
+    if words.first().is_some_and(|word| word == "--config" || word.starts_with("--config=")) {
+        return format!("\ntip: {DROP_CONFIG_OPTION}");
+    }
+
+    // A command after `singlecmd` is in its right place.
+    let mut before_single = words.iter().take_while(|word| *word != SINGLE);
+    let command = before_single.find_map(|word| for_command_line(word.split(' ').next()?, Prompt::Keys));
     let (what, how) = match (command, words) {
         (Some(command), _) => ("a command", command),
         (None, [option, ..]) if option == "-f" => ("the commands of a file", format!("{FILE} <FILE>")),

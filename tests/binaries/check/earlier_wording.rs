@@ -21,6 +21,8 @@ fn earlier_wordings_pass_and_no_others() {
         ("680d9d7-messages", "2", "Left on server 0: User bob", "Left on server 1: User bob"),
         ("680d9d7-messages", "2", "What was done stays done.", "What was done is undone."),
         ("cc0d525-messages", "2", "Log a user out everywhere", "Log a user out somewhere"),
+        ("c8262335-help", "1", "as members of the cluster", "as friends of the cluster"),
+        ("c8262335-hints", "1", "trickles, gives another token", "trickles, gives another key"),
     ] {
         let saved = fs::read_to_string(format!("tests/earlier/{name}.transcript")).unwrap();
         assert_eq!(check(nodes, &saved).with_code(0).stdout, "1 transcript passed\n");
@@ -33,8 +35,8 @@ fn earlier_wordings_pass_and_no_others() {
 fn the_help_of_the_last_release_passes() {
     // The help of 5da890ca is the same, byte for byte. For later releases, the pages that differ are recorded.
     let recording = "tests/earlier/f065bcb2-help.transcript";
-    let later =
-        ["41859902", "5e38b30f", "30ef4b70"].map(|commit| format!("tests/earlier/{commit}-help.transcript"));
+    let later = ["41859902", "5e38b30f", "30ef4b70", "c8262335"]
+        .map(|commit| format!("tests/earlier/{commit}-help.transcript"));
     let checked = run(console(&["check", recording]).args(later), "");
     assert!(
         checked.code == Some(0),
