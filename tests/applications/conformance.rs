@@ -32,7 +32,7 @@ fn a_cluster_with_a_type_checks_arguments_strictly() {
 }
 
 #[test]
-fn every_mechanism_does_what_its_flags_say_and_ignores_no_parameter() {
+fn every_mechanism_does_what_its_flags_say_and_only_a_digest_ignores_a_parameter() {
     needs!("python");
     let output = exec(
         "--nodes 1",

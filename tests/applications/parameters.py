@@ -1,9 +1,10 @@
 """Goes through every mechanism that the library lists.
 
-A mechanism does exactly what its flags say, and every field of its parameter changes the result or is refused. A new
-mechanism fails here until `fields` and `KEYS` know it.
+A mechanism does exactly what its flags say, and every field of its parameter changes the result or is refused. Only
+a digest ignores its parameter. A new mechanism fails here until `fields` and `KEYS` know it.
 """
 
+import hashlib
 import os
 from ctypes import byref, c_ulong
 
@@ -176,13 +177,22 @@ def check(kind, name, forward, reverse):
     return len(changed)
 
 
+def check_digest(kind, name):
+    """PowerDNS 4.7 leaves the parameter uninitialized, so its pointer may lead nowhere."""
+    expected = hashlib.new(name.replace("_", ""), DATA).digest()
+    for mechanism in entry(kind), entry(kind, b"8 bytes!"), words(kind, 1, 2**40):
+        assert run("Digest", mechanism, None, DATA) == expected, name
+
+
 listed, count, info, tried = (c_ulong * 99)(), c_ulong(99), (c_ulong * 3)(), 0
 call("GetMechanismList", slot, listed, byref(count))
 for kind in listed[: count.value]:
     call("GetMechanismInfo", slot, kind, info)
     name = NAMES[kind]
     for flag, (forward, reverse) in operations(name).items():
-        if info[2] & flag:
+        if info[2] & flag and flag == F.DIGEST:
+            check_digest(kind, name)
+        elif info[2] & flag:
             tried += check(kind, name, forward, reverse)
         else:
             mechanism = entry(kind, packed(next(variants(fields(name, address(bytes(12)))))))

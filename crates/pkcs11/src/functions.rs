@@ -207,7 +207,9 @@ functions! {
     };
     C_DigestInit(handle: Session, mechanism: Mechanism) {
         let session = session(handle)?;
-        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_digest(mechanism))
+        // No digest has a parameter, and PowerDNS 4.7 leaves the parameter's pointer and length uninitialized.
+        let mechanism = mechanism.read_without_parameter()?;
+        with(&session.slot, &mechanism, |mechanism| session.begin_digest(mechanism))
     };
     C_Digest(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Digest, Step::Single, |session| {

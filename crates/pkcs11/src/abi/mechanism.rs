@@ -1,7 +1,7 @@
 //! `CK_MECHANISM` and its parameters. A pointer in them is followed only for the mechanisms that have one there.
 
 use std::marker::PhantomData;
-use std::ptr::NonNull;
+use std::ptr::{NonNull, null_mut};
 
 use cryptoki_sys::{
     CK_AES_CTR_PARAMS, CK_ECDH1_DERIVE_PARAMS, CK_EDDSA_PARAMS, CK_GCM_PARAMS, CK_MECHANISM,
@@ -70,6 +70,16 @@ unsafe impl Plain for CK_RSA_AES_KEY_WRAP_PARAMS {}
 unsafe impl Plain for CK_RSA_PKCS_OAEP_PARAMS {}
 unsafe impl Plain for CK_RSA_PKCS_PSS_PARAMS {}
 unsafe impl Plain for CounterKdfParameters {}
+
+impl<'call> In<'call, RawMechanism<'call>> {
+    /// Reads only the mechanism's type, and returns a mechanism of that type that has no parameter. The caller's other
+    /// two fields may be uninitialized.
+    pub(crate) fn read_without_parameter(&self) -> Result<RawMechanism<'call>, Error> {
+        // The type is the first field of `CK_MECHANISM`.
+        let mechanism = In(self.0.cast::<CK_MECHANISM_TYPE>(), PhantomData).read()?;
+        Ok(RawMechanism(CK_MECHANISM { mechanism, pParameter: null_mut(), ulParameterLen: 0 }, PhantomData))
+    }
+}
 
 impl<'call> RawMechanism<'call> {
     pub(crate) fn kind(&self) -> CK_MECHANISM_TYPE {
