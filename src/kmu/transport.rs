@@ -200,8 +200,16 @@ fn write_error(path: &str, reason: &dyn std::fmt::Display) -> Stop {
     Stop::failed(line(&format!("Failed to write to the file \"{path}\": {reason}")))
 }
 
-/// Checks that a file can be written at `path`.
+/// The path with which a script discards a command's result.
+pub(super) const NULL_DEVICE: &str = "/dev/null";
+
+/// Checks that a command's result can be written to `path`, which may be [`NULL_DEVICE`].
 pub(super) fn check_writable(path: &str) -> Result<(), Stop> {
+    if path == NULL_DEVICE { Ok(()) } else { check_savable(path) }
+}
+
+/// Like [`check_writable`], but for data that must not be discarded.
+pub(super) fn check_savable(path: &str) -> Result<(), Stop> {
     metadata_to_replace(path).map(|_| ()).map_err(|reason| write_error(path, &reason))
 }
 

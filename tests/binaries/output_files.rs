@@ -55,6 +55,37 @@ fn output_is_not_written_through_a_link_that_others_could_have_created() {
 }
 
 #[test]
+fn every_command_of_the_key_tool_can_discard_its_output() {
+    let dev = DevCluster::new("1");
+    let data = dev.path("data");
+    fs::write(&data, [7; 16]).unwrap();
+    dev.singlecmd("genSymKey -t 31 -s 32 -l wrapping").with_code(0);
+    dev.singlecmd("genECCKeyPair -i 2 -l pair").with_code(0);
+    dev.singlecmd("genSymKey -t 31 -s 32 -l exported").with_code(0);
+    for command in [
+        "getAttribute -o 6 -a 512",
+        "extractMaskedObject -o 6",
+        "exSymKey -k 9 -w 6",
+        "wrapKey -k 8 -w 6",
+        "exportPubKey -k 7",
+        "exportPrivateKey -k 8 -w 6",
+        "getCaviumPrivKey -k 8",
+        &format!("aesWrapUnwrap -f {data} -w 6 -m 1"),
+        &format!("sign -f {data} -k 8 -m 17"),
+    ] {
+        dev.singlecmd(&format!("{command} -out /dev/null")).with_code(0);
+    }
+    let other_device = dev.singlecmd("exportPubKey -k 7 -out /dev/zero").with_code(1).stdout;
+    assert!(other_device.contains("not a file"), "{other_device}");
+
+    // A wrapped key that is kept would be useless without its IV.
+    let without_iv = "wrapKey -k 8 -w 6 -m 10 -tag_size 16 -noheader -iv_file /dev/null -out";
+    dev.singlecmd(&format!("{without_iv} /dev/null")).with_code(0);
+    let refused = dev.singlecmd(&format!("{without_iv} {}", dev.path("wrapped"))).with_code(1).stdout;
+    assert!(refused.contains("\"/dev/null\": not a file"), "{refused}");
+}
+
+#[test]
 fn a_label_does_not_control_the_terminal() {
     let dev = DevCluster::new("1");
     let label = dev.path("label");

@@ -4,7 +4,8 @@ use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{
-    attributes, check_distinct, check_writable, nodes_with, quiet_step, write_public,
+    NULL_DEVICE, attributes, check_distinct, check_savable, check_writable, nodes_with, quiet_step,
+    write_public,
 };
 use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions};
 use crate::kmu::{Action, Code, Command, Session};
@@ -117,8 +118,12 @@ impl WrapKey {
                 Err(Stop::failed(line("Error: IV file (-iv_file) is missing.")))
             }
             (FileFormat::Bare { iv_file: Some(path) }, WrapMechanism::AesGcm(_)) => {
+                // The IV may be discarded only together with the wrapped key.
+                if path == NULL_DEVICE && self.out == NULL_DEVICE {
+                    return Ok(());
+                }
                 check_distinct("-iv_file", path, &self.out)?;
-                check_writable(path)
+                check_savable(path)
             }
             (FileFormat::Bare { iv_file: Some(_) }, _) => {
                 Err(Stop::failed(line("Error: -iv_file is valid with mechanism 10 (AES_GCM) only.")))
