@@ -50,6 +50,18 @@ fn a_line_break_after_a_password_is_named() {
 }
 
 #[test]
+fn whitespace_at_either_end_of_a_password_is_named_once() {
+    needs!("pkcs11-tool", "engine", "java");
+    table("password_spaces");
+}
+
+#[test]
+fn no_library_counts_an_empty_password_towards_a_lockout() {
+    needs!("pkcs11-tool", "engine", "java");
+    table("empty_password");
+}
+
+#[test]
 fn an_unusual_character_in_json_is_named() {
     needs!("pkcs11-tool");
     table("json");

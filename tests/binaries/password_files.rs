@@ -1,4 +1,4 @@
-//! Password files in the encodings and line endings that editors produce.
+//! Password files in the encodings and line endings that editors produce, and whitespace around a password.
 
 use std::fs;
 
@@ -54,4 +54,39 @@ fn trailing_spaces_are_part_of_a_password_and_are_reported() {
     assert_eq!(login("alice", blank).with_code(0).stderr, "");
     assert!(!login("alice", bare).with_code(1).stderr.contains(words));
     assert!(login("bob", blank).with_code(1).stderr.contains(words));
+}
+
+/// In an indented here-document, the commands and `y` work, and only the lines below `-hpswd` keep their indentation.
+#[test]
+fn indentation_is_part_of_a_password_and_is_reported() {
+    let cluster = Cluster::new(1);
+    let _daemon = cluster.run();
+    let note = "The secret begins with whitespace, which is part of the secret.\n";
+
+    let script =
+        "  loginHSM PRECO admin password\n  changePswd PRECO admin -hpswd\n  officer99\n  officer99\n  y\n";
+    assert_eq!(cluster.play(script).with_code(0).stderr, note);
+
+    assert_eq!(cluster.play("loginHSM CO admin -hpswd\n  officer99\n").with_code(0).stderr, "");
+    assert!(!cluster.play("loginHSM CO admin officer99\n").with_code(1).stderr.contains("whitespace"));
+}
+
+/// A terminal shows the notes among the output, so a session that was copied from there has them.
+#[test]
+fn a_copied_session_passes_with_its_notes_about_whitespace() {
+    let home = tempfile::tempdir().unwrap();
+    let file = home.path().join("copied.transcript");
+    let check = |note: &str| {
+        let session = format!(
+            "#! cluster 1\naws-cloudhsm>loginHSM PRECO admin -env SPACED\n{note}\n\
+             loginHSM failed: HSM Error: RET_USER_LOGIN_FAILURE\nloginHSM failed on server 0(127.0.1.1)\n"
+        );
+        fs::write(&file, session).unwrap();
+        run(console(&["check", utf8(&file)]).env("SPACED", " password "), "")
+    };
+
+    check("The password ends with whitespace, which is part of the password.").with_code(0);
+    check("The secret ends with whitespace, which is part of the secret.").with_code(0);
+    check("The secret begins with whitespace, which is part of the secret.").with_code(0);
+    check("The secret is fine.").with_code(1);
 }

@@ -44,6 +44,17 @@ fn an_exported_key_is_imported_as_the_same_key() {
 }
 
 #[test]
+fn an_empty_password_ends_the_earlier_login_like_a_wrong_one() {
+    let (cluster, _daemons) = start(1);
+    for password in ["incorrect", ""] {
+        let client = log_in(&cluster);
+        let refused = client.log_in("alice", password);
+        assert!(matches!(refused, Err(Error::Refused(Refusal::LoginFailure))), "{refused:?}");
+        assert!(!client.is_logged_in(), "{password:?}");
+    }
+}
+
+#[test]
 fn session_keys_of_all_threads_can_wrap_each_other_also_after_a_failover() {
     const THREADS: usize = 6;
     let (cluster, mut daemons) = start(3);

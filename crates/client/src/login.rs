@@ -23,7 +23,7 @@ pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<ServerResults
     Ok(results)
 }
 
-/// Warns of a line break at the end of a password that an HSM has refused.
+/// Warns of whitespace at either end of a password that an HSM has refused.
 pub fn warn_if_refused(password: &Secret, results: &[(usize, ServerResult<()>)]) {
     if results.iter().any(|(_, result)| matches!(result, Err(ServerError::Refused(_)))) {
         files::warn_of_line_break(password.expose());

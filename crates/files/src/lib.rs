@@ -39,7 +39,7 @@ use standard_stream::is_standard_output;
 pub use standard_stream::write_blocking;
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
-pub use warning::{line_break_note, report_warnings_with, warn_of_line_break};
+pub use warning::{line_break_note, report_warnings_with, warn_of_line_break, whitespace_notes};
 
 #[expect(deprecated, reason = "keeps the earlier paths")]
 pub use deprecated::{InUtf8, NotWritten, Unreadable, UnreadableFile, without_number};

@@ -16,9 +16,28 @@ pub(crate) fn warn(message: &str) {
     }
 }
 
-/// Warns if a password ends in a line break. Call it when a password is set, and when one is refused.
+/// Warns if a password begins or ends with whitespace, such as a line break or a script's indentation. Call this
+/// function when a password is set, and when a login is refused.
 pub fn warn_of_line_break(password: &str) {
-    line_break_note(password).into_iter().for_each(warn);
+    for note in whitespace_notes(password) {
+        warn(note);
+    }
+}
+
+/// Returns a sentence for each end of a password that has whitespace. The whitespace is easy to overlook, but it is
+/// never removed, because users have been created with such passwords.
+#[must_use]
+pub fn whitespace_notes(password: &str) -> Vec<&'static str> {
+    let mut notes = Vec::new();
+    if password.starts_with(char::is_whitespace) {
+        notes.push("The password begins with whitespace, which is part of the password.");
+    }
+    if let Some(note) = line_break_note(password) {
+        notes.push(note);
+    } else if password.ends_with(char::is_whitespace) {
+        notes.push("The password ends with whitespace, which is part of the password.");
+    }
+    notes
 }
 
 /// Returns a sentence that names the line break at the end of a password, if it has one. The line break is never removed,

@@ -15,9 +15,9 @@ use protocol::Refusal;
 pub(crate) enum JceError {
     #[error(transparent)]
     Client(client::Error),
-    /// A login was refused, and the password ends in a line break.
+    /// A login was refused, and the password is empty or has whitespace at an end. The text says which.
     #[error("{0}. {1}")]
-    LineBreak(client::Error, &'static str),
+    SuspectPassword(client::Error, String),
     /// The client's error chooses the exception's class.
     #[error("the key cannot be imported: {0}")]
     KeyValue(KeyValueError, client::Error),
@@ -93,15 +93,24 @@ impl From<InputError> for JceError {
 impl JceError {
     /// Puts a likely cause into the exception, because few applications read the provider's log.
     pub(crate) fn of_login(error: client::Error, password: &str) -> Self {
-        match (Self::from(error), files::line_break_note(password)) {
-            (Self::Client(error @ client::Error::Refused(_)), Some(note)) => Self::LineBreak(error, note),
-            (error, _) => error,
+        let notes = if password.is_empty() {
+            vec!["The password is empty."]
+        } else {
+            files::whitespace_notes(password)
+        };
+        match Self::from(error) {
+            Self::Client(error @ client::Error::Refused(_)) if !notes.is_empty() => {
+                Self::SuspectPassword(error, notes.join(" "))
+            }
+            error => error,
         }
     }
 
     pub(crate) fn kind(&self) -> JceErrorKind {
         match self {
-            Self::Client(error) | Self::LineBreak(error, _) | Self::KeyValue(_, error) => client_kind(error),
+            Self::Client(error) | Self::SuspectPassword(error, _) | Self::KeyValue(_, error) => {
+                client_kind(error)
+            }
             Self::NotLoggedIn => JceErrorKind::Unauthenticated,
             Self::Setup(_) | Self::NoCluster | Self::NoSuchKey | Self::Usage(_) | Self::Request(_) => {
                 JceErrorKind::InvalidRequest

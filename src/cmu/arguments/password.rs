@@ -1,8 +1,8 @@
 //! Password arguments. A password is given on the command line, at a prompt, or from a source that appears in no
 //! transcript or process list.
 //!
-//! A file's byte order mark and line ending are not part of the password. Trailing spaces are, and so is a line break
-//! at the end of a variable.
+//! A file's byte order mark and line ending are not part of the password. Spaces at either end are, and so is a line
+//! break at the end of a variable.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -83,12 +83,7 @@ impl Password {
     ) -> Result<Secret, Stop> {
         match self {
             Self::Prompted => prompt_for(session, prompt),
-            other => {
-                let secret = other.read(session)?;
-                // The note is shown only if the command fails, because the password may well be correct.
-                session.remark = whitespace_note(session, &secret);
-                Ok(secret)
-            }
+            other => other.read(session),
         }
     }
 
@@ -99,17 +94,18 @@ impl Password {
         prompt: &str,
         repeat_prompt: &str,
     ) -> Result<Secret, Stop> {
-        let Self::Prompted = self else {
-            let secret = self.read(session)?;
-            files::warn_of_line_break(secret.expose());
-            if let Some(remark) = whitespace_note(session, &secret) {
-                session.console.advise(&remark);
+        let secret = match self {
+            Self::Prompted => {
+                let secret = prompt_for(session, prompt)?;
+                if prompt_for(session, repeat_prompt)?.expose() != secret.expose() {
+                    return Err(Stop::unequal_passwords());
+                }
+                secret
             }
-            return Ok(secret);
+            other => other.read(session)?,
         };
-        let secret = prompt_for(session, prompt)?;
-        let repeated = prompt_for(session, repeat_prompt)?;
-        if secret.expose() == repeated.expose() { Ok(secret) } else { Err(Stop::unequal_passwords()) }
+        files::warn_of_line_break(secret.expose());
+        Ok(secret)
     }
 
     /// Takes the line that [`read_existing`](Self::read_existing) would prompt for.
@@ -181,15 +177,6 @@ fn read_password_line(
         Some(Err(reason)) => Err(PasswordError::File { path, reason }),
         None => Err(PasswordError::Interrupted),
     }
-}
-
-/// Returns a note if the password ends in whitespace, which is invisible in a file but is not stripped.
-fn whitespace_note(session: &Session<'_>, secret: &Secret) -> Option<String> {
-    // A line break has a warning of its own.
-    let ends_in_whitespace =
-        secret.expose().ends_with(|last: char| last.is_whitespace() && !matches!(last, '\r' | '\n'));
-    let word = session.secret_word();
-    ends_in_whitespace.then(|| format!("The {word} ends with whitespace, which is part of the {word}."))
 }
 
 fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {

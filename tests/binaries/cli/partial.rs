@@ -52,6 +52,9 @@ fn a_partial_activation_is_completed_only_with_the_same_password() {
     let _second = fixture.cluster.run_hsm(1);
     let error = activate("another123").with_code(1).stdout;
     assert!(error.contains("another password"), "{error}");
+    // This password is both new and refused by the first HSM, but its whitespace is named only once.
+    let warnings = activate("another123\n").with_code(1).stderr;
+    assert_eq!(warnings.matches("ends with whitespace").count(), 1, "{warnings}");
     activate(CO_PASSWORD).with_code(0);
     assert!(activate(CO_PASSWORD).with_code(1).stdout.contains("Cluster has already been activated"));
     fixture.expect_ok(ADMIN, &words("user list"));

@@ -108,6 +108,9 @@ impl Connection {
     /// Tries a login on one member, over a connection of its own, and ends it again. A wrong password counts as a failed
     /// login there.
     ///
+    /// Unlike [`log_in`](Self::log_in), this method does not warn of whitespace around a refused password. It serves
+    /// to compare a new password, of whose whitespace the caller has already warned.
+    ///
     /// # Errors
     ///
     /// If the member refuses the login, or does not respond.
@@ -120,8 +123,7 @@ impl Connection {
         );
         other.pinned = own.identity().cloned();
         other.open(&[0], |_| (), |_, _| ()).await;
-        let result = send_to_one(&mut other, 0, login.clone()).await;
-        warn_if_refused(&login.password, &[(number, result.clone())]);
+        let result = send_to_one(&mut other, 0, login).await;
         if result.is_ok() {
             // Closing would end the login, too, but the HSM may notice that only after the caller's next change.
             let _ = send_to_one(&mut other, 0, Logout).await;

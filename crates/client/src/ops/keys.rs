@@ -47,8 +47,18 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// Fails if an HSM refuses the credentials, or if none responds.
+    /// Fails if an HSM refuses the credentials, or if none responds. An empty password fails like a wrong password,
+    /// but is not sent.
     pub fn log_in(&self, name: &str, password: &str) -> Result<(), Error> {
+        // An empty password usually comes from an unset variable. No user has an empty password, so sending it would
+        // only count towards a lockout.
+        if password.is_empty() {
+            tracing::warn!("The password is empty, so the login was not sent to any HSM.");
+            // Every refused login ends the earlier login.
+            self.log_out();
+            return Err(Error::Refused(Refusal::LoginFailure));
+        }
+
         let password = Secret::new(password.to_owned());
         let login = Login { user_type: UserType::Cu, name: name.to_owned(), password, second_factor: None };
         self.run(async |connection| connection.log_in(login).await)
