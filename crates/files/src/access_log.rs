@@ -5,7 +5,7 @@ use std::fs;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 
-use crate::{is_standard_output, parent_directory};
+use crate::{StdoutRule, is_standard_output, parent_directory};
 
 thread_local! {
     static ACCESSES: RefCell<Option<Accesses>> = const { RefCell::new(None) };
@@ -21,6 +21,8 @@ pub struct Accesses {
     pub written: Vec<PathBuf>,
     /// Whether one of them is a pipe, a device or a standard stream, which cannot be used a second time.
     pub has_stream: bool,
+    /// The rule that was applied to a write to standard output, or `None` if there was no such write.
+    pub stdout_write: Option<StdoutRule>,
 }
 
 /// Collects this thread's accesses until it is dropped. A log that was started earlier pauses meanwhile.
@@ -36,6 +38,7 @@ impl Accesses {
             accesses.read.extend(self.read);
             accesses.written.extend(self.written);
             accesses.has_stream |= self.has_stream;
+            accesses.stdout_write = self.stdout_write.or(accesses.stdout_write);
         });
     }
 }
@@ -72,6 +75,14 @@ pub(crate) fn note_write(path: &Path) {
     note(|accesses| {
         accesses.has_stream |= is_stream(path) || is_standard_output(path);
         accesses.written.push(canonical(path));
+    });
+}
+
+/// Notes that a write has named standard output, and the rule that was applied to that write.
+pub(crate) fn note_stdout(rule: StdoutRule) {
+    note(|accesses| {
+        accesses.has_stream = true;
+        accesses.stdout_write = Some(rule);
     });
 }
 

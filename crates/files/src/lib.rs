@@ -36,7 +36,7 @@ pub use replace::{StagedFile, replace, replace_report};
 pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_standard_output;
-pub use standard_stream::write_blocking;
+pub use standard_stream::{StdoutRule, is_standard_stream, write_blocking};
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use warning::{line_break_note, report_warnings_with, warn_of_line_break, whitespace_notes};
@@ -290,7 +290,13 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 /// Fails if the file cannot be written. It then has its old content.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
     access_log::note_write(path.as_ref());
-    let path = scratch::to_write(path.as_ref());
+    let mut path = scratch::to_write(path.as_ref());
+    if standard_stream::leads_to_stdout(&path) {
+        let rule = scratch::stdout_rule();
+        access_log::note_stdout(rule);
+        path = rule.destination(&path)?.to_owned();
+    }
+
     let target = if is_standard_output(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
     let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;

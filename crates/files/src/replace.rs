@@ -182,7 +182,7 @@ fn is_open_file(path: &Path) -> bool {
 }
 
 /// Unlike `canonicalize`, this also follows a link to a file that does not exist yet.
-fn resolve_links(path: &Path) -> io::Result<PathBuf> {
+pub(crate) fn resolve_links(path: &Path) -> io::Result<PathBuf> {
     let mut target = path.to_owned();
     for _ in 0..MAX_LINKS {
         let next = fs::read_link(&target).ok().filter(|_| !is_open_file(&target));

@@ -10,6 +10,7 @@ use std::time::SystemTime;
 use rustix::fs::{Access, access};
 use zeroize::Zeroizing;
 
+use crate::standard_stream::{StdoutRule, leads_to_stdout};
 use crate::warning::warn;
 use crate::{
     Readers, StagedFile, is_standard_output, limit, os_error_text, parent_directory, pem_lines, read_regular,
@@ -27,6 +28,8 @@ pub struct Protection {
     fallback: Option<PathBuf>,
     /// Whether an overlay also takes a file whose directory is missing.
     assumes_directories: bool,
+    /// `None` keeps the rule that the thread already has.
+    stdout_rule: Option<StdoutRule>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -49,7 +52,7 @@ pub fn with_scratch<T>(directory: &Path, work: impl FnOnce() -> T) -> T {
 
 impl Protection {
     const fn of(rule: Rule) -> Self {
-        Self { rule, fallback: None, assumes_directories: false }
+        Self { rule, fallback: None, assumes_directories: false, stdout_rule: None }
     }
 
     /// Returns a policy like [`with_scratch`], under which commands still report errors such as a missing directory.
@@ -77,6 +80,12 @@ impl Protection {
         Self { fallback: Some(directory.to_owned()), ..self }
     }
 
+    /// Also applies `rule` to a write that names standard output in place of a file.
+    #[must_use]
+    pub fn with_stdout_rule(self, rule: StdoutRule) -> Self {
+        Self { stdout_rule: Some(rule), ..self }
+    }
+
     /// Says whether this thread's [overlay](Self::overlay) takes a file whose directory is missing, until that policy ends.
     pub fn assume_directories(is_assumed: bool) {
         PROTECTION.with_borrow_mut(|protection| protection.assumes_directories = is_assumed);
@@ -97,11 +106,17 @@ impl Protection {
         let rule = if is_weaker { current.rule } else { self.rule.clone() };
         let fallback = self.fallback.clone().or(current.fallback);
         let assumes_directories = self.assumes_directories || current.assumes_directories;
-        let before = PROTECTION.replace(Self { rule, fallback, assumes_directories });
+        let stdout_rule = self.stdout_rule.or(current.stdout_rule);
+        let before = PROTECTION.replace(Self { rule, fallback, assumes_directories, stdout_rule });
         let done = work();
         PROTECTION.set(before);
         done
     }
+}
+
+/// Returns this thread's rule for a write to standard output.
+pub(crate) fn stdout_rule() -> StdoutRule {
+    Protection::current().stdout_rule.unwrap_or_default()
 }
 
 /// Returns where a file is written.
@@ -152,7 +167,7 @@ fn stand_in(directory: &Path, path: &Path) -> PathBuf {
 
 fn is_writable_file(path: &Path) -> bool {
     match fs::metadata(path) {
-        _ if is_standard_output(path) => false,
+        _ if is_standard_output(path) || leads_to_stdout(path) => false,
         Ok(there) => there.is_file() && access(path, Access::WRITE_OK).is_ok(),
         Err(_) => parent_directory(path).is_dir() && access(parent_directory(path), Access::WRITE_OK).is_ok(),
     }

@@ -10,6 +10,58 @@ use std::path::Path;
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 
+use crate::replace::resolve_links;
+use crate::scratch;
+
+const INPUT_NAMES: [&str; 3] = ["/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"];
+const OUTPUT_NAMES: [&str; 3] = ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
+const ERROR_NAMES: [&str; 3] = ["/dev/stderr", "/dev/fd/2", "/proc/self/fd/2"];
+
+/// What [`write`](crate::write()) does if a command names standard output in place of a file. A program that prints a
+/// document there, such as a report, chooses this with [`Protection`](crate::Protection).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum StdoutRule {
+    /// The content joins the program's other output.
+    #[default]
+    Allow,
+    /// The content goes to standard error instead.
+    SendToStderr,
+    /// The write fails, and the content appears nowhere.
+    Refuse,
+}
+
+impl StdoutRule {
+    /// Returns the path to write in place of `stdout`, which leads to standard output.
+    pub(crate) fn destination(self, stdout: &Path) -> io::Result<&Path> {
+        match self {
+            Self::Allow => Ok(stdout),
+            Self::SendToStderr => Ok(Path::new("/dev/stderr")),
+            Self::Refuse => Err(io::Error::other("standard output carries the transcript; name a file")),
+        }
+    }
+}
+
+/// Returns whether a path names standard input, standard output or standard error, directly or through symbolic links.
+/// A file to which the shell has redirected such a stream does not count, and neither does `/dev/fd/3`.
+#[must_use]
+pub fn is_standard_stream(path: &str) -> bool {
+    let path = scratch::to_read(Path::new(path));
+    [INPUT_NAMES, OUTPUT_NAMES, ERROR_NAMES].into_iter().any(|names| leads_to(&path, names))
+}
+
+/// Returns whether a path names standard output, directly or through symbolic links.
+pub(crate) fn leads_to_stdout(path: &Path) -> bool {
+    leads_to(path, OUTPUT_NAMES)
+}
+
+fn leads_to(path: &Path, names: [&str; 3]) -> bool {
+    resolve_links(path).is_ok_and(|target| is_among(&target, names))
+}
+
+fn is_among(path: &Path, names: [&str; 3]) -> bool {
+    names.iter().any(|name| path == Path::new(name))
+}
+
 /// Writes as many bytes as the descriptor takes, and returns their number. It waits for a slow reader even if the
 /// descriptor has `O_NONBLOCK`, which any process that shares it may set.
 ///
@@ -40,10 +92,9 @@ pub(crate) fn write_all(descriptor: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Res
 
 /// Returns standard output or standard error, if the path is one of the system's names for it.
 pub(crate) fn named_by(path: &Path) -> Option<BorrowedFd<'static>> {
-    let is_among = |names: [&str; 3]| names.iter().any(|name| path == Path::new(name));
-    if is_among(["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"]) {
+    if is_among(path, OUTPUT_NAMES) {
         Some(rustix::stdio::stdout())
-    } else if is_among(["/dev/stderr", "/dev/fd/2", "/proc/self/fd/2"]) {
+    } else if is_among(path, ERROR_NAMES) {
         Some(rustix::stdio::stderr())
     } else {
         None
