@@ -36,6 +36,8 @@ pub struct Session<'a> {
     pub(crate) takes_pin: bool,
     /// Login variables that override the environment's. With any, each line logs in as a single command does.
     pub(crate) variables: Vec<(String, protocol::Secret)>,
+    /// The IDs of the clusters for which the configuration file has the port 2223. A single cluster may have no ID.
+    pub(crate) clusters_with_port_2223: Vec<Option<String>>,
     /// The effects of the current command so far.
     pub(crate) result: CommandResult,
     current: ClusterEntry,
@@ -99,6 +101,7 @@ impl<'a> Session<'a> {
             coverage: Coverage::All,
             takes_pin: false,
             variables: Vec::new(),
+            clusters_with_port_2223: Vec::new(),
             result: CommandResult::default(),
             current,
             others,
@@ -223,7 +226,8 @@ impl<'a> Session<'a> {
 
     pub(super) fn connect(&mut self) -> Result<(), CliError> {
         let Err(error) = self.wait(Connection::connect) else { return Ok(()) };
-        if let Some(advice) = start_advice_after(&error, &self.cluster().settings().seeds) {
+        let has_port_2223 = self.clusters_with_port_2223.contains(&self.current.id);
+        if let Some(advice) = start_advice_after(&error, &self.cluster().settings().seeds, has_port_2223) {
             self.console.warn(&advice);
         }
         Err(CliError(format!("Failed to initialize hsm1 context: {error}")))

@@ -35,7 +35,10 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
 
 /// Returns the [`start_advice`] if a client of these HSMs could not connect because none has responded. A
 /// second line has the ports, which the error lacks.
-pub(crate) fn start_advice_after(error: &Error, seeds: &[Dial]) -> Option<String> {
+///
+/// `has_port_2223` says whether the configuration file has that port. The seeds have 2225 in its place, so a tunnel that
+/// listens on 2223 has not been tried.
+pub(crate) fn start_advice_after(error: &Error, seeds: &[Dial], has_port_2223: bool) -> Option<String> {
     if !matches!(error, Error::Unreachable(_)) {
         return None;
     }
@@ -44,7 +47,7 @@ pub(crate) fn start_advice_after(error: &Error, seeds: &[Dial]) -> Option<String
     let addresses: Vec<_> =
         seeds.iter().map(|seed| format!("{} port {}", seed.hostname, seed.port)).collect();
     let mut advice = format!("{start}\nTried {}", addresses.join(", "));
-    if seeds.iter().any(|seed| seed.port == PORT) {
+    if has_port_2223 {
         advice.push_str(&format!(
             "; a configured port {CLIENT_PORT} stands for {PORT}, so give a tunnel another, with configure-cli --port"
         ));

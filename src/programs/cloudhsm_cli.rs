@@ -182,6 +182,9 @@ fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
     let mut testbed = Testbed::configured(&path, dials);
     testbed.environment.clusters = clusters;
+    for cluster in config.clusters().filter(|cluster| cluster.has_port_2223()) {
+        testbed.environment.clusters_with_port_2223.push(cluster.id().map(str::to_owned));
+    }
     Ok(testbed)
 }
 

@@ -38,6 +38,8 @@ pub(crate) struct Environment {
     pub(crate) sets_e2e: bool,
     /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty if another file lists the HSMs.
     pub(crate) clusters: Vec<(Option<String>, Settings)>,
+    /// The IDs of those clusters for which the file has the port 2223, which a hint mentions if no HSM responds.
+    pub(crate) clusters_with_port_2223: Vec<Option<String>>,
     /// The cluster for commands of `cloudhsm-cli` that name none.
     pub(crate) cluster_id: Option<String>,
     /// The directory of the script or transcript, to which `#! setup-file` is relative.
@@ -229,6 +231,7 @@ impl Sites {
                 let mut session =
                     cli::Session::with_settings(console, clusters, id, interrupt.clone(), runtime)
                         .map_err(|error| TestbedError::NoSession(error.to_string()))?;
+                session.clusters_with_port_2223.clone_from(&self.environment.clusters_with_port_2223);
                 if options.unreachable == Unreachable::GoOn {
                     session.coverage = Coverage::Reachable;
                 }

@@ -193,7 +193,7 @@ fn the_request_for_a_node_id_does_not_count_toward_a_fault() {
 #[test]
 fn the_cli_names_the_port_that_it_has_tried() {
     let cluster = Cluster::new(1);
-    for (configured, tried) in [(2223, 2225), (cluster.port, cluster.port)] {
+    for (configured, tried) in [(2223, 2225), (2225, 2225), (cluster.port, cluster.port)] {
         cluster.configure_applications(|config| config["servers"][0]["port"] = json!(configured));
         let mut list = cli(&["user", "list"]);
         let exited =
@@ -201,6 +201,7 @@ fn the_cli_names_the_port_that_it_has_tried() {
 
         assert!(exited.stderr.contains(&format!("{} port {tried}", cluster.address(0))), "{}", exited.stderr);
         assert_eq!(exited.stderr.contains("configure-cli --port"), configured != tried);
+        assert_eq!(exited.stderr.contains("port 2223"), configured != tried);
         assert!(!exited.stdout.contains("port"), "{}", exited.stdout);
     }
 }

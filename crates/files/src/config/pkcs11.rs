@@ -200,6 +200,12 @@ impl Pkcs11Cluster {
         enabled.map(|server| self.server(server)).collect()
     }
 
+    /// Returns whether the file gives an enabled HSM the port 2223, which [`servers`](Self::servers) replaces with 2225.
+    #[must_use]
+    pub fn has_port_2223(&self) -> bool {
+        self.servers.iter().any(|server| server.enable && server.port == CLIENT_PORT)
+    }
+
     /// Returns the cluster's ID, if the file gives one.
     #[must_use]
     pub fn id(&self) -> Option<&str> {
