@@ -39,7 +39,7 @@ impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
         let inserted = copy_and_report(session, route, &*self)?;
-        warn_if_key_differs(session, route, self.handle, &inserted);
+        warn_if_key_differs(session, route.source, route.destination, self.handle, &inserted);
         warn_after_key_copy(session, route.source, route.destination, self.handle);
         Ok(())
     }

@@ -43,7 +43,7 @@ impl Action for SyncUser {
         let route = CopyRoute::new(session, self.destination)?;
         let id = self.user.id_on(session, route.source)?;
         let inserted = copy_and_report(session, route, &UserCopy { id, shown_type: Cell::default() })?;
-        warn_if_user_stays_locked(session, route, id, &inserted);
+        warn_if_user_stays_locked(session, route.source, route.destination, id, &inserted);
         warn_after_sync_user(session, route, id, &inserted);
         Ok(())
     }

@@ -2,7 +2,6 @@
 
 use super::recent_users::users_of_both;
 use crate::cmu::Session;
-use crate::cmu::transfer::route::CopyRoute;
 use crate::common::{explain_remaining_differences, remaining_differences, stays_locked};
 use protocol::amendment::InspectKey;
 use protocol::key::KeyHandle;
@@ -12,7 +11,8 @@ use protocol::user::{UserId, UserType};
 /// Warns of the attributes and the M value in which a key's copy differs from the original.
 pub(in crate::cmu) fn warn_if_key_differs(
     session: &mut Session<'_>,
-    CopyRoute { source, destination }: CopyRoute,
+    source: usize,
+    destination: usize,
     handle: KeyHandle,
     inserted: &InsertOutcome<KeyHandle>,
 ) {
@@ -40,7 +40,8 @@ pub(in crate::cmu) fn warn_if_key_differs(
 /// Warns if the destination has called a user identical who is locked only there. `id` is the user's ID on the source.
 pub(in crate::cmu) fn warn_if_user_stays_locked(
     session: &mut Session<'_>,
-    CopyRoute { source, destination }: CopyRoute,
+    source: usize,
+    destination: usize,
     id: UserId,
     inserted: &InsertOutcome<UserId>,
 ) {

@@ -5,6 +5,7 @@
 
 mod progress;
 pub(super) mod route;
+pub(super) mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 
