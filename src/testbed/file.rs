@@ -1,5 +1,6 @@
 //! The `#! file PATH` directive, which shows a file in a transcript.
 
+use std::io;
 use std::path::Path;
 
 use aws_lc_rs::digest::{SHA256, digest};
@@ -24,6 +25,11 @@ impl ShownFile {
     /// Reads a file. Text is shown as it is. Binary data and PEM are shown as a digest, because their length may vary
     /// and they may be secret.
     pub(crate) fn read(path: &str) -> Result<Self, ReadError> {
+        // If the program's own output is a pipe, reading it would wait forever.
+        if files::is_standard_stream(path) {
+            return Err(unreadable(Path::new(path))(io::Error::other("a standard stream, and not a file")));
+        }
+
         let content = files::read(path, LIMIT).map_err(unreadable(Path::new(path)))?;
         let is_text = |text: &&str| {
             text.chars().all(|character| !character.is_control() || character.is_ascii_whitespace())

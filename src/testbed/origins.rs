@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::outcome::{CommandResult, Origin, Unstable};
-use files::{AccessLog, Accesses};
+use files::{AccessLog, Accesses, StdoutRule};
 use protocol::key::KeyHandle;
 
 /// What is known about the keys and files of one run. The set-up's threads share it.
@@ -104,11 +104,16 @@ impl Origins {
 }
 
 impl Tracer {
-    /// Follows the command that has just ended.
-    pub(crate) fn trace(&self, result: &CommandResult) {
+    /// Follows the command that has just ended. If the command has named standard output in place of a file, returns the
+    /// rule that was applied to that write.
+    pub(crate) fn trace(&self, result: &CommandResult) -> Option<StdoutRule> {
+        let accesses = self.files.take();
+        let stdout_write = accesses.stdout_write;
+
         let mut state = self.origins.state();
-        state.trace(result, self.files.take());
+        state.trace(result, accesses);
         state.trace_generation(result);
+        stdout_write
     }
 }
 

@@ -45,6 +45,14 @@ pub(crate) enum FindingKind {
     MaskedInPage,
     #[error("the transcript would contain this password; use {0}")]
     WouldRecordPassword(&'static str),
+    #[error(
+        "the recording stopped here, because a transcript cannot show what a command writes to standard output; {USE_FILE}"
+    )]
+    WouldRecordStdout,
+    #[error(
+        "nothing was run, because `#! file` cannot read a standard stream; let the command write to a file, and name that file here"
+    )]
+    FileIsStandardStream,
     #[error("each directive needs a line of its own")]
     Crowded,
     #[error(
@@ -146,6 +154,8 @@ pub(crate) enum FindingKind {
         "not updated, as this line may be no output, and would be lost; correct it by hand, or check the fences"
     )]
     WouldLose,
+    #[error("not updated, as this command's output differs, and may show what it writes to standard output")]
+    WouldLoseStdout,
     #[error("not updated, as the lines that a `...` would stand for may matter")]
     Incomplete,
     #[error("not updated, as the file has changed since it was read")]
@@ -231,7 +241,12 @@ pub(crate) enum FindingKind {
     NoTest,
     #[error("skipped, as it cannot be read: {0}")]
     Unreadable(String),
+
+    #[error("note: what this command writes to standard output is not compared; {USE_FILE}")]
+    UncomparedStdout,
 }
+
+const USE_FILE: &str = "let the command write to a file, and put `#! file PATH` below it";
 
 const SKIP: &str = "or move it to a block of its own below <!-- #! skip -->";
 

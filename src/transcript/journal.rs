@@ -4,6 +4,7 @@ use std::cell::{RefCell, RefMut};
 use std::mem;
 use std::rc::Rc;
 
+use files::StdoutRule;
 use protocol::Secret;
 use protocol::user::UserType;
 
@@ -42,9 +43,9 @@ pub(crate) struct Log {
     pub(super) faults: Vec<(usize, Unused)>,
     /// The faults that had not fired, and the numbers that were not taken, when the last session ended.
     pub(super) unfired: Option<Vec<Unused>>,
-    /// The error of the first directive that failed.
+    /// The error that ends the run: a directive has failed, or a command was refused standard output.
     pub(super) error: Option<Finding>,
-    /// The message of that error, for [`Player::error`](super::Player::error).
+    /// The message of a failed directive, for [`Player::error`](super::Player::error).
     pub(super) shared_error: Rc<RefCell<Option<String>>>,
     /// The whole session as a terminal would show it.
     pub(super) session: Rc<RefCell<String>>,
@@ -52,7 +53,7 @@ pub(crate) struct Log {
     pub(super) checks_startup: bool,
     /// Whether a setup command has run.
     pub(super) has_set_up: bool,
-    /// Whether a command has failed under `--on-error stop`, so that no later session may run.
+    /// Whether no later session may run: a command has failed under `--on-error stop`, or was refused standard output.
     pub(super) has_stopped: bool,
     /// The line of the first login that has failed because a test cluster is not activated.
     pub(super) login_before_activation: Option<usize>,
@@ -95,6 +96,8 @@ pub(crate) struct Command {
     pub(super) is_declined: bool,
     /// Whether the command has asked for a confirmation.
     pub(super) has_confirmation: bool,
+    /// Whether the command has named standard output in place of a file. The journal does not get that content.
+    pub(super) has_written_stdout: bool,
     /// The message about a prompt that was cancelled because nothing answered it.
     pub(super) unanswered: Option<&'static str>,
 }
@@ -114,7 +117,9 @@ impl Journal {
     pub(super) fn run_commands(&self, shell: &mut dyn Shell, on_error: OnError, testbed: &Testbed) {
         let tracer = self.log().origins.tracer();
         while let Some(result) = shell::next_result(shell) {
-            tracer.trace(&result);
+            if let Some(rule) = tracer.trace(&result) {
+                self.log().note_stdout_write(rule);
+            }
             let outcome = result.outcome;
             self.log().end_command(result, testbed);
             if on_error.stops_after(outcome) {
@@ -199,7 +204,7 @@ impl Journal {
 
     pub(super) fn run_directive(&self, number: usize, line: &str, stage: &mut dyn Stage) {
         let Some(text) = directive(line) else { return };
-        if self.log().has_failed_directive() {
+        if self.log().has_error() {
             return;
         }
         match Directive::parse(text) {
@@ -232,6 +237,7 @@ impl Command {
             result: CommandResult::default(),
             is_declined: false,
             has_confirmation: false,
+            has_written_stdout: false,
             unanswered: None,
         }
     }
@@ -282,6 +288,23 @@ impl Log {
         self.commands.get_mut(self.running?)
     }
 
+    /// Records that the running command has named standard output in place of a file.
+    fn note_stdout_write(&mut self, rule: StdoutRule) {
+        let Some(command) = self.running() else { return };
+        command.has_written_stdout = true;
+        let number = command.number;
+        match rule {
+            StdoutRule::Allow | StdoutRule::SendToStderr => {
+                self.findings.push(FindingKind::UncomparedStdout.at(number));
+            }
+            // The content was not saved, so no later command may run: it could delete the key that was to be exported.
+            StdoutRule::Refuse => {
+                self.error = Some(FindingKind::WouldRecordStdout.at(number));
+                self.has_stopped = true;
+            }
+        }
+    }
+
     fn end_command(&mut self, result: CommandResult, testbed: &Testbed) {
         let Some(command) = self.running.take().and_then(|index| self.commands.get_mut(index)) else {
             return;
@@ -292,7 +315,7 @@ impl Log {
         }
     }
 
-    pub(super) fn has_failed_directive(&self) -> bool {
+    pub(super) fn has_error(&self) -> bool {
         self.error.is_some()
     }
 

@@ -51,7 +51,7 @@ pub(crate) use read::conflict::refuse_conflicts;
 pub use read::saved_text::{Kind, SavedText};
 pub use report::diff::diff;
 pub use report::playback::Playback;
-pub(crate) use runbook::{Prepared, Runbook, first_test_step};
+pub(crate) use runbook::{Prepared, Runbook, first_test_step, refuse_standard_streams};
 pub(crate) use severity::Severity;
 pub use stage::Stage;
 pub(crate) use step::ClusterKind;

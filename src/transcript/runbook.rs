@@ -97,6 +97,7 @@ impl Runbook {
             let masked = masked_passwords(&self.sessions());
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
+        errors.extend(first_standard_stream(filled.steps()));
         if cluster == ClusterKind::Other {
             errors.extend(first_of_test_steps(filled.steps()));
         }
@@ -138,6 +139,26 @@ impl Runbook {
             if self.page.is_some() { markdown::read(updated).0 } else { Layout::of_transcript(updated) };
         Some(FindingKind::WouldLose.at(self.layout.first_loss(&updated)?))
     }
+}
+
+/// Fails if a script has `#! file` with a standard stream.
+pub(crate) fn refuse_standard_streams(script: &str) -> Result<(), Finding> {
+    match first_standard_stream(Step::of_lines(script.lines()).iter()) {
+        Some(error) => Err(error),
+        None => Ok(()),
+    }
+}
+
+/// Reports the first `#! file` that names a standard stream, such as `/dev/stdout`.
+fn first_standard_stream<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Finding> {
+    for (number, step) in (1..).zip(steps) {
+        if let Some(Directive::File(path)) = step.directive()
+            && files::is_standard_stream(path)
+        {
+            return Some(FindingKind::FileIsStandardStream.at(number));
+        }
+    }
+    None
 }
 
 /// Reports the first line of a script that only a test cluster runs.

@@ -18,6 +18,8 @@ pub(crate) enum Severity {
     /// The likely cause, if the file fails.
     Explanation,
     Warning,
+    /// A limit of the check. It is always reported, and `--strict` does not count it.
+    Note,
 }
 
 impl Finding {
@@ -44,6 +46,8 @@ impl FindingKind {
             | Self::MaskedInTranscript
             | Self::MaskedInPage
             | Self::WouldRecordPassword(_)
+            | Self::WouldRecordStdout
+            | Self::FileIsStandardStream
             | Self::Crowded
             | Self::OutsideCode
             | Self::BehindText
@@ -83,6 +87,7 @@ impl FindingKind {
             | Self::NoBlocks
             | Self::Unmatched
             | Self::WouldLose
+            | Self::WouldLoseStdout
             | Self::Incomplete
             | Self::ChangedOnDisk => Severity::Refusal,
             Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
@@ -109,6 +114,7 @@ impl FindingKind {
             | Self::ShellCommand
             | Self::NoTest
             | Self::Unreadable(_) => Severity::Warning,
+            Self::UncomparedStdout => Severity::Note,
         }
     }
 }

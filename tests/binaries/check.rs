@@ -23,6 +23,7 @@ mod scenarios;
 mod sessions;
 mod shell_lines;
 mod skip;
+mod standard_output;
 mod statements;
 mod steps;
 mod strict;

@@ -36,7 +36,7 @@ pub use replace::{StagedFile, replace, replace_report};
 pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_standard_output;
-pub use standard_stream::{StdoutRule, is_standard_stream, write_blocking};
+pub use standard_stream::{StdoutRule, write_blocking};
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use warning::{line_break_note, report_warnings_with, warn_of_line_break, whitespace_notes};
@@ -181,6 +181,13 @@ pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
 pub fn is_standard_input(path: &str) -> bool {
     let target = |path: &str| fs::metadata(path).map(|found| (found.dev(), found.ino())).ok();
     !io::stdin().is_terminal() && target(path).is_some_and(|found| Some(found) == target("/dev/fd/0"))
+}
+
+/// Returns whether a path names standard input, standard output or standard error, directly or through symbolic links.
+/// A file to which the shell has redirected such a stream does not count, and neither does `/dev/fd/3`.
+#[must_use]
+pub fn is_standard_stream(path: &str) -> bool {
+    standard_stream::leads_to_any(&scratch::to_read(Path::new(path)))
 }
 
 /// Checks that a path can be written, and returns the metadata of the file that would be replaced, if any.

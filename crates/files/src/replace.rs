@@ -14,7 +14,8 @@ use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::{MAX_LINKS, Readers, is_standard_output, parent_directory, read_regular, standard_stream};
+use crate::standard_stream::{self, is_open_file, resolve_links};
+use crate::{Readers, parent_directory, read_regular};
 
 /// Creates or replaces a file that belongs to the program, such as a transcript. It follows any symbolic link, and ignores
 /// the thread's [`Protection`](crate::Protection). Commands use [`write`](crate::write()).
@@ -175,21 +176,6 @@ impl StagedFile {
             }
         }
     }
-}
-
-fn is_open_file(path: &Path) -> bool {
-    is_standard_output(path) || path.starts_with("/proc")
-}
-
-/// Unlike `canonicalize`, this also follows a link to a file that does not exist yet.
-pub(crate) fn resolve_links(path: &Path) -> io::Result<PathBuf> {
-    let mut target = path.to_owned();
-    for _ in 0..MAX_LINKS {
-        let next = fs::read_link(&target).ok().filter(|_| !is_open_file(&target));
-        let Some(next) = next else { return Ok(target) };
-        target = parent_directory(&target).join(next);
-    }
-    Err(Errno::LOOP.into())
 }
 
 fn method_for(target: &Path, old: &Metadata, content: &[u8], readers: Readers) -> io::Result<Method> {

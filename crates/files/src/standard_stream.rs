@@ -3,15 +3,15 @@
 //! Opening `/dev/stdout` would open its file a second time, at the beginning and without the shell's `>>`. So the
 //! descriptor that the process already has is written instead.
 
+use std::fs;
 use std::io;
 use std::os::fd::BorrowedFd;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 
-use crate::replace::resolve_links;
-use crate::scratch;
+use crate::{MAX_LINKS, parent_directory};
 
 const INPUT_NAMES: [&str; 3] = ["/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"];
 const OUTPUT_NAMES: [&str; 3] = ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
@@ -41,12 +41,9 @@ impl StdoutRule {
     }
 }
 
-/// Returns whether a path names standard input, standard output or standard error, directly or through symbolic links.
-/// A file to which the shell has redirected such a stream does not count, and neither does `/dev/fd/3`.
-#[must_use]
-pub fn is_standard_stream(path: &str) -> bool {
-    let path = scratch::to_read(Path::new(path));
-    [INPUT_NAMES, OUTPUT_NAMES, ERROR_NAMES].into_iter().any(|names| leads_to(&path, names))
+/// Returns whether a path names any of the three standard streams, directly or through symbolic links.
+pub(crate) fn leads_to_any(path: &Path) -> bool {
+    [INPUT_NAMES, OUTPUT_NAMES, ERROR_NAMES].into_iter().any(|names| leads_to(path, names))
 }
 
 /// Returns whether a path names standard output, directly or through symbolic links.
@@ -104,4 +101,19 @@ pub(crate) fn named_by(path: &Path) -> Option<BorrowedFd<'static>> {
 /// Returns whether a path is one of the system's links to this process's open files.
 pub(crate) fn is_standard_output(path: &Path) -> bool {
     named_by(path).is_some() || path.starts_with("/dev/fd")
+}
+
+pub(crate) fn is_open_file(path: &Path) -> bool {
+    is_standard_output(path) || path.starts_with("/proc")
+}
+
+/// Unlike `canonicalize`, this also follows a link to a file that does not exist yet.
+pub(crate) fn resolve_links(path: &Path) -> io::Result<PathBuf> {
+    let mut target = path.to_owned();
+    for _ in 0..MAX_LINKS {
+        let next = fs::read_link(&target).ok().filter(|_| !is_open_file(&target));
+        let Some(next) = next else { return Ok(target) };
+        target = parent_directory(&target).join(next);
+    }
+    Err(Errno::LOOP.into())
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
+use files::{Protection, StdoutRule};
 use hsmd::faults::FaultSpec;
 
 use super::batch::{self, Ended, Worker};
@@ -13,7 +14,7 @@ use super::text_file::TextFile;
 use crate::console;
 use crate::programs::error::ProgramError;
 use crate::shell::{Tool, code};
-use crate::testbed::{Directive, SessionOptions};
+use crate::testbed::{Directive, SessionOptions, Testbed};
 use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText};
 
 /// Run a script of commands and print its session as a transcript, which check can replay
@@ -141,8 +142,9 @@ impl Recording<'_> {
         {
             return Err(error);
         }
+        transcript::refuse_standard_streams(script)?;
 
-        let mut played = hsms.run_to_save(self.script, worker, |testbed| {
+        let record = |testbed: &Testbed| {
             for directive in self.directives {
                 testbed.run_directive(directive).map_err(|error| FindingKind::Directive {
                     directive: directive.clone(),
@@ -150,7 +152,10 @@ impl Recording<'_> {
                 })?;
             }
             transcript::record_sessions(script, testbed, SessionOptions::default())
-        })?;
+        };
+        // What a command writes to `/dev/stdout` would be printed above the transcript, in clear even if it is a key.
+        let protection = Protection::default().with_stdout_rule(StdoutRule::Refuse);
+        let mut played = protection.apply(|| hsms.run_to_save(self.script, worker, record))?;
 
         let mut cluster = hsms.directive(script);
         played.restate(|line| match Directive::in_line(line) {

@@ -119,6 +119,15 @@ impl Evaluation {
                 }
             }
 
+            // A copied session shows what the command wrote to standard output. The journal lacks those lines, so an
+            // update would erase them.
+            if let Some(command) = command
+                && command.has_written_stdout
+                && differs
+            {
+                self.findings.push(FindingKind::WouldLoseStdout.at(command.number));
+            }
+
             if let Some(command) = command
                 && index == Some(self.judged)
             {

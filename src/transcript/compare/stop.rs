@@ -62,7 +62,8 @@ impl Evaluation {
         true
     }
 
-    /// Fails if a directive has. The run then ends without a diff, so the error names the failure that may be the cause.
+    /// Fails if the log has an error, such as a failed directive. The run then ends without a diff, so a directive's error
+    /// names the failure that may be its cause.
     pub(crate) fn check_directives(&mut self, journal: &Journal) -> Result<(), Finding> {
         let mut log = journal.log();
         let Some(mut error) = log.error.take() else { return Ok(()) };

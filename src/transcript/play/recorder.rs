@@ -153,7 +153,7 @@ impl Console for Recorder<'_> {
         }
         self.record_input(prompt, by_ref(&input));
         // The directives above the line have run only now.
-        if self.journal.log().has_failed_directive() {
+        if self.journal.log().has_error() {
             return Input::Ended;
         }
         if let Input::Given(line) = &input

@@ -87,7 +87,10 @@ impl Case {
 
     fn first_problem(&self) -> Option<&Finding> {
         let is_advice = |it: &&Finding| {
-            matches!(it.kind.severity(), Severity::Caveat | Severity::Explanation | Severity::Warning)
+            matches!(
+                it.kind.severity(),
+                Severity::Caveat | Severity::Explanation | Severity::Warning | Severity::Note
+            )
         };
         if self.is_success() { None } else { self.findings.iter().find(|finding| !is_advice(finding)) }
     }

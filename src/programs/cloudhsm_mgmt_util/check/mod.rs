@@ -13,7 +13,7 @@ use std::thread;
 use std::time::Instant;
 
 use clap::Args;
-use files::{AccessLog, UnusualSpace};
+use files::{AccessLog, Protection, StdoutRule, UnusualSpace};
 
 use super::batch::{self, Ended, Worker};
 use super::hsms::{HsmArguments, Hsms};
@@ -125,9 +125,7 @@ impl CheckArguments {
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
 
         let junit = self.junit.clone();
-        // A report on standard output must be all that is there, or nothing could parse it.
-        let print: fn(&str) =
-            if junit.as_deref().is_some_and(junit::is_standard_output) { report_lines } else { super::print };
+        let print: fn(&str) = if self.prints_junit() { report_lines } else { super::print };
         let start = Instant::now();
         let write_junit = |cases: &[Case]| match &junit {
             Some(path) => junit::write(path, cases, start.elapsed()).map_err(ProgramError::File),
@@ -168,6 +166,12 @@ impl CheckArguments {
         written.map(|()| case::exit_code(&cases))
     }
 
+    /// Returns whether the JUnit report goes to standard output. All else must then go to standard error, or nothing
+    /// could parse the report.
+    fn prints_junit(&self) -> bool {
+        self.junit.as_deref().is_some_and(junit::is_standard_output)
+    }
+
     /// Checks a file, and keeps what it has to say until those before it have had their turn. `stopped_by` gets the name of
     /// the file after which no other may run.
     fn checked(&self, hsms: &Hsms, found: &Found, worker: &Worker, stopped_by: &OnceLock<String>) -> Checked {
@@ -180,9 +184,11 @@ impl CheckArguments {
         } else if let Some(name) = stopped_by.get() {
             checked.case.conclude(Verdict::NotRun, vec![FindingKind::AfterStop(name.clone()).into()]);
         } else {
+            let stdout_rule = if self.prints_junit() { StdoutRule::SendToStderr } else { StdoutRule::Allow };
+            let protection = Protection::default().with_stdout_rule(stdout_rule);
             let (played, reports) = console::capture_reports(|| {
                 let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
-                Ok((self.play(hsms, &file, worker)?, file))
+                Ok((protection.apply(|| self.play(hsms, &file, worker))?, file))
             });
             match played {
                 Ok((played, file)) => self.judge(hsms, file, played, &mut checked),

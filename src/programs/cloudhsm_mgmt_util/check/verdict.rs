@@ -105,7 +105,9 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         Severity::Caveat if has_warned => true,
         // An update may have rewritten correct lines.
         Severity::Explanation if finding.kind == FindingKind::TooLongToAlign => true,
-        Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning => true,
+        Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning | Severity::Note => {
+            true
+        }
         Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::Kept | Verdict::Updated),
         Severity::Explanation => verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failure),
     });

@@ -69,7 +69,7 @@ impl<S: Stage> Player<S> {
             }
             let (at, typed) = self.find(prompt, wanted)?;
             self.consume(at, Timing::InSession);
-            if self.journal.log().has_failed_directive()
+            if self.journal.log().has_error()
                 || (is_command_prompt && (self.has_diverged() || self.stops_before_deletion(at)))
             {
                 return Some(Input::Ended);
@@ -149,7 +149,7 @@ impl<S: Stage> Player<S> {
         }
 
         match scripted {
-            _ if self.journal.log().has_failed_directive() => Input::Ended,
+            _ if self.journal.log().has_error() => Input::Ended,
             // Readers do not see a hidden answer, so it does not count as showing that the command was declined.
             Some((line, Source::Hidden)) => self.input(&line),
             Some((line, Source::Script | Source::Prompted)) => self.noting_refusal(prompt, self.input(&line)),

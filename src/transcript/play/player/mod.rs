@@ -200,7 +200,7 @@ impl<S: Stage> Player<S> {
         {
             self.journal.discard_last_prompt(mark);
         }
-        if self.evaluation.stopped_at.is_some() || self.journal.log().has_failed_directive() {
+        if self.evaluation.stopped_at.is_some() || self.journal.log().has_error() {
             return self.abandon_turn();
         }
         let last = if self.form.has_prose_below_goodbye() { goodbye } else { None };
