@@ -115,15 +115,22 @@ fn the_files_to_mutate_exist() {
     }
 }
 
-/// Clippy counts the lines of functions.
+/// Clippy counts the lines of functions. Neither limit counts comments, so no explanation has to be cut to meet it.
 #[test]
 fn files_are_short() {
     let all = ["src", "crates", "tests", "benches", "examples", "fuzz"];
     let all = all.into_iter().flat_map(sources);
-    let long = all
-        .filter(|(_, text)| text.lines().filter(|line| !line.is_empty()).count() > 400)
-        .map(|(path, _)| path);
-    assert_eq!(long.collect::<Vec<_>>(), Vec::<PathBuf>::new(), "over 400 lines, without the blank ones");
+    let long = all.filter(|(_, text)| lines_of_code(text) > 400).map(|(path, _)| path);
+    assert_eq!(long.collect::<Vec<_>>(), Vec::<PathBuf>::new(), "over 400 lines of code");
+}
+
+#[test]
+fn comments_and_blank_lines_are_not_code() {
+    assert_eq!(lines_of_code("//! A module.\n\n/// A function.\nfn f() { // Why.\n    // Why not.\n}\n"), 2);
+}
+
+fn lines_of_code(text: &str) -> usize {
+    text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("//")).count()
 }
 
 #[test]
