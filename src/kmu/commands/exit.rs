@@ -1,4 +1,4 @@
-//! The `exit` command.
+//! The `exit` command, which ends the session.
 
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Command, Session};

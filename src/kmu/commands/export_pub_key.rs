@@ -1,4 +1,4 @@
-//! The `exportPubKey` command.
+//! The `exportPubKey` command, which writes a public key to a file.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
@@ -28,6 +28,7 @@ struct ExportPubKey {
     out: String,
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "ExportPubKey";
 
 impl Action for ExportPubKey {

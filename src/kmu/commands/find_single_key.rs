@@ -1,4 +1,4 @@
-//! The `findSingleKey` command.
+//! The `findSingleKey` command, which checks that every HSM has a key.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::states;

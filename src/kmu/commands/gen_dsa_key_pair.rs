@@ -1,4 +1,4 @@
-//! The `genDSAKeyPair` command.
+//! The `genDSAKeyPair` command, which generates a DSA key pair.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::attest::ATTEST;
@@ -33,7 +33,7 @@ struct GenDsaKeyPair {
 
 impl Action for GenDsaKeyPair {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        // Every sample of AWS's output has this colon.
+        // For DSA, every sample of AWS's output has a colon after the call's name: `Cfm3GenerateKeyPair: returned`.
         let report = KeyReport { call: "GenerateKeyPair:", details: pair_details };
         self.template.generate(session, KeySpec::Dsa { bits: self.bits }, report)
     }

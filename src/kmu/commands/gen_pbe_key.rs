@@ -1,4 +1,4 @@
-//! The `genPBEKey` command.
+//! The `genPBEKey` command, which always fails, because FIPS mode does not allow deriving a key from a password.
 
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs};
 use crate::kmu::attest::ATTEST;
@@ -20,6 +20,7 @@ Deriving a key from a password is not allowed in FIPS mode, so this command alwa
     example: "genPBEKey -c 1000 -hpswd -s 12345678 -l pbe",
     permission: None,
     build: |args| {
+        // The values are never used. They are parsed only so that invalid arguments get their usage error.
         args.number::<u32>(&ITERATIONS)?;
         args.optional_value(&PASSWORD, ParsedArgs::text)?;
         args.text(&SALT)?;

@@ -1,4 +1,4 @@
-//! The `getCert` command.
+//! The `getCert` command, which writes one of an HSM's certificates to a file.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};
@@ -41,13 +41,14 @@ impl Action for GetCert {
         session.result.follows_from(Origin::Cluster);
         let responses = session.execute(&session.node_numbers(), GetCertificate { kind: self.kind });
         let certificate = first(responses).map_err(failed)?;
+        // Check that the HSM has sent exactly one X.509 certificate, because users trust the file that they get.
         let certificate = certificate.checked().map_err(|error| Stop::Failed(line(&error.to_string())))?;
         self.file.write(&certificate.pem()).map_err(|error| Stop::Failed(line(&error.to_string())))?;
         Ok(format!("\nCfm3GetCert() returned 0 :{}\n", Code::SUCCESS.meaning()))
     }
 }
 
-/// Returns the failure in AWS's wording, including its misspelling.
+/// Returns the failure in AWS's wording, including the misspelling "erro".
 fn failed(code: Code) -> Stop {
     Stop::Failed(format!("\nCfm3GetCert() failed with erro code {} :{}\n", code.0, code.meaning()))
 }

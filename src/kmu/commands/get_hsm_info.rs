@@ -1,4 +1,4 @@
-//! The `getHSMInfo` command.
+//! The `getHSMInfo` command, which shows each HSM's serial number, memory and firmware.
 
 use crate::command::Permission;
 use crate::common::hsm_info;

@@ -1,4 +1,6 @@
-//! The `help` command.
+//! The `help` command, which lists the commands.
+//!
+//! This file also formats the help page of a single command.
 
 use crate::command::{Argument, Group, HELP, Need};
 use crate::kmu::stop::CommandOutput;

@@ -1,4 +1,4 @@
-//! The `listAttributes` command.
+//! The `listAttributes` command of `key_mgmt_util` (KMU), which shows the names and numbers of key attributes.
 
 use crate::kmu::stop::CommandOutput;
 use crate::kmu::{Action, Command, Session};

@@ -1,4 +1,4 @@
-//! The `listECCCurveIds` command.
+//! The `listECCCurveIds` command, which shows the curve IDs for `genECCKeyPair`.
 
 use crate::kmu::curves::CURVES;
 use crate::kmu::stop::CommandOutput;

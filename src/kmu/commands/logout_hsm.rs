@@ -1,4 +1,4 @@
-//! The `logoutHSM` command.
+//! The `logoutHSM` command, which logs out of every HSM of the cluster.
 
 use crate::command::Permission;
 use crate::kmu::session::{any_success, states};

@@ -1,4 +1,10 @@
-//! The commands of `key_mgmt_util`, each in its own file, and the table that lists them.
+//! The commands of `key_mgmt_util` (KMU), each in its own file, and the table that lists them.
+//!
+//! Each file declares a `COMMAND`, whose `build` function parses the arguments into an [`Action`]. The output imitates
+//! AWS's KMU, because scripts match its wording. Most commands end with a *result line*, which names a call of AWS's
+//! library, as in `Cfm3DeleteKey returned: 0x00 : HSM Return: SUCCESS`. Many add a *status block*, which has the result
+//! of each node, that is, of each HSM. `session.build` formats result lines and status blocks as the selected build of
+//! AWS's KMU does.
 
 mod aes_wrap_unwrap;
 mod approve_token;
@@ -125,6 +131,7 @@ pub static COMMANDS: &Table<dyn Action> = &Table {
         },
     ],
     help: &help::COMMAND,
+    // A name cannot be abbreviated. Each pair is an alias and the command that it stands for.
     names: Names::Exact(&[
         ("rsaGenKeyPair", "genRSAKeyPair"),
         ("dsaGenKeyPair", "genDSAKeyPair"),
