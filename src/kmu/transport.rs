@@ -1,6 +1,12 @@
-//! Code shared by the commands that import and export keys.
+//! Code shared by the commands of `key_mgmt_util` that import and export keys, and the file checks of other commands.
 //!
-//! With `-wk`, the caller has the wrapping key's value too, and does its own encryption or decryption without the HSM.
+//! A key enters or leaves an HSM only wrapped, so moving a plaintext key takes two steps. An import encrypts the value
+//! with a wrapping key, and an HSM then unwraps the result as a new key. An export has an HSM wrap the key, and then
+//! decrypts the result. Normally the HSM does the encrypting or decrypting too. With `-wk`, the user supplies the
+//! wrapping key's value in a file, and this tool does that step locally.
+//!
+//! Each step has a result line, such as `Cfm3WrapKey returned: 0x00 : HSM Return: SUCCESS`, which names a call of AWS's
+//! library. A `call` parameter selects that name. A node is one HSM of the cluster, identified by its number.
 
 use zeroize::Zeroizing;
 
@@ -12,7 +18,7 @@ use crate::command::{Argument, Kind, ParsedArgs, UsageError};
 use crate::outcome::Origin;
 use client::dispatch::{holders_of_all, send_to_first};
 use client::transport::{
-    ExportError, MECHANISM as MECHANISM_OF_VALUES, PlaintextSide, UnwrapValueError, WrapValueError, Wrapped,
+    ExportError, MECHANISM as TRANSPORT_MECHANISM, PlaintextSide, UnwrapValueError, WrapValueError, Wrapped,
     export_key, unwrap_value, wrap_value,
 };
 use files::{Readers, is_same, metadata_to_replace, read, write};
@@ -21,17 +27,20 @@ use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::{UnwrapKey, WrappedBytes};
 use protocol::{Operation, SecretBytes};
 
-pub(super) const LOCAL: Argument =
+pub(super) const WRAPPING_KEY_FILE: Argument =
     Argument::option("-wk", "wrapping key file", Kind::File, "Wrapping key file")
         .help("file with the wrapping key's value, to encrypt or decrypt locally");
 pub(super) const MECHANISM: Argument =
     Argument::option("-m", "wrapping mechanism", Kind::Number, "Wrapping mechanism")
         .help("4 = NIST_AES_WRAP, the only one supported");
 
+/// The number of AES key wrap in [`MECHANISM`].
+const NIST_AES_WRAP: u32 = 4;
+
 /// Checks that [`MECHANISM`], if given, selects AES key wrap.
 pub(super) fn check_aes_wrap(args: &ParsedArgs<'_>) -> Result<(), UsageError> {
     match args.optional_value(&MECHANISM, ParsedArgs::number::<u32>)? {
-        None | Some(4) => Ok(()),
+        None | Some(NIST_AES_WRAP) => Ok(()),
         Some(_) => Err(UsageError::Wrong("Invalid wrapping mechanism specified.")),
     }
 }
@@ -40,39 +49,44 @@ pub(super) fn check_aes_wrap(args: &ParsedArgs<'_>) -> Result<(), UsageError> {
 pub(super) struct Export {
     pub(super) handle: KeyHandle,
     pub(super) wrapping: KeyHandle,
-    pub(super) local: Option<String>,
+    /// The file with the wrapping key's value, if `-wk` is given.
+    pub(super) wrapping_key_file: Option<String>,
     pub(super) out: String,
 }
 
 impl Export {
-    /// Exports the key's value, and prints the result lines of both steps.
+    /// Exports the key's value, and prints the result line of each step that an HSM performs. The caller writes the
+    /// value to `out`.
     pub(super) fn value(&self, session: &mut Session<'_>) -> Result<SecretBytes, Stop> {
         session.result.follows_from(Origin::Key(self.handle));
-        // Check first, so that no approvals are spent on a key that cannot be written.
+        // An export may use up other users' approvals. Check the file first, so that they are not spent on a key that
+        // cannot be written.
         check_writable(&self.out)?;
-        if let Some(path) = &self.local {
+        if let Some(path) = &self.wrapping_key_file {
             check_distinct("-out", &self.out, path)?;
         }
-        let local = self.local.as_deref().map(local_key).transpose()?;
+        let local_key = self.wrapping_key_file.as_deref().map(read_wrapping_key).transpose()?;
 
         let handle = self.handle;
         let wrapping = self.wrapping;
         let build = session.build;
-        let plain = local.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
+        let plaintext_side =
+            local_key.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
         let exported = session.core.watched_with_console(async |cluster, console| {
-            let wrapped = || console.borrow_mut().print(&build.returned("ExportWrapKey", Code::SUCCESS));
-            export_key(cluster, handle, wrapping, plain, wrapped).await
+            let report_wrapped =
+                || console.borrow_mut().print(&build.returned("ExportWrapKey", Code::SUCCESS));
+            export_key(cluster, handle, wrapping, plaintext_side, report_wrapped).await
         });
 
         match exported {
             Ok(value) => {
-                if local.is_none() {
-                    session.print(&build.returned(UNWRAP, Code::SUCCESS));
+                if local_key.is_none() {
+                    session.print(&build.returned(EXPORT_UNWRAP_CALL, Code::SUCCESS));
                 }
                 Ok(value)
             }
             Err(ExportError::Wrap(reason)) => Err(operation_error(session, "ExportWrapKey", &reason)),
-            Err(ExportError::Unwrap(reason)) => Err(unwrap_error(session, UNWRAP, &reason)),
+            Err(ExportError::Unwrap(reason)) => Err(unwrap_error(session, EXPORT_UNWRAP_CALL, &reason)),
             Err(ExportError::OtherKey) => {
                 Err(Stop::failed(line("The file does not contain the wrapping key")))
             }
@@ -81,9 +95,10 @@ impl Export {
 }
 
 /// The call that decrypts an exported key.
-const UNWRAP: &str = "ExportUnwrapKey";
+const EXPORT_UNWRAP_CALL: &str = "ExportUnwrapKey";
 
-/// Has an HSM decrypt wrapped bytes so that only the caller can read them. Prints nothing on success.
+/// Has one of `nodes` decrypt wrapped bytes, and returns the plaintext. The HSM encrypts its response so that only this
+/// process can read it. Prints nothing on success.
 pub(super) fn unwrap_for_caller(
     session: &mut Session<'_>,
     call: &str,
@@ -118,19 +133,23 @@ pub(super) struct Import {
     pub(super) class: KeyClass,
     pub(super) key_type: KeyType,
     pub(super) wrapping: KeyHandle,
-    pub(super) local: Option<String>,
+    /// The file with the wrapping key's value, if `-wk` is given.
+    pub(super) wrapping_key_file: Option<String>,
     pub(super) template: Template,
 }
 
 impl Import {
-    /// Imports the key, and copies it to all HSMs.
+    /// Imports the key and, unless it is a session key, copies it to all HSMs. `details` formats the line that shows
+    /// the new key's handle.
     pub(super) fn run(self, session: &mut Session<'_>, details: fn(&[KeyHandle]) -> String) -> CommandOutput {
         session.result.follows_from(Origin::Input);
-        let local = self.local.as_deref().map(local_key).transpose()?;
-        let plain = local.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
+        let local_key = self.wrapping_key_file.as_deref().map(read_wrapping_key).transpose()?;
+        let plaintext_side =
+            local_key.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
         let value = SecretBytes::new(self.value);
         let wrapping = self.wrapping;
-        let wrapped = session.watched(async |cluster| wrap_value(cluster, value, wrapping, plain).await);
+        let wrapped =
+            session.watched(async |cluster| wrap_value(cluster, value, wrapping, plaintext_side).await);
         let Wrapped { holders, bytes: wrapped } = match wrapped {
             Ok(wrapped) => wrapped,
             Err(WrapValueError::NotDone(reason)) => {
@@ -139,22 +158,24 @@ impl Import {
             Err(WrapValueError::KeyUnfit) => return Err(Stop::failed(line("Failed to wrap the key"))),
         };
 
-        if local.is_none() {
+        if local_key.is_none() {
             session.print(&session.build.returned("ImportWrapKey", Code::SUCCESS));
         }
+        // AWS's tool reports building the key's template as a call of its own. No request is needed for that here.
         session.print(&session.build.returned("ImportTemplate", Code::SUCCESS));
 
-        let mechanism = MECHANISM_OF_VALUES;
+        let mechanism = TRANSPORT_MECHANISM;
         let class = self.class;
         let key_type = self.key_type;
-        let unwrap =
+        let unwrap_request =
             |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags: None, template };
         let report = KeyReport { call: "ImportUnWrapKey", details };
-        self.template.run(session, &holders, unwrap, |handle| vec![*handle], report)
+        self.template.run(session, &holders, unwrap_request, |handle| vec![*handle], report)
     }
 }
 
-/// Runs one step on one HSM. Its result line is printed only on failure.
+/// Runs an operation on the first of `nodes` that can be reached, and returns that node's number and its reply. Success
+/// prints nothing, and a failure contains the result line of `call`.
 pub(super) fn quiet_step<O: Operation>(
     session: &mut Session<'_>,
     call: &str,
@@ -171,14 +192,16 @@ pub(super) fn attributes(session: &mut Session<'_>, handle: KeyHandle) -> Option
     responses.into_iter().find_map(|(_, response)| response.ok())
 }
 
-/// Returns the nodes that have all these keys, because a session key exists on only one. If there are none, returns all
-/// nodes, so that their errors are shown.
+/// Returns the nodes that have all these keys. Not every node will do, because a session key exists on only one.
+///
+/// A key that none of the remaining nodes has is ignored, so that the caller still sends its request and can show an
+/// HSM's error.
 pub(super) fn nodes_with(session: &mut Session<'_>, handles: &[KeyHandle]) -> Vec<usize> {
     session.watched(async |cluster| holders_of_all(cluster, handles).await)
 }
 
 /// Reads the value of an AES wrapping key from a file.
-fn local_key(path: &str) -> Result<Zeroizing<Vec<u8>>, Stop> {
+fn read_wrapping_key(path: &str) -> Result<Zeroizing<Vec<u8>>, Stop> {
     let value = read_key_value(path)?;
     let is_aes_key = [16, 24, 32].contains(&value.len());
     if is_aes_key { Ok(value) } else { Err(Stop::failed(line("Invalid file. Should be an AES key"))) }
@@ -208,14 +231,16 @@ pub(super) fn check_writable(path: &str) -> Result<(), Stop> {
     if path == NULL_DEVICE { Ok(()) } else { check_savable(path) }
 }
 
-/// Like [`check_writable`], but for data that must not be discarded.
+/// Checks that a file can be written at `path`. Unlike [`check_writable`], this rejects [`NULL_DEVICE`], so it suits
+/// data that must not be discarded.
 pub(super) fn check_savable(path: &str) -> Result<(), Stop> {
     metadata_to_replace(path).map(|_| ()).map_err(|reason| write_error(path, &reason))
 }
 
-/// Checks that `path` is not another file that the same command reads or writes.
+/// Checks that writing to `path`, the value of `option`, would not overwrite `other`, which is a file that the same
+/// command reads or writes.
 pub(super) fn check_distinct(option: &str, path: &str, other: &str) -> Result<(), Stop> {
-    let same =
+    let error =
         || Stop::failed(line(&format!("Error: {option} is the file \"{path}\", which this command needs.")));
-    if is_same(path, other) { Err(same()) } else { Ok(()) }
+    if is_same(path, other) { Err(error()) } else { Ok(()) }
 }

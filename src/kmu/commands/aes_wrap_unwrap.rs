@@ -1,4 +1,5 @@
-//! The `aesWrapUnwrap` command.
+//! The `aesWrapUnwrap` command of `key_mgmt_util` (KMU), which wraps or unwraps the contents of a file with an AES key
+//! in the HSM.
 
 use zeroize::Zeroizing;
 
@@ -49,6 +50,12 @@ const IV: Argument = Argument::option("-i", "wrapping-IV", Kind::Text, "IV")
 const OUT: Argument = Argument::option("-out", "output-file", Kind::File, "Output file")
     .help("file to write to; by default wrapped_key or unwrapped_key");
 
+/// The maximum size of a file to wrap, in bytes.
+const MAX_PLAINTEXT: u64 = 4095;
+
+/// The size of the largest plaintext after wrapping, which adds 1 byte of padding and 8 bytes for the IV.
+const MAX_WRAPPED: u64 = MAX_PLAINTEXT + 1 + 8;
+
 struct AesWrapUnwrap {
     mode: Mode,
     file: String,
@@ -72,6 +79,7 @@ impl Mode {
         }
     }
 
+    /// Returns the call of AWS's library that the command's result line names.
     fn call(self) -> &'static str {
         match self {
             Self::Wrap => "WrapHostKey",
@@ -79,11 +87,10 @@ impl Mode {
         }
     }
 
-    /// Returns the maximum input size. A wrapped file is longer by its padding and IV.
-    fn limit(self) -> u64 {
+    fn max_input_bytes(self) -> u64 {
         match self {
-            Self::Wrap => 4095,
-            Self::Unwrap => 4095 + 1 + 8,
+            Self::Wrap => MAX_PLAINTEXT,
+            Self::Unwrap => MAX_WRAPPED,
         }
     }
 
@@ -97,6 +104,8 @@ impl Mode {
 
 impl Action for AesWrapUnwrap {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        // Record what the output depends on, so that a check of a saved session can tell whether it may differ between
+        // runs.
         session.result.follows_from(Origin::Key(self.wrapping));
         if matches!(self.mode, Mode::Unwrap) {
             session.result.follows_from(Origin::Input);
@@ -104,25 +113,26 @@ impl Action for AesWrapUnwrap {
 
         let out = self.out.as_deref().unwrap_or_else(|| self.mode.default_file());
         let warning = iv_warning(self.iv.as_deref())?;
-        let input = read(&self.file, self.mode.limit())
+        let input = read(&self.file, self.mode.max_input_bytes())
             .map(Zeroizing::new)
             .map_err(|reason| read_error(&self.file, &reason))?;
         check_writable(out)?;
         check_distinct("-out", out, &self.file)?;
         session.print(warning);
 
-        let result = self.result(session, input);
+        let result = self.wrap_or_unwrap(session, input);
         if result.is_err() && !exists(out) {
-            // Leave an empty file, as AWS's KMU does, so that a script that continues finds nothing to mistake for the
-            // result.
+            // After a failure, AWS's KMU leaves an empty output file. Do the same, so that a script that continues
+            // finds nothing to mistake for the result. A file that already exists is left as it is.
             self.write(out, &[])?;
         }
         let result = result?;
 
         self.write(out, &result)?;
-        session.result.random("data", &dump(&result));
+        // Record the printed bytes as a value that may differ between runs.
+        session.result.random("data", &hex_dump(&result));
         let written = format!("\nresult written to file {out}\n");
-        Ok(format!("result data:\n{}", *dump(&result))
+        Ok(format!("result data:\n{}", *hex_dump(&result))
             + &written
             + &session.build.returned(self.mode.call(), Code::SUCCESS))
     }
@@ -136,7 +146,7 @@ impl AesWrapUnwrap {
         }
     }
 
-    fn result(
+    fn wrap_or_unwrap(
         &self,
         session: &mut Session<'_>,
         input: Zeroizing<Vec<u8>>,
@@ -159,7 +169,8 @@ impl AesWrapUnwrap {
     }
 }
 
-/// Checks that the IV is the default one, and returns the warning to print if none was given.
+/// Checks that the IV is the default one, and returns the text to print: a warning if no IV was given, and otherwise an
+/// empty line.
 fn iv_warning(iv: Option<&str>) -> Result<&'static str, Stop> {
     let Some(word) = iv else {
         return Ok("\n\tWarning: IV (-i) is missing.\n\t\t 0xA6A6A6A6A6A6A6A6 is considered as default IV\n");
@@ -176,7 +187,8 @@ fn iv_warning(iv: Option<&str>) -> Result<&'static str, Stop> {
 }
 
 /// Formats bytes in hex, eight to a line.
-fn dump(bytes: &[u8]) -> Zeroizing<String> {
+fn hex_dump(bytes: &[u8]) -> Zeroizing<String> {
+    // No byte takes more than four characters, so the text, which may be secret, is never reallocated.
     let mut text = String::with_capacity(bytes.len().saturating_mul(4));
     for row in bytes.chunks(8) {
         row.iter().for_each(|byte| text.push_str(&format!("{byte:02X} ")));

@@ -1,4 +1,7 @@
-//! The `approveToken` command.
+//! The `approveToken` command, which submits other users' signatures of a quorum token.
+//!
+//! A key can require several users to approve each use or change. They approve by signing the token that `getToken`
+//! wrote.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
@@ -29,29 +32,37 @@ struct ApproveToken {
     file: String,
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "ApproveToken";
 
 impl Action for ApproveToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let file_error = |error| Stop::failed(line(&format!("{}: {error}", self.file)));
         let approvals = Approvals::load(&self.file).map_err(file_error)?;
-        let scope = session.node_numbers();
-        let submitted = session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await);
-        let Submission { rehearsed, performed } = match submitted {
+        let nodes = session.node_numbers();
+        let submitted = session.watched(async |cluster| approve(cluster, &nodes, approvals.requests()).await);
+        let Submission { rehearsed: dry_runs, performed: commits } = match submitted {
             Ok(submission) => submission,
             Err(error) => return session.build.finish(CALL, error.refusal().into(), &[]),
         };
-        let is_refused = performed.is_empty();
-        let mut last = Vec::new();
+
+        // Every approval is first checked in a dry run, which changes nothing. If an HSM refuses a dry run, no approval
+        // is committed. The error should then name the refused approval, so nodes that merely did not respond are
+        // ignored.
+        let was_refused = commits.is_empty();
+        let is_failure = |code: Code| code != Code::SUCCESS && !(was_refused && code.is_of_cluster());
+
+        // The dry runs and the commits each have one entry for each approval, so the approvers are gone through twice.
+        let mut last_states = Vec::new();
         for ((approver, _), responses) in
-            approvals.signed.iter().cycle().zip(rehearsed.into_iter().chain(performed))
+            approvals.signed.iter().cycle().zip(dry_runs.into_iter().chain(commits))
         {
-            last = states(&session.with_errors_recorded(responses));
-            if last.iter().any(|(_, code)| *code != Code::SUCCESS && !(is_refused && code.is_of_cluster())) {
-                return Err(approval_error(session.build, approver, &Refused(last).rejections()));
+            last_states = states(&session.with_errors_recorded(responses));
+            if last_states.iter().any(|(_, code)| is_failure(*code)) {
+                return Err(approval_error(session.build, approver, &Refused(last_states).rejections()));
             }
         }
-        session.build.finish(CALL, Code::of_all(&last), &last)
+        session.build.finish(CALL, Code::of_all(&last_states), &last_states)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The `delToken` command.
+//! The `delToken` command, which deletes quorum tokens, which other users sign to approve the use or change of a key.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;
@@ -17,9 +17,10 @@ pub(super) static COMMAND: Command = Command {
     permission: Some(Permission::of::<DeleteTokens>()),
     build: |args| {
         let flags = args.optional_value(&FLAGS, ParsedArgs::number)?;
+        // Exactly one of `-tf FILE` and `-f 4` must be given.
         match (args.optional_value(&FILE, ParsedArgs::text)?, flags) {
             (Some(file), None) => Ok(Box::new(DelToken { file: Some(file) })),
-            (None, Some(ALL)) => Ok(Box::new(DelToken { file: None })),
+            (None, Some(ALL_TOKENS)) => Ok(Box::new(DelToken { file: None })),
             (Some(_) | None, Some(_)) | (None, None) => Err(UsageError::Wrong("Improper token passed")),
         }
     },
@@ -31,7 +32,7 @@ const FILE: Argument = Argument::flag("-tf", "token file", Kind::File, "Token fi
 const FLAGS: Argument =
     Argument::flag("-f", "delete flags", Kind::Number, "Delete flags").help("4 = all of your tokens");
 /// The value of `-f` that selects all of the user's tokens.
-const ALL: u32 = 4;
+const ALL_TOKENS: u32 = 4;
 
 struct DelToken {
     /// The token file, or `None` for all tokens.

@@ -1,4 +1,4 @@
-//! The `deleteKey` command.
+//! The `deleteKey` command, which deletes a key from every HSM that has it.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{Refused, states};
@@ -30,20 +30,23 @@ impl Action for DeleteKey {
         let handle = self.handle;
         match session.watched(async |cluster| keys::delete(cluster, handle).await) {
             Ok(responses) => {
-                let done = states(&responses);
-                session.build.finish("DeleteKey", Code::of_all(&done), &done)
+                let node_states = states(&responses);
+                session.build.finish("DeleteKey", Code::of_all(&node_states), &node_states)
             }
+            // The request could not be prepared, so it was sent to no HSM.
             Err(DeleteError::Unaskable(error)) => {
                 session.build.finish("FindKey", error.refusal().into(), &[])
             }
+            // No HSM has the key. The result line then names the search, `FindKey`, and not the deletion.
             Err(DeleteError::NotFound(responses)) => {
-                let searched = states(&session.with_errors_recorded(responses));
-                session.build.finish("FindKey", Code::of_none(&searched), &searched)
+                let node_states = states(&session.with_errors_recorded(responses));
+                session.build.finish("FindKey", Code::of_none(&node_states), &node_states)
             }
             Err(DeleteError::Refused(responses)) => {
                 let rejections = Refused(states(&session.with_errors_recorded(responses))).rejections();
-                // AWS's guide shows this error twice, once without a status block. We follow its page on Error2String,
-                // which has a block that names no node.
+                // AWS's guide shows the error "Key Access is denied" in two forms: without a status block, which lists
+                // each HSM's result, and with a block that lists no HSM. We print the second form, which is on the
+                // guide's page about `Error2String`.
                 let denied = Refusal::KeyAccessDenied.into();
                 if rejections.iter().all(|(_, code)| *code == denied) {
                     return session.build.finish("DeleteKey", denied, &[]);

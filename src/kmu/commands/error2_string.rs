@@ -1,4 +1,4 @@
-//! The `Error2String` command.
+//! The `Error2String` command of `key_mgmt_util` (KMU), which shows the message for a result code.
 
 use crate::command::{Argument, Kind};
 use crate::kmu::frame::line;
@@ -8,7 +8,7 @@ use crate::kmu::{Action, Code, Command, Session};
 pub(super) static COMMAND: Command = Command {
     name: "Error2String",
     arguments: &[RESPONSE],
-    // The second line belongs to another command, but AWS's KMU prints it here too.
+    // The summary's second line describes `getCaviumPrivKey`, but AWS's KMU prints it here too.
     summary: "Converts Error codes to Strings\n                          save key handle in fake PEM format",
     description: "Shows the message for a result code. No HSM is contacted.",
     example: "Error2String -r 0xdb",
@@ -33,7 +33,7 @@ struct Error2String {
 
 impl Action for Error2String {
     fn run(self: Box<Self>, _session: &mut Session<'_>) -> CommandOutput {
-        let number = self.code.0;
+        let Code(number) = self.code;
         match self.code.text() {
             Some(text) => Ok(line(&format!("Error Code {number:x} maps to {text}"))),
             None => Err(Stop::Failed(line(&format!("Error Code {number:x} maps to no known error")))),

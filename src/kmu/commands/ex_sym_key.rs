@@ -1,16 +1,16 @@
-//! The `exSymKey` command.
+//! The `exSymKey` command of `key_mgmt_util` (KMU), which writes a symmetric key's value to a file in plaintext.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
-use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, check_aes_wrap, write_secret};
+use crate::kmu::transport::{Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_secret};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
 
 pub(super) static COMMAND: Command = Command {
     name: "exSymKey",
-    arguments: &[KEY, WRAPPING, OUT, MECHANISM, LOCAL],
+    arguments: &[KEY, WRAPPING, OUT, MECHANISM, WRAPPING_KEY_FILE],
     summary: "Exports a Symmetric key",
     description: "\
 Writes the value of one of your extractable symmetric keys to a file, in plaintext. The HSM encrypts it with the
@@ -24,7 +24,7 @@ token for service 5 (USE_KEY).",
         Ok(Box::new(ExSymKey(Export {
             handle: args.handle(&KEY)?,
             wrapping: args.handle(&WRAPPING)?,
-            local: args.optional_value(&LOCAL, ParsedArgs::text)?,
+            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
             out: args.text(&OUT)?,
         })))
     },
@@ -42,14 +42,16 @@ struct ExSymKey(Export);
 impl Action for ExSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self(export) = *self;
-        let found = attributes(session, export.handle);
-        if found.is_some_and(|attributes| attributes.class != KeyClass::Secret) {
+        // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
+        let key_attributes = attributes(session, export.handle);
+        if key_attributes.is_some_and(|attributes| attributes.class != KeyClass::Secret) {
             return Err(Stop::failed(line(&format!("{} is not a symmetric key", export.handle))));
         }
         let value = export.value(session)?;
         write_secret(&export.out, value.expose())?;
-        // AWS's KMU prints an extra empty line after the step that -wk skips.
-        let gap = if export.local.is_some() { "\n" } else { "\n\n" };
+        // Without `-wk`, the HSM has decrypted the key, and AWS's KMU prints an extra empty line after that step's
+        // result.
+        let gap = if export.wrapping_key_file.is_some() { "\n" } else { "\n\n" };
         Ok(format!("{gap}Wrapped Symmetric Key written to file \"{}\"\n", export.out))
     }
 }

@@ -1,16 +1,16 @@
-//! The `exportPrivateKey` command.
+//! The `exportPrivateKey` command, which writes a private key to a file in plaintext.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
-use crate::kmu::transport::{Export, LOCAL, MECHANISM, attributes, check_aes_wrap, write_secret};
+use crate::kmu::transport::{Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_secret};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
 
 pub(super) static COMMAND: Command = Command {
     name: "exportPrivateKey",
-    arguments: &[KEY, WRAPPING, OUT, MECHANISM, LOCAL],
+    arguments: &[KEY, WRAPPING, OUT, MECHANISM, WRAPPING_KEY_FILE],
     summary: "Exports RSA/DSA/EC private key",
     description: "\
 Writes one of your extractable private keys to a file, as unencrypted PKCS #8 in PEM. The HSM encrypts it with the
@@ -24,7 +24,7 @@ token for service 5 (USE_KEY).",
         Ok(Box::new(ExportPrivateKey(Export {
             handle: args.handle(&KEY)?,
             wrapping: args.handle(&WRAPPING)?,
-            local: args.optional_value(&LOCAL, ParsedArgs::text)?,
+            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
             out: args.text(&OUT)?,
         })))
     },
@@ -43,8 +43,9 @@ struct ExportPrivateKey(Export);
 impl Action for ExportPrivateKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self(export) = *self;
-        let found = attributes(session, export.handle);
-        if found.is_some_and(|attributes| attributes.class != KeyClass::Private) {
+        // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
+        let key_attributes = attributes(session, export.handle);
+        if key_attributes.is_some_and(|attributes| attributes.class != KeyClass::Private) {
             return Err(Stop::failed(line(&format!("{} is not a private key", export.handle))));
         }
         let value = export.value(session)?;

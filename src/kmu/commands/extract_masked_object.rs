@@ -1,4 +1,7 @@
-//! The `extractMaskedObject` command.
+//! The `extractMaskedObject` command, which saves a key in a file as a masked object.
+//!
+//! A masked object is a key with its attributes, encrypted so that only HSMs of the same clone family can read it. That
+//! family is a cluster and its clones.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
@@ -7,7 +10,7 @@ use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use files::{Readers, write};
 use protocol::key::KeyHandle;
-use protocol::masked::ExtractKey;
+use protocol::masked::{ExtractKey, MaskedObject};
 
 pub(super) static COMMAND: Command = Command {
     name: "extractMaskedObject",
@@ -30,15 +33,16 @@ struct ExtractMaskedObject {
     file: String,
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "ExtractMaskedObject";
 
 impl Action for ExtractMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        // Any node's object will do, because they all hold the same key.
+        // The masked object from any HSM will do, because they all hold the same key.
         let responses = session.execute(&session.node_numbers(), ExtractKey { handle: self.handle });
-        let object =
+        let MaskedObject(object) =
             first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
-        write(&self.file, &object.0, Readers::Everybody).map_err(|reason| {
+        write(&self.file, &object, Readers::Everybody).map_err(|reason| {
             let failed = "\n\tFailed to write masked object to a file. \n";
             Stop::failed(failed.to_owned() + &line(&format!("{}: {reason}", self.file)))
         })?;

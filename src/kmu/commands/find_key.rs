@@ -1,4 +1,4 @@
-//! The `findKey` command.
+//! The `findKey` command, which lists the handles of the keys that match the given criteria.
 
 use std::path::{Path, PathBuf};
 
@@ -40,11 +40,14 @@ const KCV: Argument =
 
 struct FindKey {
     criteria: FindKeys,
-    modulus: Option<PathBuf>,
-    /// AWS documents this key type, so searching for it is valid, although no HSM can hold such a key.
+    /// The file with the modulus to search for. It is read into `criteria` when the command runs.
+    modulus_file: Option<PathBuf>,
+    /// Whether `-t` asks for RC4 keys. AWS documents that type, so the search is valid, but no HSM can hold an RC4 key.
+    /// The search is then sent without a type, to get each HSM's status, and the keys that it finds are dropped.
     is_rc4: bool,
 }
 
+/// The number of the key type RC4 in `-t`.
 const RC4: u32 = 18;
 
 impl FindKey {
@@ -58,22 +61,23 @@ impl FindKey {
             lifetime: one_of(args, &SESSION, session_number, &[Lifetime::Token, Lifetime::Session])?,
             users: args.optional_value(&USERS, ParsedArgs::users)?.unwrap_or_default(),
             modulus: None,
-            kcv: args.optional_value(&KCV, kcv)?,
+            kcv: args.optional_value(&KCV, parse_kcv)?,
         };
         Ok(Self {
             criteria,
-            modulus: args.optional_value(&MODULUS, ParsedArgs::text)?.map(PathBuf::from),
+            modulus_file: args.optional_value(&MODULUS, ParsedArgs::text)?.map(PathBuf::from),
             is_rc4,
         })
     }
 }
 
-fn kcv(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Vec<u8>, UsageError> {
+fn parse_kcv(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Vec<u8>, UsageError> {
     decode_hex(args.word(argument)?).ok_or(UsageError::Wrong("Invalid key check value."))
 }
 
 const CLASSES: [KeyClass; 3] = [KeyClass::Public, KeyClass::Private, KeyClass::Secret];
 
+/// Returns the number with which `-sess` selects keys of this lifetime.
 fn session_number(lifetime: Lifetime) -> u32 {
     match lifetime {
         Lifetime::Token => 0,
@@ -81,41 +85,43 @@ fn session_number(lifetime: Lifetime) -> u32 {
     }
 }
 
-/// Parses an option whose number selects one of `all`.
+/// Parses an option whose value is the number of one of `choices`, as `number_of` gives it. For example, `-c 4` selects
+/// the class whose number is 4. Returns `None` if the option is omitted.
 fn one_of<T: Copy>(
     args: &ParsedArgs<'_>,
     argument: &Argument,
-    number: fn(T) -> u32,
-    all: &[T],
+    number_of: fn(T) -> u32,
+    choices: &[T],
 ) -> Result<Option<T>, UsageError> {
     let Some(wanted) = args.optional_value(argument, ParsedArgs::number::<u32>)? else { return Ok(None) };
-    let found = all.iter().copied().find(|value| number(*value) == wanted);
+    let found = choices.iter().copied().find(|value| number_of(*value) == wanted);
     let unknown = || UsageError::Stray(format!("{} {wanted}", argument.flag.unwrap_or_default()));
     found.map(Some).ok_or_else(unknown)
 }
 
 impl Action for FindKey {
     fn run(mut self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        if let Some(file) = &self.modulus {
+        if let Some(file) = &self.modulus_file {
             let invalid = || format!("\n\tError: {} does not contain a modulus in hex\n", file.display());
-            self.criteria.modulus = Some(modulus(file).ok_or_else(|| Stop::Failed(invalid()))?);
+            self.criteria.modulus = Some(read_modulus(file).ok_or_else(|| Stop::Failed(invalid()))?);
         }
         let responses = session.execute(&session.node_numbers(), self.criteria);
         let code = any_success(&responses);
-        let found = if code == Code::SUCCESS {
-            session.build.found(&if self.is_rc4 { Vec::new() } else { found_anywhere(&responses) })
+        let listing = if code == Code::SUCCESS {
+            let handles = if self.is_rc4 { Vec::new() } else { found_anywhere(&responses) };
+            session.build.found(&handles)
         } else {
             String::new()
         };
         finish(
             code,
-            found + &session.build.status(&states(&responses)) + &session.build.returned("FindKey", code),
+            listing + &session.build.status(&states(&responses)) + &session.build.returned("FindKey", code),
         )
     }
 }
 
 /// Reads a modulus in hex, with or without openssl's `Modulus=` prefix. The file may be a pipe.
-fn modulus(path: &Path) -> Option<Vec<u8>> {
+fn read_modulus(path: &Path) -> Option<Vec<u8>> {
     let text = files::read_text_or_pipe(path, MAX_MODULUS).ok()?;
     let digits = text.trim();
     decode_hex(digits.strip_prefix("Modulus=").unwrap_or(digits))

@@ -1,4 +1,4 @@
-//! The `genRSAKeyPair` command.
+//! The `genRSAKeyPair` command of `key_mgmt_util` (KMU), which generates an RSA key pair.
 
 use std::ops::RangeInclusive;
 
@@ -35,12 +35,13 @@ const EXPONENT: Argument = Argument::flag("-e", "public exponent", Kind::Text, "
 
 struct GenRsaKeyPair {
     bits: u32,
+    /// The exponent as typed. It is parsed when the command runs, after the modulus size has been checked.
     exponent: String,
     template: Template,
 }
 
 /// The range of modulus sizes, which must also be multiples of 256.
-const BITS: RangeInclusive<u32> = 2048..=4096;
+const MODULUS_BITS: RangeInclusive<u32> = 2048..=4096;
 
 /// The standard public exponent, F4.
 const STANDARD_EXPONENT: u32 = 65537;
@@ -48,10 +49,11 @@ const STANDARD_EXPONENT: u32 = 65537;
 impl Action for GenRsaKeyPair {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let bits = self.bits;
-        if !BITS.contains(&bits) || !bits.is_multiple_of(256) {
+        if !MODULUS_BITS.contains(&bits) || !bits.is_multiple_of(256) {
             return Err(Stop::Failed(line("Incorrect Modulus Length for FIPS mode") + &page(&COMMAND)));
         }
-        let exponent = exponent(&self.exponent).map_err(|error| Stop::Failed(line(&error)))?;
+        let exponent = parse_exponent(&self.exponent).map_err(|error| Stop::Failed(line(&error)))?;
+        // `KeySpec::Rsa` covers only the three usual sizes with the standard exponent.
         let spec = match (bits, exponent) {
             (2048 | 3072 | 4096, STANDARD_EXPONENT) => KeySpec::Rsa { bits },
             _ => KeySpec::RsaWithExponent { bits, exponent },
@@ -60,8 +62,8 @@ impl Action for GenRsaKeyPair {
     }
 }
 
-/// Parses the exponent. The error messages are those of AWS's KMU.
-fn exponent(word: &str) -> Result<u32, String> {
+/// Parses the exponent, which must be decimal and at most `i32::MAX`. The error messages are those of AWS's KMU.
+fn parse_exponent(word: &str) -> Result<u32, String> {
     if let Some(other) = word.chars().find(|char| !char.is_ascii_digit()) {
         return Err(format!("Error: char {other} is not a digit "));
     }
@@ -69,6 +71,8 @@ fn exponent(word: &str) -> Result<u32, String> {
     if length > 10 {
         return Err(format!("Error: input length {length} is more than 10 digits and input is {word}"));
     }
-    let number = word.parse::<u32>().ok().filter(|number| i32::try_from(*number).is_ok());
-    number.ok_or_else(|| format!("Error: exponent value {word} is more than 2147483647"))
+    match word.parse::<u32>() {
+        Ok(number) if i32::try_from(number).is_ok() => Ok(number),
+        Ok(_) | Err(_) => Err(format!("Error: exponent value {word} is more than 2147483647")),
+    }
 }

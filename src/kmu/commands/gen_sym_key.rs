@@ -1,4 +1,4 @@
-//! The `genSymKey` command.
+//! The `genSymKey` command, which generates a symmetric key.
 
 use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
@@ -35,26 +35,29 @@ struct GenSymKey {
     template: Template,
 }
 
+/// The key that `-t` and `-s` ask for. An unsupported key is not a usage error, but fails when the command runs.
 enum RequestedKey {
     Supported(KeySpec),
-    /// The key type has a single size, and a different one was requested.
-    WrongSize,
+    /// A triple DES key of any size but 24 bytes. The sizes of other types are left for the HSM to check.
+    TripleDesOfWrongSize,
     Rc4,
 }
 
 impl RequestedKey {
+    /// Interprets `-t`, which is a PKCS #11 key type such as 31 for `CKK_AES`, and `-s`, which is the size in bytes.
     fn parse(key_type: u32, bytes: u32) -> Result<Self, UsageError> {
         Ok(match (key_type, bytes) {
             (16, bytes) => Self::Supported(KeySpec::GenericSecret { bytes }),
             (18, _) => Self::Rc4,
             (21, 24) => Self::Supported(KeySpec::TripleDes),
-            (21, _) => Self::WrongSize,
+            (21, _) => Self::TripleDesOfWrongSize,
             (31, bytes) => Self::Supported(KeySpec::Aes { bytes }),
             _ => return Err(UsageError::Wrong("Invalid key type specified.")),
         })
     }
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "GenerateSymmetricKey";
 
 impl Action for GenSymKey {
@@ -63,7 +66,9 @@ impl Action for GenSymKey {
             RequestedKey::Supported(spec) => {
                 self.template.generate(session, spec, KeyReport { call: CALL, details })
             }
-            RequestedKey::WrongSize => unsupported_key(session, CALL, Refusal::PolicyViolation.into()),
+            RequestedKey::TripleDesOfWrongSize => {
+                unsupported_key(session, CALL, Refusal::PolicyViolation.into())
+            }
             RequestedKey::Rc4 => {
                 Err(Stop::failed("\n RC4 is not allowed in FIPS mode\n\n Current FIPS mode: 00000002\n"))
             }
@@ -71,7 +76,7 @@ impl Action for GenSymKey {
     }
 }
 
+/// Formats the line that shows the new key's handle.
 fn details(handles: &[KeyHandle]) -> String {
-    let line = |handle| line(&format!("Symmetric Key Created.  Key Handle: {handle}"));
-    handles.iter().map(line).collect()
+    handles.iter().map(|handle| line(&format!("Symmetric Key Created.  Key Handle: {handle}"))).collect()
 }

@@ -1,4 +1,6 @@
-//! The `getAttribute` command.
+//! The `getAttribute` command of `key_mgmt_util` (KMU), which writes one attribute of a key, or all of them, to a file.
+//!
+//! The file's text is called a dump. Its format depends on the [`Build`] of AWS's KMU that the session imitates.
 
 use data_encoding::HEXLOWER;
 
@@ -39,11 +41,15 @@ const FILE: Argument = Argument::flag("-out", "file", Kind::File, "Attribute Fil
 
 struct GetAttribute {
     handle: KeyHandle,
+    /// The attribute's number, or [`ALL_ATTRIBUTES`].
     number: u32,
     file: String,
+    /// Whether `-attest` is given, which checks the attributes against a signed statement from each HSM that has the
+    /// key.
     is_attested: bool,
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "GetAttribute";
 
 impl Action for GetAttribute {
@@ -55,11 +61,13 @@ impl Action for GetAttribute {
         let attributes = first(responses).map_err(failed)?;
         let dump =
             dump(build, &attributes, self.number).ok_or_else(|| failed(Refusal::InvalidInput.into()))?;
+        // The check value and the modulus differ for each generated key. Record them as they are written, so that a
+        // saved session can have wildcards in their place.
         for (name, attribute, value) in random_attributes(&attributes) {
-            session.result.random(name, &format_listed(build, &value, attribute));
+            session.result.random(name, &format_in_full_dump(build, &value, attribute));
         }
-        let Dump { summary, text } = dump;
-        write(&self.file, text.as_bytes(), Readers::Everybody)
+        let Dump { summary, file_text } = dump;
+        write(&self.file, file_text.as_bytes(), Readers::Everybody)
             .map_err(|reason| Stop::Failed(format!("\n\tError: {}: {reason}\n", self.file)))?;
         let text = summary + &build.dump_file_line(&self.file) + &build.returned(CALL, Code::SUCCESS);
         if !self.is_attested {
@@ -71,10 +79,10 @@ impl Action for GetAttribute {
     }
 }
 
-/// The text to print, and the text to write to the file.
 struct Dump {
+    /// The line to print about the attributes' size and count. It is empty for a single attribute.
     summary: String,
-    text: String,
+    file_text: String,
 }
 
 /// Formats one attribute, or all of them. Returns `None` if the key has no such attribute.
@@ -84,24 +92,33 @@ fn dump(build: Build, attributes: &Attributes, number: u32) -> Option<Dump> {
     }
     let attribute = Attribute::numbered(number)?;
     let value = format_single(build, &printed(attributes, attribute)?, attribute);
-    Some(Dump { summary: String::new(), text: format!("{}\n{value}\n", attribute.name()) })
+    Some(Dump { summary: String::new(), file_text: format!("{}\n{value}\n", attribute.name()) })
 }
 
+/// The number of bytes that each attribute adds to the size in the summary, besides its value.
+const ATTRIBUTE_OVERHEAD: usize = 8;
+
+/// Formats all attributes. The size in the summary is the one that AWS's KMU reports, and not that of the file.
 fn dump_all(build: Build, attributes: &Attributes) -> Dump {
-    let mut text = String::new();
-    let (kinds, mut size) = build.dump();
+    let mut file_text = String::new();
+    let (max_attributes, fixed_overhead) = build.dump();
+    let mut size = fixed_overhead;
     let mut count = 0_usize;
-    for attribute in Attribute::DUMPED.into_iter().take(kinds) {
+    for attribute in Attribute::DUMPED.into_iter().take(max_attributes) {
         let Some(value) = printed(attributes, attribute) else { continue };
-        text.push_str(&format!("{}\n{}\n", attribute.name(), format_listed(build, &value, attribute)));
-        size = size.saturating_add(8).saturating_add(width(&value));
+        file_text.push_str(&format!(
+            "{}\n{}\n",
+            attribute.name(),
+            format_in_full_dump(build, &value, attribute)
+        ));
+        size = size.saturating_add(ATTRIBUTE_OVERHEAD).saturating_add(reserved_bytes(&value));
         count = count.saturating_add(1);
     }
-    Dump { summary: build.dump_summary(size, count), text }
+    Dump { summary: build.dump_summary(size, count), file_text }
 }
 
 /// Returns the number of bytes that AWS's KMU reserves for a value. For a label or an ID, that is the maximum length.
-fn width(value: &Value) -> usize {
+fn reserved_bytes(value: &Value) -> usize {
     match value {
         Value::Byte(_) => 1,
         Value::Number(_) => 4,
@@ -110,8 +127,8 @@ fn width(value: &Value) -> usize {
     }
 }
 
-/// Formats a value in a full dump, at the width in which the HSM stores it.
-fn format_listed(build: Build, value: &Value, attribute: Attribute) -> String {
+/// Formats a value for a dump of all attributes. A flag has two hex digits there, as in `0x01`, and a number has eight.
+fn format_in_full_dump(build: Build, value: &Value, attribute: Attribute) -> String {
     match value {
         Value::Byte(byte) => format!("0x{byte:02x}"),
         Value::Number(number) => format!("0x{number:08x}"),
@@ -121,10 +138,10 @@ fn format_listed(build: Build, value: &Value, attribute: Attribute) -> String {
     }
 }
 
-/// Formats a value that is dumped on its own. AWS's KMU then pads a flag to the width of a number.
+/// Formats a value that is dumped on its own. AWS's KMU then pads a flag to eight hex digits, as in `0x00000001`.
 fn format_single(build: Build, value: &Value, attribute: Attribute) -> String {
     match value {
         Value::Byte(byte) => format!("0x{byte:08x}"),
-        Value::Number(_) | Value::Text(_) | Value::Bytes(_) => format_listed(build, value, attribute),
+        Value::Number(_) | Value::Text(_) | Value::Bytes(_) => format_in_full_dump(build, value, attribute),
     }
 }

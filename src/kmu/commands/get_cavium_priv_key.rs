@@ -1,4 +1,6 @@
-//! The `getCaviumPrivKey` command.
+//! The `getCaviumPrivKey` command, which writes a fake PEM file for a private key.
+//!
+//! A fake PEM file looks like a private key, but holds the key's handle in place of its secret numbers.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
@@ -38,9 +40,11 @@ impl Action for GetCaviumPrivKey {
         let responses = session.execute(&session.node_numbers(), ReadAttributes { handle: self.handle });
         let failed = |code| Stop::returned(code, session.build.returned(COMMAND.name, code));
         let attributes = first(responses).map_err(failed)?;
-        let is_private = attributes.class == KeyClass::Private;
-        let text = fake_pem::encode(self.handle, &attributes).filter(|_| is_private);
-        let text = text.ok_or_else(|| failed(Refusal::KeyUnfit.into()))?;
+        let text = match fake_pem::encode(self.handle, &attributes) {
+            Some(text) if attributes.class == KeyClass::Private => text,
+            // The key is not private, or is of a type that has no fake PEM form.
+            Some(_) | None => return Err(failed(Refusal::KeyUnfit.into())),
+        };
         write_public(&self.out, text.as_bytes())?;
         let message = format!("\nPrivate Key Handle is written to {} in fake PEM format\n", self.out);
         Ok(message + &session.build.returned(COMMAND.name, Code::SUCCESS))

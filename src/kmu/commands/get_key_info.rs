@@ -1,4 +1,4 @@
-//! The `getKeyInfo` command.
+//! The `getKeyInfo` command, which shows a key's owner, the users it is shared with, and the approvals that it needs.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
@@ -28,15 +28,16 @@ impl Action for GetKeyInfo {
         let responses = session.execute(&session.node_numbers(), DescribeKey { handle: self.handle });
         let key =
             first(responses).map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
-        Ok(session.build.returned("GetKey", Code::SUCCESS) + &show(session.build, &key))
+        Ok(session.build.returned("GetKey", Code::SUCCESS) + &format_key_info(session.build, &key))
     }
 }
 
-fn show(build: Build, key: &KeyDescription) -> String {
+fn format_key_info(build: Build, key: &KeyDescription) -> String {
     let mut text = build.users(key.owner, key.shared_with.len());
     for user in &key.shared_with {
         text.push_str(&format!("\t\t {user}\n"));
     }
+    // The M value is the number of users who must approve. A key with 0 or 1 needs no approvals.
     if key.m_value > 1 {
         text.push_str(&format!("\t {} Users need to approve to use/manage this key\n", key.m_value));
     }

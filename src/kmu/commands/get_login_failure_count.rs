@@ -1,4 +1,4 @@
-//! The `getLoginFailureCount` command.
+//! The `getLoginFailureCount` command, which shows how many wrong passwords each HSM has counted for a user.
 
 use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::kmu::frame::line;
@@ -34,12 +34,13 @@ struct GetLoginFailureCount {
 
 impl Action for GetLoginFailureCount {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        // The count is part of each HSM's list of users. An HSM whose list lacks the user is reported as having failed.
         let responses = session.execute(&session.node_numbers(), ListUsers);
         let mut states = states(&responses);
         let mut counts = String::new();
         for ((_, code), (node, users)) in states.iter_mut().zip(&responses) {
             let Ok(users) = users else { continue };
-            match users.iter().find(|user| self.matches(user)) {
+            match users.iter().find(|user| self.is_requested_user(user)) {
                 Some(user) => counts
                     .push_str(&line(&format!("Node id {node} Login failure count: {}", user.login_failures))),
                 None => *code = Code::NO_SUCH_USER,
@@ -54,7 +55,7 @@ impl Action for GetLoginFailureCount {
 }
 
 impl GetLoginFailureCount {
-    fn matches(&self, user: &UserRow) -> bool {
+    fn is_requested_user(&self, user: &UserRow) -> bool {
         user.user_type == self.user_type && user.name == self.name
     }
 }

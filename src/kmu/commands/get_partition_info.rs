@@ -1,4 +1,4 @@
-//! The `getPartitionInfo` command.
+//! The `getPartitionInfo` command, which shows each HSM's policies, limits and usage.
 
 use crate::command::Permission;
 use crate::kmu::session::states;
@@ -23,11 +23,15 @@ struct GetPartitionInfo;
 impl Action for GetPartitionInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let responses = session.execute(&session.node_numbers(), DescribePartition);
+        // Other programs' sessions are counted too, so record that the number after this label may differ between runs.
         session.result.measured("SessionCount");
         let mut text = String::new();
         for (node, partition) in &responses {
             if let Ok(partition) = partition {
-                text.push_str(&format!("\n\t\t*** Node {node} Partition Info ***\n\n{}", show(partition)));
+                text.push_str(&format!(
+                    "\n\t\t*** Node {node} Partition Info ***\n\n{}",
+                    format_partition(partition)
+                ));
             }
         }
         let states = states(&responses);
@@ -39,7 +43,7 @@ impl Action for GetPartitionInfo {
     }
 }
 
-fn show(partition: &PartitionDescription) -> String {
+fn format_partition(partition: &PartitionDescription) -> String {
     let (shortest, longest) = partition.password_lengths;
     let mut text: String = [
         ("Name", shown(&partition.name).into_owned()),
@@ -64,6 +68,8 @@ fn show(partition: &PartitionDescription) -> String {
     .map(|(label, value)| field(label, value))
     .collect();
 
+    // A service is a class of operations, such as user management. Its M value is the number of users who must approve
+    // one of those operations.
     for (service, m_value) in &partition.m_values {
         text.push_str(&field(&format!("MValue[{}]", service.number()), &m_value.to_string()));
     }

@@ -1,4 +1,7 @@
-//! The `getToken` command.
+//! The `getToken` command, which gets a quorum token from each HSM and writes them to one file.
+//!
+//! A key can require several users to approve each use or change. They approve by signing the token file, and
+//! `approveToken` submits their signatures. The service says what a token is for: using the key, or changing it.
 
 use crate::command::{Argument, Kind, Permission, UsageError};
 use crate::kmu::frame::line;
@@ -40,6 +43,7 @@ struct GetToken {
     file: String,
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "GetToken";
 
 impl Action for GetToken {
@@ -48,52 +52,58 @@ impl Action for GetToken {
         let cannot_write = |reason: WriteTokensError| {
             Stop::failed(line(&format!("Failed to write to the file \"{file}\": {reason}")))
         };
-        // Check first, so that the nodes do not issue tokens that cannot be saved.
+        // Check the file first, so that the HSMs do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.node_numbers().len()).map_err(cannot_write)?;
 
-        let who = session.cluster.servers().iter().find_map(|server| server.login());
-        let name = who.map(|who| who.name.clone()).unwrap_or_default();
-        let scope = session.node_numbers();
+        // The request names the user who is logged in.
+        let login = session.cluster.servers().iter().find_map(|server| server.login());
+        let name = login.map(|user| user.name.clone()).unwrap_or_default();
+        let nodes = session.node_numbers();
         let request = quorum::GetToken { service, name, key };
-        let issued = match session.watched(async |cluster| get_tokens(cluster, &scope, &request).await) {
-            Ok(issued) => issued,
-            Err(error) => scope
+        let results = match session.watched(async |cluster| get_tokens(cluster, &nodes, &request).await) {
+            Ok(results) => results,
+            // The request could not be sent at all. Report that error as the result of every HSM.
+            Err(error) => nodes
                 .iter()
                 .map(|node| (*node, Err(TokenError::Failed(ServerError::Refused(error.refusal())))))
                 .collect(),
         };
 
-        session.record_errors(issued.iter().filter_map(|(node, issued)| match issued {
+        session.record_errors(results.iter().filter_map(|(node, result)| match result {
             Err(TokenError::Failed(failure)) => Some((*node, failure)),
             Err(TokenError::Foreign) | Ok(_) => None,
         }));
-        let states: Vec<NodeState> = issued.iter().map(|(node, issued)| (*node, code(issued))).collect();
+        let states: Vec<NodeState> =
+            results.iter().map(|(node, result)| (*node, node_code(result))).collect();
         let code = Code::of_all(&states);
-        let tokens: Vec<Token> = issued.into_iter().filter_map(|(_, issued)| issued.ok()).collect();
-        let shown: String = tokens.iter().map(|token| show(&token.about)).collect();
-        let text = session.build.returned(CALL, code) + &shown + &session.build.status(&states);
+        let tokens: Vec<Token> = results.into_iter().filter_map(|(_, result)| result.ok()).collect();
+        let descriptions: String = tokens.iter().map(|token| format_token_info(&token.about)).collect();
+        let text = session.build.returned(CALL, code) + &descriptions + &session.build.status(&states);
 
         if tokens.is_empty() {
             return Err(Stop::returned(code, text));
         }
+        // The tokens are saved even if some HSMs have issued none, although the command then fails.
         session.print(&text);
         token_file::write(&file, &tokens).map_err(cannot_write)?;
+        // Remember each token and its file, for the advice after a command that lacks approvals.
         session.tokens.extend(tokens.into_iter().map(|token| (token.about, file.clone())));
         finish(code, String::new())
     }
 }
 
 /// Returns the result code for one node.
-fn code(issued: &Result<Token, TokenError>) -> Code {
-    match issued {
+fn node_code(result: &Result<Token, TokenError>) -> Code {
+    match result {
         Ok(_) => Code::SUCCESS,
+        // The HSM issued a token for something other than what was requested.
         Err(TokenError::Foreign) => Code::FOREIGN_TOKEN,
         Err(TokenError::Failed(failure)) => failure.into(),
     }
 }
 
 /// Formats the description of a token.
-pub(super) fn show(about: &TokenInfo) -> String {
+pub(super) fn format_token_info(about: &TokenInfo) -> String {
     let TokenInfo { id, service, node, key, user } = about;
     let service = service.number();
     let user = shown(user);

@@ -1,18 +1,18 @@
-//! The `imSymKey` command.
+//! The `imSymKey` command, which imports the bytes of a file as a symmetric key.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template, USERS};
-use crate::kmu::transport::{Import, LOCAL, read_key_value};
+use crate::kmu::transport::{Import, WRAPPING_KEY_FILE, read_key_value};
 use crate::kmu::{Action, Command, Session};
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::UnwrapKey;
 
 pub(super) static COMMAND: Command = Command {
     name: "imSymKey",
-    arguments: &[TYPE, FILE, WRAPPING, LABEL, ID, MINIMUM, SESSION, TIMEOUT, USERS, LOCAL, ATTEST],
+    arguments: &[TYPE, FILE, WRAPPING, LABEL, ID, MINIMUM, SESSION, TIMEOUT, USERS, WRAPPING_KEY_FILE, ATTEST],
     summary: "Imports a Symmetric key",
     description: "\
 Imports the bytes of a file as a symmetric key, and copies it to all HSMs under the same handle. The HSM encrypts
@@ -25,7 +25,7 @@ key needs approvals, each step consumes an approved token for service 5 (USE_KEY
             key_type: RequestedType::parse(args.number(&TYPE)?)?,
             file: args.text(&FILE)?,
             wrapping: args.handle(&WRAPPING)?,
-            local: args.optional_value(&LOCAL, ParsedArgs::text)?,
+            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
             template: Template::parse(args)?,
         }))
     },
@@ -42,16 +42,18 @@ struct ImSymKey {
     key_type: RequestedType,
     file: String,
     wrapping: KeyHandle,
-    local: Option<String>,
+    wrapping_key_file: Option<String>,
     template: Template,
 }
 
+/// The key type that `-t` asks for. RC4 is not a usage error, but fails when the command runs.
 enum RequestedType {
     Supported(KeyType),
     Rc4,
 }
 
 impl RequestedType {
+    /// Interprets a PKCS #11 key type, such as 31 for `CKK_AES`.
     fn parse(number: u32) -> Result<Self, UsageError> {
         match number {
             16 => Ok(Self::Supported(KeyType::GenericSecret)),
@@ -65,7 +67,7 @@ impl RequestedType {
 
 impl Action for ImSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let Self { file, wrapping, local, template, .. } = *self;
+        let Self { file, wrapping, wrapping_key_file, template, .. } = *self;
         let RequestedType::Supported(key_type) = self.key_type else {
             return Err(Stop::failed("\n RC4 is not allowed in FIPS mode\n\n Current FIPS mode: 00000002\n"));
         };
@@ -76,11 +78,12 @@ impl Action for ImSymKey {
             return Err(Stop::failed(line(&format!("Invalid key size {length} for key type {number}"))));
         }
         let class = KeyClass::Secret;
-        Import { value, class, key_type, wrapping, local, template }.run(session, details)
+        Import { value, class, key_type, wrapping, wrapping_key_file, template }.run(session, details)
     }
 }
 
-/// Returns whether the length is valid for the key type. The HSM would say only that it cannot unwrap the value.
+/// Returns whether a key of this type can have `length` bytes. The tool checks this itself for a clearer error, since
+/// the HSM would say only that it cannot unwrap the value.
 fn is_valid_length(key_type: KeyType, length: usize) -> bool {
     match key_type {
         KeyType::Aes => [16, 24, 32].contains(&length),
@@ -90,6 +93,7 @@ fn is_valid_length(key_type: KeyType, length: usize) -> bool {
     }
 }
 
+/// Formats the line that shows the new key's handle.
 fn details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| line(&format!("Symmetric Key Unwrapped.  Key Handle: {handle}"))).collect()
 }

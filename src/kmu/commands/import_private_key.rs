@@ -1,10 +1,10 @@
-//! The `importPrivateKey` command.
+//! The `importPrivateKey` command, which imports a private key from a PEM file.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
 use crate::kmu::attest::ATTEST;
 use crate::kmu::stop::CommandOutput;
 use crate::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, SESSION, TIMEOUT, Template, USERS};
-use crate::kmu::transport::{Import, LOCAL, read_error};
+use crate::kmu::transport::{Import, WRAPPING_KEY_FILE, read_error};
 use crate::kmu::{Action, Command, Session};
 use key_file::{PrivateKeyFile, UnsupportedKeyError, private_key};
 use protocol::key::{KeyClass, KeyHandle};
@@ -12,7 +12,7 @@ use protocol::wrap::UnwrapKey;
 
 pub(super) static COMMAND: Command = Command {
     name: "importPrivateKey",
-    arguments: &[LABEL, FILE, WRAPPING, ID, M_VALUE, MINIMUM, SESSION, TIMEOUT, USERS, LOCAL, ATTEST],
+    arguments: &[LABEL, FILE, WRAPPING, ID, M_VALUE, MINIMUM, SESSION, TIMEOUT, USERS, WRAPPING_KEY_FILE, ATTEST],
     summary: "Imports RSA/DSA/EC private key",
     description: "\
 Imports a private key from a PEM file, and copies it to all HSMs under the same handle. The HSM encrypts the key
@@ -25,7 +25,7 @@ odd public exponent of at least 65537. EC keys must be on P-224, P-256, P-384, P
         Ok(Box::new(ImportPrivateKey {
             file: args.text(&FILE)?,
             wrapping: args.handle(&WRAPPING)?,
-            local: args.optional_value(&LOCAL, ParsedArgs::text)?,
+            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
             template: Template::parse(args)?,
         }))
     },
@@ -39,28 +39,32 @@ const WRAPPING: Argument = Argument::flag("-w", "wrapping-key-handle", Kind::Han
 struct ImportPrivateKey {
     file: String,
     wrapping: KeyHandle,
-    local: Option<String>,
+    wrapping_key_file: Option<String>,
     template: Template,
 }
 
 impl Action for ImportPrivateKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let Self { file, wrapping, local, template } = *self;
+        let Self { file, wrapping, wrapping_key_file, template } = *self;
         let (value, key_type) = match private_key(&file).map_err(|reason| read_error(&file, &reason))? {
             PrivateKeyFile::Real(key) => match UnsupportedKeyError::of_private_key(&key.pkcs8) {
-                // Check before any approvals are spent. An HSM would say only that it cannot unwrap the key.
+                // Reject an unsupported key here, before the import uses up any approvals for the wrapping key. An HSM
+                // would say only that it cannot unwrap the key.
                 Some(unsupported) => return Err(read_error(&file, &unsupported)),
                 None => (key.pkcs8, key.key_type),
             },
+            // This is a fake PEM file, such as `getCaviumPrivKey` writes.
             PrivateKeyFile::Handle(handle) => {
                 let reason = format!("it holds the handle {handle} of a key, not a key");
                 return Err(read_error(&file, &reason));
             }
         };
+        // The length varies from key to key, so record that the number after this label may differ between runs.
         session.result.measured("BER encoded key length is");
         session.print(&format!("BER encoded key length is {}\n", value.len()));
         let class = KeyClass::Private;
-        let details = session.build.imported();
-        Import { value, class, key_type, wrapping, local, template }.run(session, details)
+        let format_new_handle = session.build.imported();
+        Import { value, class, key_type, wrapping, wrapping_key_file, template }
+            .run(session, format_new_handle)
     }
 }

@@ -1,4 +1,4 @@
-//! The `importPubKey` command.
+//! The `importPubKey` command, which imports a public key from a PEM file.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::create::KeyReport;
@@ -34,6 +34,7 @@ impl Action for ImportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         session.result.follows_from(Origin::Input);
         let key = public_key(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
+        // An unsupported key is still sent, so that the output shows the HSM's error. The reason follows as a hint.
         let unsupported = UnsupportedKeyError::of_public_key(&key);
         let operation = |template: key::Template| CreatePublicKey {
             key: PublicKeyInfo(key),
@@ -43,13 +44,14 @@ impl Action for ImportPubKey {
         };
         let report = KeyReport { call: "CreatePublicKey", details };
         let candidates = logged_in_first(&session.cluster);
-        let printed = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
-        printed.map_err(|stop| {
+        let output = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
+        output.map_err(|stop| {
             stop.with_cause(session, unsupported.map(|unsupported| format!("{}: {unsupported}", self.file)))
         })
     }
 }
 
+/// Formats the line that shows the new key's handle.
 fn details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| format!("\nPublic Key Handle: {handle}\n")).collect()
 }

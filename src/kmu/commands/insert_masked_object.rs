@@ -1,4 +1,7 @@
-//! The `insertMaskedObject` command.
+//! The `insertMaskedObject` command, which creates a key from a file that `extractMaskedObject` wrote.
+//!
+//! The file holds a masked object: a key with its attributes, encrypted so that only HSMs of the same clone family can
+//! read it. That family is a cluster and its clones.
 
 use std::path::PathBuf;
 
@@ -44,6 +47,7 @@ impl Action for InsertMaskedObject {
             let name = self.file.display();
             return Err(Stop::Failed(format!("\n\tWARNING: Failed to read from the file \"{name}\".\n")));
         };
+        // The key is copied to all HSMs, and is deleted again if it reaches fewer than the minimum.
         let reach = Placement::AllHsms(self.minimum.on(session));
         let insert = InsertKey { object, place: HandleChoice::NewHandle, existing: OnConflict::Compare };
         let candidates = logged_in_first(&session.cluster);
@@ -54,13 +58,10 @@ impl Action for InsertMaskedObject {
 }
 
 fn new_handle(inserted: &InsertOutcome<KeyHandle>) -> Vec<KeyHandle> {
-    let (InsertOutcome::Created(handle)
-    | InsertOutcome::Equal(handle)
-    | InsertOutcome::Differs(handle, _)
-    | InsertOutcome::Replaced(handle)) = inserted;
-    vec![*handle]
+    vec![*inserted.id()]
 }
 
+/// Formats the line that shows the new key's handle.
 fn details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| format!("\tNew Key Handle: {handle}\n")).collect()
 }

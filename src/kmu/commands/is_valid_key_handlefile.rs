@@ -1,4 +1,7 @@
-//! The `IsValidKeyHandlefile` command.
+//! The `IsValidKeyHandlefile` command, which tells a real private key file from a fake PEM file.
+//!
+//! A fake PEM file is a reference to a key in the HSMs. The file has the key's handle and public numbers, but no
+//! secret.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::first;
@@ -35,13 +38,16 @@ impl Action for IsValidKeyHandlefile {
             return Ok("\nInput key file has real private key\n".to_owned());
         };
         let handle = reference.handle;
-        let absent: [Code; 2] = [Refusal::InvalidHandle.into(), Refusal::KeyAccessDenied.into()];
+        // These errors mean that the user has no key with this handle. Any other error leaves the question open.
+        let invalid_handle_codes: [Code; 2] =
+            [Refusal::InvalidHandle.into(), Refusal::KeyAccessDenied.into()];
         match first(session.execute(&session.node_numbers(), ReadAttributes { handle })) {
-            // The handle may belong to another key by now, or in this cluster.
+            // The handle may belong to a different key by now, or the file may come from another cluster. The key must
+            // therefore have the public numbers that are in the file.
             Ok(key) if key.class == KeyClass::Private && reference.matches(&key) => {
                 Ok(format!("\nInput file has key handle: {handle}\n"))
             }
-            Err(code) if !absent.contains(&code) => {
+            Err(code) if !invalid_handle_codes.contains(&code) => {
                 Err(Stop::returned(code, session.build.returned("FindKey", code)))
             }
             Ok(_) | Err(_) => Err(Stop::failed(format!("\nInput file has invalid key handle: {handle}\n"))),

@@ -1,6 +1,8 @@
-//! The `listTokens` command.
+//! The `listTokens` command, which lists each HSM's quorum tokens.
+//!
+//! A quorum token is what other users sign to approve an operation.
 
-use super::get_token::show;
+use super::get_token::format_token_info;
 use crate::command::Permission;
 use crate::kmu::frame::line;
 use crate::kmu::session::states;
@@ -23,6 +25,7 @@ struct ListTokens;
 
 impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        // A token's remaining time counts down, so record that the number after this label may differ between runs.
         session.result.measured("Token Validity");
         let responses = session.execute(&session.node_numbers(), quorum::ListTokens);
         let states = states(&responses);
@@ -30,7 +33,7 @@ impl Action for ListTokens {
             responses.into_iter().filter_map(|(_, response)| response.ok()).flatten().collect();
         let code = Code::of_all(&states);
         let mut text = session.build.returned("ListTokens", code);
-        tokens.iter().for_each(|token| text.push_str(&row(token)));
+        tokens.iter().for_each(|token| text.push_str(&format_token(token)));
         if tokens.is_empty() {
             text.push_str(&line("no tokens found"));
         }
@@ -38,16 +41,16 @@ impl Action for ListTokens {
     }
 }
 
-fn row(token: &TokenRow) -> String {
+fn format_token(token: &TokenRow) -> String {
     let TokenRow { about, validity, required, approvers } = token;
-    let mut text = show(about);
+    let mut text = format_token_info(about);
     text.push_str(&format!(
         "\tToken Validity: {validity} sec\n\tRequired num of approvers : {required}\n\
          \tCurrent num of approvals : {}\n",
         approvers.len()
     ));
-    for (at, name) in approvers.iter().enumerate() {
-        text.push_str(&format!("\tApprover-{at}: {}\n", shown(name)));
+    for (index, name) in approvers.iter().enumerate() {
+        text.push_str(&format!("\tApprover-{index}: {}\n", shown(name)));
     }
     text
 }

@@ -1,4 +1,4 @@
-//! The `listUsers` command.
+//! The `listUsers` command, which shows the users of one HSM.
 
 use crate::command::Permission;
 use crate::kmu::session::first;
@@ -19,6 +19,7 @@ pub(super) static COMMAND: Command = Command {
 
 struct ListUsers;
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "ListUsers";
 
 impl Action for ListUsers {
@@ -26,14 +27,14 @@ impl Action for ListUsers {
         let responses = session.execute(&session.node_numbers(), user::ListUsers);
         let users =
             first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
-        Ok(show(&users) + &session.build.returned(CALL, Code::SUCCESS))
+        Ok(format_user_table(&users) + &session.build.returned(CALL, Code::SUCCESS))
     }
 }
 
 const HEADER: &str =
     "\tIndex\t    User ID    \tUser Type\tUser Name\t\t\t   MofnPubKey\t LoginFailureCnt\t 2FA\n";
 
-fn show(users: &[UserRow]) -> String {
+fn format_user_table(users: &[UserRow]) -> String {
     let mut text = format!("\n\tNumber Of Users found {}\n\n{HEADER}", users.len());
     for (index, user) in (1..).zip(users) {
         text.push_str(&format!(

@@ -1,4 +1,4 @@
-//! The `loginHSM` command.
+//! The `loginHSM` command, which logs in to every HSM of the cluster.
 
 use std::env;
 
@@ -52,7 +52,8 @@ impl LoginHsm {
             user_type => user_type,
         };
         let password = args.optional_value(&PASSWORD, ParsedArgs::text)?;
-        // That is too short for a password, and would only cost a try.
+        // In `-p -hpswd`, the flag `-hpswd` is parsed as the password. It is too short to be a real password, and
+        // sending it would only count as a failed login.
         if password.as_deref() == PROMPT.flag && password.is_some() {
             return Err(UsageError::Wrong("The password is missing after -p. To be asked for it, omit -p."));
         }
@@ -70,7 +71,8 @@ impl LoginHsm {
 
 impl Action for LoginHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        // The HSMs also let a CO and the AU log in, so this tool has to check the type itself.
+        // This tool is normally for crypto users (CUs) only. The HSMs also let other users log in, such as a crypto
+        // officer, so the tool has to check the type itself.
         if !session.logins.include(self.user_type) {
             return Err(Stop::returned(
                 Code::INVALID_USER_TYPE,
@@ -79,34 +81,38 @@ impl Action for LoginHsm {
         }
         let password = match (self.password, self.variable) {
             (Some(password), _) => password,
-            (None, Some(variable)) => from_environment(&variable)?,
+            (None, Some(variable)) => password_from_environment(&variable)?,
             (None, None) => match ask_password(session.console, "Enter password: ") {
                 Input::Given(password) => password,
                 Input::Interrupted | Input::Ended => return Err(Stop::NoAnswer),
             },
         };
+        // This record of the login is discarded if the command fails.
         session.result.record_user_effect(Effect::LoggedIn, self.user_type, &self.name, &password);
         let login = Login { user_type: self.user_type, name: self.name, password, second_factor: None };
         let node_numbers = session.node_numbers();
         let responses = session.call_client(&node_numbers, async |cluster| log_in(cluster, login).await);
-        session.build.finish(CALL, result(&responses), &states(&responses))
+        session.build.finish(CALL, login_code(&responses), &states(&responses))
     }
 }
 
-fn from_environment(variable: &str) -> Result<Secret, Stop> {
+fn password_from_environment(variable: &str) -> Result<Secret, Stop> {
     let password = env::var(variable).ok().filter(|password| !password.is_empty());
     let unset = || line(&format!("Error: environment variable {variable} is unset, empty or not UTF-8"));
     password.map(Secret::new).ok_or_else(|| Stop::failed(unset()))
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "LoginHSM";
 
-/// Returns the result code of a login. For a wrong password, scripts expect the code of AWS's client, not the HSM's.
-fn result(responses: &ServerResults<()>) -> Code {
+/// Returns the overall result code of a login. For a wrong password, AWS's client reports a code of its own in place of
+/// the HSM's, and scripts expect the client's code.
+fn login_code(responses: &ServerResults<()>) -> Code {
     match outcome(responses) {
         Ok(()) => Code::SUCCESS,
         Err(Some(ServerError::Refused(Refusal::LoginFailure))) => Code::WRONG_PASSWORD,
         Err(Some(failure)) => failure.into(),
+        // There is no HSM to log in to.
         Err(None) => Code::UNAVAILABLE,
     }
 }

@@ -1,4 +1,4 @@
-//! The `loginStatus` command.
+//! The `loginStatus` command, which shows the type of the user who is logged in.
 
 use crate::kmu::frame::line;
 use crate::kmu::stop::CommandOutput;
@@ -19,12 +19,12 @@ struct LoginStatus;
 
 impl Action for LoginStatus {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        Ok(line(&format!("{} has logged-in", who(session))))
+        Ok(line(&format!("{} has logged-in", logged_in_user_type(session))))
     }
 }
 
-fn who(session: &Session<'_>) -> String {
-    // A disconnected server still remembers the login of its lost connection.
+fn logged_in_user_type(session: &Session<'_>) -> String {
+    // The record of a disconnected server still has the login of its lost connection, so only connected servers count.
     let mut connected = session.cluster.servers().iter().filter(|server| server.is_connected());
     let user_type: Option<UserType> = connected.find_map(|server| server.login().map(|who| who.user_type));
     user_type.map_or_else(|| "No user".to_owned(), |user_type| user_type.to_string())

@@ -1,9 +1,11 @@
-//! The `setAttribute` command.
+//! The `setAttribute` command, which turns a session key into a token key.
+//!
+//! `OBJ_ATTR_TOKEN` is the only attribute that this command sets. The command prompts for the value.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::console::Input;
 use crate::kmu::create;
-use crate::kmu::session::states;
+use crate::kmu::session::{Refused, states};
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, NodeState, Session};
 use client::keys::copy_to_others;
@@ -33,6 +35,7 @@ struct SetAttribute {
 
 const VALUE_PROMPT: &str = "\t\tEnter the boolean attribute value (0 or 1):";
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "SetAttribute";
 
 impl Action for SetAttribute {
@@ -41,11 +44,11 @@ impl Action for SetAttribute {
             return Err(Stop::failed("\n\tThis attribute is either not modifiable or unknown\n"));
         };
         let value = prompt_for_flag(session)?;
-        let set = attribute::SetAttribute { handle: self.handle, attribute, value: Value::Byte(value) };
-        let mut states = set_on_holders(session, set);
-        let done = states.iter().find(|(_, code)| *code == Code::SUCCESS).map(|(node, _)| *node);
+        let request = attribute::SetAttribute { handle: self.handle, attribute, value: Value::Byte(value) };
+        let mut states = set_on_holders(session, request);
+        let changed_node = states.iter().find(|(_, code)| *code == Code::SUCCESS).map(|(node, _)| *node);
         // The key is now a token key on one node. Like a new token key, it has to be copied to all others.
-        if let Some(holder) = done {
+        if let Some(holder) = changed_node {
             let handles = [self.handle];
             let copies = session.watched(async |cluster| copy_to_others(cluster, holder, &handles).await);
             session.record_copy_errors(&copies);
@@ -55,13 +58,16 @@ impl Action for SetAttribute {
     }
 }
 
-/// Sets the attribute on the nodes that have the key. If none has it, all get the request, so that their errors can be
-/// shown.
-fn set_on_holders(session: &mut Session<'_>, set: attribute::SetAttribute) -> Vec<NodeState> {
+/// Sets the attribute on the nodes (HSMs) that have the key, and returns each node's result. If no node has the key,
+/// all nodes get the request, so that their errors can be shown.
+fn set_on_holders(session: &mut Session<'_>, request: attribute::SetAttribute) -> Vec<NodeState> {
     let node_numbers = session.node_numbers();
-    let holders = session.holders(set.handle);
-    let scope = if holders.is_empty() { node_numbers } else { holders };
-    session.change(&scope, set).map_or_else(|refused| refused.0, |responses| states(&responses))
+    let holders = session.holders(request.handle);
+    let nodes = if holders.is_empty() { node_numbers } else { holders };
+    match session.change(&nodes, request) {
+        Ok(responses) => states(&responses),
+        Err(Refused(node_states)) => node_states,
+    }
 }
 
 fn prompt_for_flag(session: &mut Session<'_>) -> Result<u8, Stop> {

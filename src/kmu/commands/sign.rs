@@ -1,4 +1,4 @@
-//! The `sign` command.
+//! The `sign` command, which signs a file with a private key in the HSMs.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{first, states};
@@ -47,16 +47,21 @@ impl Action for Sign {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let mechanism = checked_mechanism(session, self.mechanism, self.handle)?;
         let hash = hash(&self.file, mechanism.hash)?;
-        // Check first, so that no approvals are spent on a signature that cannot be written.
+        // Signing may use up other users' approvals. Check the file first, so that they are not spent on a signature
+        // that cannot be written.
         check_writable(&self.out)?;
 
+        // Record what the signature depends on: the key and, for some schemes, randomness.
         session.result.signs(mechanism.scheme, self.handle);
         let operation = key::Sign { handle: self.handle, mechanism, hash };
+        // The request goes to the HSMs that have the key. If none has it, all get the request, so that their errors can
+        // be shown.
         let holders = session.holders(self.handle);
-        let scope = if holders.is_empty() { session.node_numbers() } else { holders };
+        let nodes = if holders.is_empty() { session.node_numbers() } else { holders };
 
-        // Signing counts as a change because it consumes approvals, which must happen on every node or on none.
-        let responses = match session.change(&scope, operation) {
+        // Signing uses up an approved token on each HSM, if the key needs approvals. That must happen on every HSM or
+        // on none, so the request is sent as a change, which is made only if no HSM rejects it.
+        let responses = match session.change(&nodes, operation) {
             Ok(responses) => responses,
             Err(refused) => {
                 let rejections = refused.rejections();
@@ -66,6 +71,7 @@ impl Action for Sign {
 
         let states = states(&responses);
         let code = Code::of_all(&states);
+        // One HSM's signature is enough to write the file, although the command still fails if another HSM has failed.
         let Ok(key::Signature(signature)) = first(responses) else {
             return Err(Stop::returned(
                 code,
@@ -83,4 +89,5 @@ impl Action for Sign {
     }
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "Sign";

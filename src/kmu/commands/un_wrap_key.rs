@@ -1,4 +1,4 @@
-//! The `unWrapKey` command.
+//! The `unWrapKey` command of `key_mgmt_util` (KMU), which creates a key in the HSMs from a file with a wrapped key.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::attest::ATTEST;
@@ -32,11 +32,11 @@ for service 5 (USE_KEY).",
     example: "unWrapKey -f key.wrapped -w 6 -m 4",
     permission: Some(Permission::of::<UnwrapKey>()),
     build: |args| {
-        let mechanism = WrapOptions::parse(args)?;
+        let options = WrapOptions::parse(args)?;
         let format = FileFormat::parse(args)?;
         let file = args.text(&FILE)?;
         let wrapping = args.handle(&WRAPPING)?;
-        Ok(Box::new(UnWrapKey { file, wrapping, mechanism, format, template: Template::parse(args)? }))
+        Ok(Box::new(UnWrapKey { file, wrapping, options, format, template: Template::parse(args)? }))
     },
 };
 
@@ -55,14 +55,16 @@ const CLASS: Argument = Argument::option("-kc", "key-class", Kind::Number, "Key 
 struct UnWrapKey {
     file: String,
     wrapping: KeyHandle,
-    mechanism: WrapOptions,
+    options: WrapOptions,
     format: FileFormat,
     template: Template,
 }
 
 /// The format of the wrapped key file.
 enum FileFormat {
+    /// The file begins with a header that describes the key and the mechanism.
     WithHeader,
+    /// With `-noheader`, the file has only the wrapped bytes, so the options describe the key.
     Bare { class: KeyClass, key_type: KeyType, iv_file: Option<String> },
 }
 
@@ -82,11 +84,12 @@ impl FileFormat {
         )?;
         let iv_file = args.optional_value(&IV_FILE, ParsedArgs::text)?;
         if !args.has(&NO_HEADER) {
-            let is_bare = key_type.is_some() || class.is_some() || iv_file.is_some() || args.has(&IV);
+            let has_option_for_bare_file =
+                key_type.is_some() || class.is_some() || iv_file.is_some() || args.has(&IV);
             let error = UsageError::Wrong("-kt, -kc, -i and -iv_file are valid with -noheader only.");
-            return if is_bare { Err(error) } else { Ok(Self::WithHeader) };
+            return if has_option_for_bare_file { Err(error) } else { Ok(Self::WithHeader) };
         }
-        // Without a header the label is required, and is reported like any other missing option.
+        // Without a header, the label is required. Reading it here only produces the usual error if `-l` is missing.
         args.word(&OPTIONAL_LABEL)?;
         let class = class.ok_or(UsageError::MissingFlag { what: "Key class", flag: "-kc" })?;
         let key_type = key_type.ok_or(UsageError::MissingFlag { what: "Key type", flag: "-kt" })?;
@@ -103,45 +106,48 @@ struct WrappedKey {
     wrapped: WrappedBytes,
     class: KeyClass,
     key_type: KeyType,
+    /// The key's permitted uses from the header, or `None` for the defaults of its type.
     flags: Option<Flags>,
 }
 
 impl Action for UnWrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         session.result.follows_from(Origin::Input);
-        let Self { file, wrapping, mechanism, format, mut template } = *self;
+        let Self { file, wrapping, options, format, mut template } = *self;
         let bytes = read_file(&file, MAX_FILE)?;
         let nodes = nodes_with(session, &[wrapping]);
 
         match format {
             FileFormat::WithHeader => {
                 let WrappedFile { header, wrapped } =
-                    WrappedFile::decode(&bytes).map_err(|reason| format_error(&file, reason))?;
-                let mechanism = mechanism.for_header(&header.mechanism)?;
+                    WrappedFile::decode(&bytes).map_err(|reason| header_error(&file, reason))?;
+                let mechanism = options.for_header(&header.mechanism)?;
                 template.fill_defaults(header.label, header.id);
                 let class = header.class;
                 let key_type = header.key_type;
                 let flags = Some(header.flags);
                 let wrapped = WrappedBytes { bytes: wrapped, iv: header.iv };
                 let key = WrappedKey { mechanism, wrapped, class, key_type, flags };
-                key.unwrap(session, &nodes, wrapping, template, KeyReport { call: "UnWrapKey", details })
+                key.create(session, &nodes, wrapping, template, KeyReport { call: "UnWrapKey", details })
             }
             FileFormat::Bare { class, key_type, iv_file } => {
-                let mechanism = mechanism.selected()?;
-                let wrapped = WrappedBytes { bytes, iv: iv(&mechanism, iv_file.as_deref())? };
+                let mechanism = options.selected()?;
+                let wrapped = WrappedBytes { bytes, iv: read_iv(&mechanism, iv_file.as_deref())? };
                 let key = WrappedKey { mechanism, wrapped, class, key_type, flags: None };
                 session.print(&session.build.returned("CreateUnwrapTemplate2", Code::SUCCESS));
                 let report = KeyReport { call: "Cfm2UnWrapWithTemplate3", details: bare_details };
-                let printed = key.unwrap(session, &nodes, wrapping, template, report);
-                // AWS's KMU prints no empty line between these two results.
-                printed.map(|text| text.trim_start_matches('\n').to_owned())
+                let output = key.create(session, &nodes, wrapping, template, report);
+                // AWS's KMU prints no empty line between the result lines of `CreateUnwrapTemplate2` and of the
+                // unwrapping.
+                output.map(|text| text.trim_start_matches('\n').to_owned())
             }
         }
     }
 }
 
 impl WrappedKey {
-    fn unwrap(
+    /// Has one of `nodes` unwrap the key. Unless it is a session key, it is then copied to the other HSMs.
+    fn create(
         self,
         session: &mut Session<'_>,
         nodes: &[usize],
@@ -150,20 +156,22 @@ impl WrappedKey {
         report: KeyReport,
     ) -> CommandOutput {
         let Self { mechanism, wrapped, class, key_type, flags } = self;
-        let unwrap = |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template };
-        template.run(session, nodes, unwrap, |handle| vec![*handle], report)
+        let unwrap_request =
+            |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template };
+        template.run(session, nodes, unwrap_request, |handle| vec![*handle], report)
     }
 }
 
-fn format_error(path: &str, reason: WrappedFileError) -> Stop {
+fn header_error(path: &str, reason: WrappedFileError) -> Stop {
     match reason {
         WrappedFileError::NoHeader => read_error(path, &format!("{reason}; use -noheader if it has none")),
         WrappedFileError::Version(_) | WrappedFileError::Damaged => read_error(path, &reason),
     }
 }
 
-/// Reads the IV. Only AES_GCM keeps it in a separate file.
-fn iv(mechanism: &WrapMechanism, file: Option<&str>) -> Result<Vec<u8>, Stop> {
+/// Reads the IV for a wrapped key without a header. Only `AES_GCM` keeps its IV in a separate file, so the result is
+/// empty for all other mechanisms.
+fn read_iv(mechanism: &WrapMechanism, file: Option<&str>) -> Result<Vec<u8>, Stop> {
     match (mechanism, file) {
         (WrapMechanism::AesGcm(_), Some(path)) => read_file(path, MAX_IV),
         (WrapMechanism::AesGcm(_), None) => Err(Stop::failed(line("Error: IV file (-iv_file) is missing."))),
@@ -179,11 +187,12 @@ fn read_file(path: &str, limit: u64) -> Result<Vec<u8>, Stop> {
     read(path, limit).map_err(|reason| read_error(path, &reason))
 }
 
+/// Formats the line that shows the new key's handle.
 fn details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| line(&format!("Key Unwrapped.  Key Handle: {handle}"))).collect()
 }
 
-/// Like [`details`], but with a single space, as in AWS's guide.
+/// Like [`details`], but for a file without a header. AWS's guide then shows one space after the period, and not two.
 fn bare_details(handles: &[KeyHandle]) -> String {
     handles.iter().map(|handle| line(&format!("Key Unwrapped. Key Handle: {handle}"))).collect()
 }

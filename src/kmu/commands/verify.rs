@@ -1,4 +1,4 @@
-//! The `verify` command.
+//! The `verify` command of `key_mgmt_util` (KMU), which verifies a file's signature with a public key in the HSMs.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
@@ -43,6 +43,7 @@ struct Verify {
     mechanism: Option<SignMechanism>,
 }
 
+/// The call of AWS's library that the command's result line names.
 const CALL: &str = "Verify";
 
 /// The maximum size of a signature file, in bytes.
@@ -58,10 +59,10 @@ impl Action for Verify {
         let verify = Operation { handle: self.handle, mechanism, hash, signature };
         match first(session.execute(&session.node_numbers(), verify)) {
             Ok(()) => Ok(session.build.verified() + &session.build.returned(CALL, Code::SUCCESS)),
-            // For this error, AWS's KMU prints the message on its own line.
+            // For a bad signature, AWS's KMU prints the code and its message on separate lines.
             Err(code) if code == Refusal::BadSignature.into() => {
-                let number = format!("Cfm3{CALL} returned: 0x{:02x}", code.0);
-                Err(Stop::returned(code, line(&number) + &line(code.meaning())))
+                let code_line = format!("Cfm3{CALL} returned: 0x{:02x}", code.0);
+                Err(Stop::returned(code, line(&code_line) + &line(code.meaning())))
             }
             Err(code) => Err(Stop::returned(code, session.build.returned(CALL, code))),
         }

@@ -1,4 +1,4 @@
-//! The `wrapKey` command.
+//! The `wrapKey` command, which encrypts a key with another key inside an HSM, and writes the result to a file.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;
@@ -32,7 +32,7 @@ token for service 6 (MANAGE_KEY). If the wrapping key has one, it consumes a tok
             handle: args.handle(&KEY)?,
             wrapping: args.handle(&WRAPPING)?,
             out: args.text(&OUT)?,
-            mechanism: WrapOptions::parse(args)?,
+            options: WrapOptions::parse(args)?,
             format: FileFormat::parse(args)?,
         }))
     },
@@ -51,13 +51,15 @@ struct WrapKey {
     handle: KeyHandle,
     wrapping: KeyHandle,
     out: String,
-    mechanism: WrapOptions,
+    options: WrapOptions,
     format: FileFormat,
 }
 
 /// The format of the wrapped key file.
 enum FileFormat {
+    /// The file begins with a header that describes the key and the mechanism.
     WithHeader,
+    /// With `-noheader`, the file has only the wrapped bytes. The IV of `AES_GCM` then goes to a file of its own.
     Bare { iv_file: Option<String> },
 }
 
@@ -74,31 +76,36 @@ impl FileFormat {
     }
 }
 
-/// The name of the call, with the `Cfm2` prefix that AWS's guide shows.
+/// The call of AWS's library that the command's result line names. AWS's guide shows this call with the prefix `Cfm2`,
+/// where most others have `Cfm3`.
 const CALL: &str = "Cfm2WrapKey";
 
 impl Action for WrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let mechanism = self.mechanism.selected()?;
+        let mechanism = self.options.selected()?;
         self.check_iv_file(&mechanism)?;
-        // Check first, so that no approvals are spent on a key that cannot be written.
+        // Wrapping may use up other users' approvals. Check the file first, so that they are not spent on a key that
+        // cannot be written.
         check_writable(&self.out)?;
 
         let key_attributes = attributes(session, self.handle);
         let nodes = nodes_with(session, &[self.handle, self.wrapping]);
         let handle = self.handle;
         let wrapping = self.wrapping;
+        // Record what the wrapped bytes depend on: the two keys and, for some mechanisms, randomness.
         session.result.wraps(&mechanism, [handle, wrapping]);
         let wrap = Operation { handle, wrapping, mechanism: mechanism.clone() };
         let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
-        if key_attributes.as_ref().is_none_or(|key| key.class == KeyClass::Private) {
-            // The DER of a private key is shorter if one of its numbers happens to be.
+        let may_be_private = key_attributes.as_ref().is_none_or(|key| key.class == KeyClass::Private);
+        if may_be_private {
+            // A private key's DER is shorter if one of its numbers happens to be short. Record that the number after `"
+            // length` in the message below may differ between runs.
             session.result.measured("\" length");
         }
 
         let content = match (&self.format, key_attributes) {
-            (FileFormat::Bare { iv_file }, _) => bare(wrapped, iv_file.as_deref())?,
-            (FileFormat::WithHeader, Some(key)) => with_header(mechanism, key, wrapped)?,
+            (FileFormat::Bare { iv_file }, _) => save_iv_separately(wrapped, iv_file.as_deref())?,
+            (FileFormat::WithHeader, Some(key)) => encode_with_header(mechanism, key, wrapped)?,
             (FileFormat::WithHeader, None) => {
                 return Err(Stop::failed(line("No HSM described the key; the wrapped key is not written")));
             }
@@ -133,14 +140,18 @@ impl WrapKey {
     }
 }
 
-fn bare(WrappedBytes { bytes, iv }: WrappedBytes, iv_file: Option<&str>) -> Result<Vec<u8>, Stop> {
+/// Writes the IV to `iv_file`, if one is given, and returns the wrapped bytes, which are all that a bare file contains.
+fn save_iv_separately(
+    WrappedBytes { bytes, iv }: WrappedBytes,
+    iv_file: Option<&str>,
+) -> Result<Vec<u8>, Stop> {
     if let Some(path) = iv_file {
         write_public(path, &iv)?;
     }
     Ok(bytes)
 }
 
-fn with_header(
+fn encode_with_header(
     mechanism: WrapMechanism,
     key: Attributes,
     WrappedBytes { bytes, iv }: WrappedBytes,
