@@ -32,6 +32,7 @@ pub(in crate::cmu) fn parse_settable(args: &ParsedArgs<'_>) -> Result<Attribute,
     parse_single(args, &SETTABLE)
 }
 
+/// Parses the name or the number of one attribute, such as `OBJ_ATTR_LABEL` or `3`.
 fn parse_single(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Attribute, UsageError> {
     let word = args.word(argument)?;
     let numbered = || Attribute::numbered(args.number(argument).ok()?);

@@ -1,6 +1,6 @@
 //! Arguments that several commands take: how each is declared, parsed, checked and completed.
 //!
-//! The plain ones are here. An argument with rules of its own, such as a password, has a file.
+//! The simple arguments are declared here. An argument with rules of its own, such as a password, has its own module.
 
 pub(super) mod attribute;
 pub(super) mod key_source;

@@ -1,7 +1,7 @@
 //! Input rules that the console can check by itself, before any prompt or request.
 //!
-//! The checks are skipped for programs written for AWS's CMU, which expect its prompts first and the error from the
-//! HSMs afterwards.
+//! A program that was written for AWS's CMU, such as an expect script, waits for that tool's prompts first, and for the
+//! error from the HSMs afterwards. So if such a program may be typing, the checks that take a console pass everything.
 
 use crate::cmu::Stop;
 use crate::console::Console;
@@ -20,7 +20,7 @@ pub(in crate::cmu) fn check_type(console: &dyn Console, user_type: UserType) -> 
     }
 }
 
-/// Rejects a word that is no user type, for `--syntax-check`. A real run leaves that to the HSMs.
+/// Rejects a word that is not a user type. Only `--syntax-check` calls this; a real run lets the HSMs reject the word.
 pub(in crate::cmu) fn check_known_type(word: &str) -> Result<(), Stop> {
     match UserType::parse(word) {
         UserType::Co | UserType::Cu | UserType::PreCo | UserType::Au => Ok(()),
@@ -47,6 +47,8 @@ pub(in crate::cmu) fn check_password(console: &dyn Console, password: &Secret) -
     reject(console, Refusal::PasswordLength, || format!("A password has {min} to {max} characters."))
 }
 
+/// Fails with the HSMs' own refusal and the text of the broken rule, unless the input may come from a program that
+/// expects the prompts of AWS's CMU.
 fn reject(console: &dyn Console, refusal: Refusal, rule: impl FnOnce() -> String) -> Result<(), Stop> {
     if console.expects_the_original() { Ok(()) } else { Err(Stop::refused(refusal, rule())) }
 }

@@ -33,12 +33,12 @@ struct DeleteUser {
 
 impl Action for DeleteUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        // According to AWS's guide, deleteUser has no confirmation banner, and uses a different prompt after a failure.
         let Self { type_word, name } = *self;
         let user_type = UserType::parse(&type_word);
         check_type(session.console, user_type)?;
         let repeat_line = format!("deleteUser {type_word} {name}");
         let operation = user::DeleteUser { user_type, name: name.clone() };
+        // According to AWS's guide, deleteUser has no confirmation banner, and uses a different prompt after a failure.
         Change {
             heading: Some(format!("Deleting user {name}({type_word})")),
             prompt: &RETRY_ROLL_BACK_IGNORE,

@@ -78,6 +78,7 @@ impl RegisterQuorumPubKey {
     }
 }
 
+/// Reads a registration token. A token from `getToken` is rejected, because its signature would also be an approval.
 fn registration_token(path: &str) -> Result<Vec<u8>, RegistrationTokenError> {
     let limit = u64::try_from(MAX_REGISTRATION_TOKEN).unwrap_or(u64::MAX);
     match read(path, limit)? {

@@ -35,6 +35,7 @@ impl Action for EnterServerMode {
             Some(server) if !server.is_connected() => {
                 return Err(Stop::failed(format!("{server} is not connected")));
             }
+            // The server has proved that it belongs to the cluster. Transcripts expect `E2` here, and not `E2E`.
             Some(server) if server.is_trusted() => "E2",
             Some(_) | None => "Unencrypted",
         };

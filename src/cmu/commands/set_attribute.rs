@@ -44,6 +44,7 @@ impl Action for SetAttribute {
         let Self { operation } = *self;
         confirm_with_banner(session)?;
         if let Value::Text(text) = &operation.value {
+            // If the text is too long, the HSMs only say that the input is invalid. The remark explains that failure.
             session.remark = length_advice(text);
         }
         let repeat_line = repeat_line(&operation);
@@ -55,6 +56,7 @@ impl Action for SetAttribute {
     }
 }
 
+/// Returns the command line that repeats the change on a server that has missed it.
 fn repeat_line(operation: &attribute::SetAttribute) -> String {
     let value = match &operation.value {
         Value::Text(text) => text.clone(),

@@ -22,7 +22,7 @@ lower than service 3's. Once it is set, setMValue needs an approved token for se
     permission: Some(Permission::of::<quorum::SetMValue>()),
     build: |args| {
         let service = parse_service(args)?;
-        // The HSM validates the range.
+        // The HSM validates the range. A number that does not fit a byte is sent as 255, which the HSM rejects too.
         let m = args.number::<u32>(&M)?.try_into().unwrap_or(u8::MAX);
         Ok(Box::new(SetMValue(quorum::SetMValue { service, m })))
     },

@@ -53,10 +53,11 @@ impl Action for SyncUser {
     }
 }
 
-/// A copy of the user who has this ID on the source.
+/// The task of copying one user.
 struct UserCopy {
+    /// The user's ID on the source.
     id: UserId,
-    /// The user's type, once the operator has seen it.
+    /// The type that `name` has put into a message for the operator, or `None` until then.
     shown_type: Cell<Option<UserType>>,
 }
 
@@ -79,7 +80,8 @@ impl SyncCommand for UserCopy {
         "listUsers"
     }
 
-    /// Returns the user's type and name, because on the destination the ID may belong to someone else.
+    /// Returns the user's name and type, because on the destination the ID may belong to someone else. This also stores
+    /// the type in `shown_type`, for `check_identity`.
     fn name(&self, session: &mut Session<'_>, route: CopyRoute) -> String {
         let users = session.reply(route.source, ListUsers).unwrap_or_default();
         let Some(user) = UserRef::Id(self.id).find(&users) else { return format!("User {}", self.id) };
@@ -87,8 +89,10 @@ impl SyncCommand for UserCopy {
         format!("User {}({})", shown(&user.name), user.user_type)
     }
 
-    /// An HSM never reuses an ID, so only a PRECO needs a request: a new password makes them a CO, who is another user to
-    /// the destination.
+    /// Fails if the ID has come to mean another user while the operator was being prompted.
+    ///
+    /// An HSM never reuses an ID, so this can only happen to a PRECO. A new password makes the PRECO a CO, whom the
+    /// destination regards as a different user. If the source does not list its users, the user counts as unchanged.
     fn check_identity(&self, session: &mut Session<'_>, route: CopyRoute) -> Result<(), Stop> {
         if self.shown_type.get() != Some(UserType::PreCo) {
             return Ok(());
@@ -104,7 +108,8 @@ impl SyncCommand for UserCopy {
         Ok(())
     }
 
-    /// Prints the phase's result code as AWS's CMU does. Only a response from an HSM has one.
+    /// Prints the result code of the extraction or the insertion, as AWS's CMU does. If no HSM has responded, there is
+    /// no code, and nothing is printed.
     fn print_phase(&self, session: &mut Session<'_>, phase: CopyPhase, failure: Option<&ServerError>) {
         let code = match failure {
             None => 0,

@@ -18,8 +18,8 @@ use protocol::compare::UserDetails;
 use protocol::masked::InsertOutcome;
 use protocol::user::{ListUsers, UserId, UserRow, UserType};
 
-/// How long to wait for an HSM's list of users. The list is requested on a separate connection, so an HSM that hangs costs
-/// neither the longer timeout of the session's requests, nor the session's login.
+/// How long to wait for an HSM's list of users. The list is requested on a separate connection. On the session's own
+/// connection, an HSM that hangs would keep the operator waiting for longer, and the timeout would end the login.
 const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A warning about more users than this gives their number instead of their names.
@@ -35,7 +35,8 @@ enum Mismatch {
     IncomparablePassword,
 }
 
-/// The numbers of the servers on which the same users differ from the source in the same way.
+/// Maps a mismatch and a list of users to the numbers of the servers on which exactly those users have that mismatch.
+/// Each entry becomes one warning.
 type ServersByMismatch = BTreeMap<(Mismatch, Vec<Name>), Vec<usize>>;
 
 /// Warns of the other HSMs of the destination's cluster that lack the user whom `syncUser` has copied, or have other
@@ -50,6 +51,7 @@ pub(in crate::cmu) fn warn_after_sync_user(
         return;
     }
 
+    // The other HSMs of the destination's cluster are either `listed` in the configuration, or `unlisted`.
     let config = session_config(session);
     let Peers { mut listed, unlisted } =
         session.watched(async |cluster| peers(cluster, &config, route.destination).await);
@@ -86,8 +88,9 @@ pub(in crate::cmu) fn warn_after_sync_user(
     }
 }
 
-/// Warns of the other servers of the destination's cluster that lack some of the users whom `syncHSM N` has covered, or
-/// have other credentials for them. `command_for` returns the command that makes the same copy to another server.
+/// After `syncHSM N`, warns of the other servers of the destination's cluster that lack some of `covered_users`, or
+/// have other credentials for them. `covered_users` are the source's users, whether or not they needed a copy.
+/// `command_for` returns the command that makes the same copy to another server.
 pub(in crate::cmu) fn warn_after_sync_hsm(
     session: &mut Session<'_>,
     route: CopyRoute,
@@ -113,6 +116,7 @@ pub(in crate::cmu) fn warn_after_sync_hsm(
     }
 }
 
+/// Returns what is needed to open a separate connection to each of these servers.
 fn dials_of(session: &Session<'_>, servers: &[usize]) -> Vec<Dial> {
     servers.iter().filter_map(|number| Some(Dial::clone(&*session.server(*number)?.dial()))).collect()
 }
@@ -126,9 +130,11 @@ fn find_mismatches(
     servers: &[usize],
     lists: Vec<Option<Vec<UserRow>>>,
 ) -> ServersByMismatch {
+    // The users who have each mismatch on each server.
     let mut found: BTreeMap<(usize, Mismatch), Vec<Name>> = BTreeMap::new();
 
-    // Anybody may list the users, but an HSM shows the fingerprints of their credentials only to a CO.
+    // Anybody may list the users, which shows who is missing. Credentials are compared by keyed hashes, which an HSM
+    // shows only to a CO.
     let mut servers_to_compare = Vec::new();
     for (number, list) in servers.iter().copied().zip(lists) {
         let Some(list) = list else { continue };
@@ -194,7 +200,7 @@ impl Mismatch {
         }
     }
 
-    /// Returns the words that follow the names of this many users in a warning.
+    /// Returns the words that follow the names of this many users in a warning, such as `are still missing`.
     fn predicate(self, user_count: usize) -> &'static str {
         match (self, user_count) {
             (Self::Missing, 1) => "is still missing",

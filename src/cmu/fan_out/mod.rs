@@ -1,8 +1,11 @@
-//! The three ways in which a command reaches every server in scope, and what the operator sees of them.
+//! Sends a command's operation to every server *in scope*, and shows the operator the results. All servers are in
+//! scope, except in server mode, where only the selected server is.
 //!
-//! [`read`] prints each server's response, [`report`] can also write them to a file, and [`change`] does a dry run and
-//! then commits. [`members`] warns of HSMs that a command has not reached, and [`left_behind`] of those that a copy of users
-//! has not reached. The requests themselves are sent by [`client::cluster`].
+//! There are three ways to do this. [`read`] prints each server's response, [`report`] can also write the responses to
+//! a file, and [`change`] does a dry run and then commits. The requests themselves are sent by [`client::cluster`].
+//!
+//! Afterwards, [`members`] warns of HSMs that the configuration lacks, and [`left_behind`] warns of HSMs that a copy of
+//! users has not reached.
 
 pub(super) mod change;
 mod change_wording;
