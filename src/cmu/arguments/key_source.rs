@@ -1,7 +1,8 @@
 //! Lists keys for Tab completion.
 //!
-//! Listing keys needs the login, so the session lends out its connections while a line is typed. A slow request is not
-//! cancelled, because that would end the login. It keeps running, and the next command waits for it.
+//! Only a logged-in connection can list keys, so the session lends its connections to a [`KeySource`] while a line is
+//! typed. If a request is slow, Tab stops waiting for it. The request is not cancelled, because that would end the
+//! login. The request keeps running, and the next command that needs its server waits for it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -31,8 +32,9 @@ pub(in crate::cmu) struct KeySource {
 
 #[derive(Default)]
 struct KeySourceState {
-    /// The session's cluster and the servers in scope, while a line is typed.
+    /// While a line is typed, the session's cluster and its scope: the numbers of the servers that commands go to.
     loan: Option<(Cluster, Vec<usize>)>,
+    /// The requests that Tab has stopped waiting for, by server number.
     overdue: BTreeMap<usize, PendingRequest>,
 }
 
@@ -44,47 +46,50 @@ impl KeySource {
         Self { runtime, state: Rc::default() }
     }
 
-    /// Lets [`labels`](Self::labels) use the cluster while `read` runs.
+    /// Lets [`labels`](Self::labels) use the cluster while `read_line` runs.
     pub(in crate::cmu) fn lend<T>(
         &self,
         cluster: &mut Cluster,
         scope: Vec<usize>,
-        read: impl FnOnce() -> T,
+        read_line: impl FnOnce() -> T,
     ) -> T {
         let empty = Cluster::new(Vec::new(), Limits::default(), Interrupt::default());
         self.state.borrow_mut().loan = Some((mem::replace(cluster, empty), scope));
-        let result = read();
+        let result = read_line();
         if let Some((lent, _)) = self.state.borrow_mut().loan.take() {
             *cluster = lent;
         }
         result
     }
 
-    /// Returns the key labels from the first server in scope that has a login, or as many as arrive in time.
+    /// Returns the key labels from the first server in scope that is connected and has a login. The server sends them
+    /// in pages, and only the pages that arrive within [`TIMEOUT`] are included.
     pub(in crate::cmu) fn labels(&self) -> BTreeMap<KeyHandle, String> {
         let mut labels = BTreeMap::new();
         let KeySourceState { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
             return labels;
         };
 
-        let lost = self.runtime.block_on(cluster.lost(scope));
+        let disconnected = self.runtime.block_on(cluster.lost(scope));
         let has_login =
             |number: &usize| cluster.servers().get(*number).is_some_and(|server| server.login().is_some());
-        let Some(number) = scope.iter().copied().filter(|number| !lost.contains(number)).find(has_login)
+        let Some(number) =
+            scope.iter().copied().filter(|number| !disconnected.contains(number)).find(has_login)
         else {
             return labels;
         };
 
         let deadline = Instant::now() + TIMEOUT;
-        let mut next = Some(SummarizeKeys { after: None });
-        while let Some(request) = next.take().and_then(|operation| PreparedRequest::new(operation).ok()) {
+        let mut next_page = Some(SummarizeKeys { after: None });
+        while let Some(request) = next_page.take().and_then(|operation| PreparedRequest::new(operation).ok())
+        {
             let mut task = self.runtime.spawn(cluster.start(&[(number, request)]));
             let Ok(responses) = self.runtime.block_on(async { timeout_at(deadline, &mut task).await }) else {
                 overdue.insert(number, task);
                 break;
             };
             for page in cluster.finish(responses.unwrap_or_default()).into_iter().flatten() {
-                next = page.next();
+                next_page = page.next();
                 labels.extend(page.keys.into_iter().map(|key| (key.handle, key.label)));
             }
         }

@@ -1,8 +1,8 @@
 //! Password arguments. A password is given on the command line, at a prompt, or from a source that appears in no
 //! transcript or process list.
 //!
-//! A file's byte order mark and line ending are not part of the password. Spaces at either end are, and so is a line
-//! break at the end of a variable.
+//! A file's byte order mark and line ending are not part of the password. Spaces at either end do belong to the
+//! password, and so does a line break at the end of an environment variable.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -24,6 +24,8 @@ const FD: Argument = Argument::flag("-fd", "N", Kind::Number, "number of the ope
 
 const MISSPELT_FLAG: &str =
     "the third argument looks like a misspelt flag; if it is none, enter it at the prompt";
+
+const STANDARD_INPUT_FD: u32 = 0;
 
 /// The source of a password.
 pub(in crate::cmu) enum Password {
@@ -108,7 +110,8 @@ impl Password {
         Ok(secret)
     }
 
-    /// Takes the line that [`read_existing`](Self::read_existing) would prompt for.
+    /// For `--syntax-check`, consumes the script's line that answers the prompt of
+    /// [`read_existing`](Self::read_existing).
     pub(in crate::cmu) fn check_existing(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         if matches!(self, Self::Prompted) {
             scripted_password(check)?;
@@ -116,7 +119,8 @@ impl Password {
         Ok(())
     }
 
-    /// Checks a new password, if the script has it.
+    /// For `--syntax-check`, checks a new password that is written in the script, either in the command line or as the
+    /// answers to the two prompts. Passwords from other sources are not read.
     pub(in crate::cmu) fn check_new(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         match self {
             Self::Typed(secret) => check_password(&check.script, secret),
@@ -131,6 +135,7 @@ impl Password {
         }
     }
 
+    /// Obtains a password that needs no prompt. The callers handle [`Self::Prompted`] themselves.
     fn read(self, session: &mut Session<'_>) -> Result<Secret, Stop> {
         match self {
             Self::Typed(secret) => Ok(secret),
@@ -144,8 +149,13 @@ impl Password {
             Self::File(path) if session.console.reads_standard_input() && is_standard_input(&path) => {
                 Err(PasswordError::StandardInput.into())
             }
-            Self::File(path) => Ok(read_password_line(session, path, 0)?.0),
-            Self::Fd(0) if session.console.reads_standard_input() => Err(PasswordError::StandardInput.into()),
+            Self::File(path) => {
+                let (first_line, _) = read_password_line(session, path, 0)?;
+                Ok(first_line)
+            }
+            Self::Fd(STANDARD_INPUT_FD) if session.console.reads_standard_input() => {
+                Err(PasswordError::StandardInput.into())
+            }
             Self::Fd(number) => {
                 let start = session.fd_offsets.get(&number).copied().unwrap_or_default();
                 // Opening `/dev/fd/N` starts at the beginning of a regular file, so track the offset here.
@@ -157,15 +167,20 @@ impl Password {
     }
 }
 
-/// Returns whether a word is meant as one of the flags of [`PASSWORD`]. A non-breaking space joins a flag to its value.
+/// Returns whether a word in the place of the password was probably meant as one of the flags of [`PASSWORD`].
+///
+/// The word may resemble `-hpswd`, as `--hpswd` does. Or it may be a flag and its value, such as `-env PW`, with a
+/// non-breaking space between them. Command lines are split only at ASCII whitespace, so that is a single word.
 fn is_misspelt_flag(word: &str) -> bool {
-    let first = word.split_whitespace().next().unwrap_or_default();
-    let is_flag = |flag: &Argument| flag.flag == Some(&first.replace(DASHES, "-"));
-    is_like_prompted(first) || (first != word && PASSWORD.instead.iter().any(is_flag))
+    let first_part = word.split_whitespace().next().unwrap_or_default();
+    let has_space = first_part != word;
+    let begins_with_flag =
+        |alternative: &Argument| alternative.flag == Some(&first_part.replace(DASHES, "-"));
+    is_like_prompted(first_part) || (has_space && PASSWORD.instead.iter().any(begins_with_flag))
 }
 
-/// Reads one line of a file. This runs on a separate thread, because reading a pipe can block and must remain
-/// interruptible.
+/// Reads the line of a file that begins at the offset `start`, and returns it with the offset of the next line. This
+/// runs on a separate thread, because reading a pipe can block and must remain interruptible.
 fn read_password_line(
     session: &mut Session<'_>,
     path: String,
@@ -189,7 +204,8 @@ fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
     }
 }
 
-/// Takes a script's answer to a password prompt. Returns `None` if a person would be asked instead.
+/// Consumes a script's answer to a password prompt. Returns `None` if the script has no answer, and a real run would
+/// prompt a person at the terminal instead.
 fn scripted_password(check: &mut SyntaxCheck) -> Result<Option<Secret>, Stop> {
     match ask_password(&mut check.script, "") {
         Input::Given(secret) => Ok(Some(secret)),

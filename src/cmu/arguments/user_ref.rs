@@ -41,20 +41,23 @@ impl UserRef {
         args.word(argument)?.split(',').map(|word| Self::parse_word(args, argument, word)).collect()
     }
 
+    /// Parses a name with a type (`bob(CU)`), a bare name (`bob`), or an ID (`3`).
     fn parse_word(args: &ParsedArgs<'_>, argument: &Argument, word: &str) -> Result<Self, UsageError> {
-        let typed = word.strip_suffix(')').and_then(|word| word.split_once('('));
-        match typed.map(|(name, user_type)| (name, UserType::parse(&user_type.to_ascii_uppercase()))) {
-            Some((name, user_type)) if is_name(name) && user_type != UserType::Unknown => {
-                Ok(Self::Name(name.to_owned(), Some(user_type)))
+        let name_and_type = word.strip_suffix(')').and_then(|word| word.split_once('('));
+        if let Some((name, type_word)) = name_and_type {
+            let user_type = UserType::parse(&type_word.to_ascii_uppercase());
+            if is_name(name) && user_type != UserType::Unknown {
+                return Ok(Self::Name(name.to_owned(), Some(user_type)));
             }
-            _ if is_name(word) && !word.bytes().all(|byte| byte.is_ascii_digit()) => {
-                Ok(Self::Name(word.to_owned(), None))
-            }
-            _ => args.number_in(argument, word).map(|id| Self::Id(UserId(id))),
         }
+        if is_name(word) && !word.bytes().all(|byte| byte.is_ascii_digit()) {
+            return Ok(Self::Name(word.to_owned(), None));
+        }
+        args.number_in(argument, word).map(|id| Self::Id(UserId(id)))
     }
 
-    /// Returns the shortest reference by name that is unambiguous among `users`.
+    /// Returns the shortest way to name `user` unambiguously among `users`. That is `bob`, or `bob(CU)` if another user
+    /// has the same name. A name of only digits gets its type too, because it would be read as an ID.
     pub(in crate::cmu) fn naming(user: &UserRow, users: &[UserRow]) -> Self {
         let bare = Self::Name(user.name.clone(), None);
         let is_unique = users.iter().filter(|other| bare.matches(other)).count() == 1;
@@ -80,7 +83,7 @@ impl UserRef {
         users.iter().find(|user| self.matches(user))
     }
 
-    /// Returns the user's ID among the users of one server.
+    /// Returns the user's ID among the users of one server, or [`MISSING_USER`] for a name that is not among them.
     pub(in crate::cmu) fn id_in(&self, users: &[UserRow]) -> UserId {
         match self {
             Self::Id(id) => *id,
@@ -88,7 +91,7 @@ impl UserRef {
         }
     }
 
-    /// Returns the user's ID on one server. An ID needs no request.
+    /// Returns the user's ID on one server. A name is looked up on that server; an ID is returned without a request.
     pub(in crate::cmu) fn id_on(&self, session: &mut Session<'_>, number: usize) -> Result<UserId, Stop> {
         if let Self::Id(id) = self {
             return Ok(*id);
@@ -144,6 +147,7 @@ impl UserLists {
                     format!("There is no user {user}; listUsers shows the users."),
                 ))
             }
+            // Either the name is unambiguous, or no server has responded, which the command itself reports.
             0 | 1 => Ok(()),
             _ => Err(Stop::failed(format!(
                 "{name} is ambiguous; use {}",
@@ -153,6 +157,7 @@ impl UserLists {
     }
 
     /// Builds a request with a separate operation for each server, which `make` creates from that server's users.
+    /// A server that has not listed its users gets the operation that `make` creates from an empty list.
     pub(in crate::cmu) fn request<O: Operation>(
         &self,
         make: impl Fn(&[UserRow]) -> O,

@@ -36,11 +36,14 @@ impl Action for ApproveToken {
         let approvals = Approvals::load(&self.file).map_err(file_error)?;
         let scope = session.scope();
         session.reconnect(&scope);
-        let Submission { rehearsed, performed } =
+        let Submission { rehearsed: dry_runs, performed: commits } =
             session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await)?;
-        report_failures(session, &approvals, &rehearsed);
-        report_failures(session, &approvals, &performed);
-        let done: Vec<_> = performed
+        report_failures(session, &approvals, &dry_runs);
+        report_failures(session, &approvals, &commits);
+
+        // A server that fails on one approval is not sent the later approvals. So a server that has accepted the last
+        // approval has accepted them all.
+        let done: Vec<_> = commits
             .last()
             .into_iter()
             .flatten()
@@ -57,9 +60,10 @@ impl Action for ApproveToken {
     }
 }
 
-/// Records and prints the failures of one round. Each message names its approval, because there may be several.
-fn report_failures(session: &mut Session<'_>, approvals: &Approvals, round: &[ServerResults<()>]) {
-    for ((approver, _), responses) in approvals.signed.iter().zip(round) {
+/// Records and prints the failures of the dry runs or of the commits. `results` has the servers' responses to each
+/// approval in turn. Each message names its approval, because there may be several.
+fn report_failures(session: &mut Session<'_>, approvals: &Approvals, results: &[ServerResults<()>]) {
+    for ((approver, _), responses) in approvals.signed.iter().zip(results) {
         let name = format!("approval of {} by {} ({})", approvals.token_file, approver.name, approver.file);
         for (number, response) in responses {
             let Err(failure) = response else {

@@ -37,32 +37,37 @@ impl Action for ChangePswd {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
-        // Check first, so that the operator does not type a password for a command that cannot succeed.
+        // Check first, so that the operator does not type a password for a command that cannot succeed. For a program
+        // that expects the prompts of AWS's CMU, the `check_` functions pass everything, and the HSMs reject it later.
         check_type(session.console, user_type)?;
-        second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
+        if let Some(file) = &second_factor {
+            file.must_be_free()?;
+        }
 
         let password = password.read_new(session, "Enter new password: ", "Re-enter new password: ")?;
         check_password(session.console, &password)?;
         confirm_with_banner(session)?;
 
         session.result.record_user_effect(Effect::PasswordChanged, user_type, &name, &password);
-        let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
+        let second_factor_suffix = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::ChangePassword { user_type, name: name.clone(), password, second_factor: None };
-        let repeat_line = format!("changePswd {type_word} {name} -hpswd{option}");
-        let user = suitable_user(session, None);
-        let own = user.as_ref().filter(|user| is_user(user, user_type, &name));
+        let repeat_line = format!("changePswd {type_word} {name} -hpswd{second_factor_suffix}");
+        let logged_in = suitable_user(session, None);
+        // This is `Some` if the logged-in user is changing their own password.
+        let own_account = logged_in.as_ref().filter(|user| is_user(user, user_type, &name));
 
         let mut change = Change {
-            is_own_password: own.is_some(),
+            is_own_password: own_account.is_some(),
             heading: Some(format!("Changing password for {name}({type_word})")),
             context: |_, server| {
                 format!("Changing password on node {}({}) failed", server.number(), server.name())
             },
             ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
-        // `listUsers` shows whether a PRECO has become a CO. Other password changes show only in a CO's `compareHSM`.
+        // If the outcome on a server is unknown, the operator is told how to find it out. `listUsers` shows whether a
+        // PRECO has become a CO. Any other new password shows only in a CO's `compareHSM`, which fails in server mode.
         if user_type != UserType::PreCo {
-            let is_officer = user.as_ref().is_some_and(|user| user.user_type == UserType::Co);
+            let is_officer = logged_in.as_ref().is_some_and(|user| user.user_type == UserType::Co);
             let line = match session.pinned {
                 None => "Use compareHSM to see what is there.\n",
                 Some(_) => "Use exit, and then compareHSM, to see what is there.\n",
@@ -70,24 +75,27 @@ impl Action for ChangePswd {
             change.verification = is_officer.then(|| line.to_owned());
         }
 
-        let digest = GetDigest { purpose: Purpose::ChangePassword, user_type, name };
+        let digest_request = GetDigest { purpose: Purpose::ChangePassword, user_type, name };
         let result = match &second_factor {
             None => change.run(session, operation.clone()),
             Some(file) => {
-                file.run(session, change, operation.clone(), digest, |op, new| op.second_factor = Some(new))
+                file.run(session, change, operation.clone(), digest_request, |operation, new_factor| {
+                    operation.second_factor = Some(new_factor);
+                })
             }
         };
 
+        // Update what the session remembers for repeating a login, and for advice on logins.
         for number in session.scope() {
             if matches!(session.tally.row(number), Some(Row::Done(_))) {
                 session.cluster.password_changed(number, &operation);
-                if let Some(own) = own {
-                    session.refused_logins.accept(number, own, &operation.password);
+                if let Some(user) = own_account {
+                    session.refused_logins.accept(number, user, &operation.password);
                 }
             }
         }
-        if let Some(own) = own {
-            note_second_factor(session, own, second_factor.as_ref().map(AuthFile::words));
+        if let Some(user) = own_account {
+            note_second_factor(session, user, second_factor.as_ref().map(AuthFile::words));
         }
         result
     }

@@ -1,4 +1,7 @@
 //! The `compareHSM` command.
+//!
+//! The command fetches each server's *inventory*, which lists its users and keys, and prints the differences. Given a
+//! source server, it also prints a *plan*: the commands that would make the other servers match the source.
 
 use serde_json::{Value, json};
 
@@ -58,11 +61,15 @@ The exit code is 4 if anything other than a user ID differs.",
 
 const FULL: Argument = Argument::switch("full");
 
-/// This names no command, because an early `setMValue` would block the rest of the repair.
+/// The hint for M values that differ. The hint suggests no `setMValue` command, because a value that is set too early
+/// makes the remaining repairs need approvals.
 const QUORUM_ORDER: &str = "A quorum cannot be turned off. Repair in the order of the manual's quorum.md: users and \
     their registered keys first, service 4 last.";
 
 const IN_SERVER_MODE: &str = "in server mode there is only one server; use exit first";
+
+/// The rows of the screen that the differences leave free for the other messages, if no plan follows.
+const ROWS_FOR_MESSAGES: usize = 8;
 
 struct CompareHsm {
     /// Whether to list all differences even if they do not fit the screen. Scripts always get all of them.
@@ -85,9 +92,14 @@ impl Action for CompareHsm {
         let mut inventories = fetch_inventories(session, &scope, source)?;
         let settings = others::compare_settings(session, &mut inventories)?;
 
+        // The differences are summarized if they need more space than this, and so is the plan. `None` sets no limit.
         let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
-            // Leave the rest of the screen for the plan, or for the other messages.
-            rows: if source.is_some() { screen.rows / 2 } else { screen.rows.saturating_sub(8) },
+            // With a source, the differences and the plan get half of the screen each.
+            rows: if source.is_some() {
+                screen.rows / 2
+            } else {
+                screen.rows.saturating_sub(ROWS_FOR_MESSAGES)
+            },
             ..screen
         });
         let differences = find_differences(&Vec::from_iter(&inventories.compared));
@@ -96,19 +108,20 @@ impl Action for CompareHsm {
         print_differences(session, &differences, &labels, screen);
         let result = print_conclusion(session, &inventories, &differences, &settings);
 
+        // A person has seen the keys' labels among the differences. For other readers, a hint lists the labels.
         let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
 
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
             session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
-            let whole = plan_text(source, &plans, "");
+            let full_plan = plan_text(source, &plans, "");
             let is_plan_condensed = self.file.is_none()
-                && screen.is_some_and(|screen| rows(&whole, screen.columns) > screen.rows);
+                && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
             let text = match self.file {
                 // The file is meant to be run, so its remarks become comments.
                 Some(file) => file.write(&plan_text(source, &plans, "# "))?,
                 None if is_plan_condensed => format!("\n{}", condensed_plan(source, &plans)),
-                None => format!("\n{whole}"),
+                None => format!("\n{full_plan}"),
             };
             session.console.list(&text);
 
@@ -161,16 +174,17 @@ fn print_differences(
     labels: &Labels,
     screen: Option<Screen>,
 ) {
-    // Scripts and transcripts rely on lines without labels.
+    // Only a person sees the keys' labels here, because scripts and transcripts rely on lines without labels.
     let labels = if session.console.has_person() { labels } else { &Labels::default() };
-    let text = screen.map_or_else(
-        || format_differences(differences, labels),
-        |screen| format_for_screen(differences, labels, screen),
-    );
+    let text = match screen {
+        None => format_differences(differences, labels),
+        Some(screen) => format_for_screen(differences, labels, screen),
+    };
     session.console.list(&text);
 }
 
-/// Prints the other differences, what was not compared, and the summary.
+/// Prints the differences of settings and user IDs, what was not compared, and the summary. Fails if a server was not
+/// compared, or if users or keys differ. Settings that differ fail the command later, in [`conclude_settings`].
 fn print_conclusion(
     session: &mut Session<'_>,
     inventories: &Inventories,
@@ -194,7 +208,8 @@ fn print_conclusion(
         };
         session.console.print(&format!("Not compared: {location}: {reason}\n"));
     }
-    if inventories.only.is_some() {
+    let is_run_by_crypto_user = inventories.only.is_some();
+    if is_run_by_crypto_user {
         session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
 
@@ -208,29 +223,29 @@ fn print_conclusion(
     }
 
     session.console.print(&format_summary(inventories, differences.len()));
-    match (inventories.missing.is_empty(), differences.is_empty()) {
-        (false, _) => Err(Stop::Servers),
-        (true, false) => Err(Stop::Different),
-        (true, true) => Ok(()),
+    if !inventories.missing.is_empty() {
+        return Err(Stop::Servers);
     }
+    if differences.is_empty() { Ok(()) } else { Err(Stop::Different) }
 }
 
-fn format_summary(Inventories { compared, only, .. }: &Inventories, different: usize) -> String {
+fn format_summary(inventories: &Inventories, difference_count: usize) -> String {
+    let Inventories { compared, only: crypto_user, .. } = inventories;
     let numbers: Vec<usize> = compared.iter().map(|inventory| inventory.number).collect();
     let Some(first) = compared.first() else { return "compareHSM: no server was compared\n".to_owned() };
     let location = format_servers(&numbers);
     if numbers.len() == 1 {
         return format!("compareHSM: there is nothing to compare {location} with\n");
     }
-    if different > 0 {
-        let verb = if different == 1 { "differs" } else { "differ" };
+    if difference_count > 0 {
+        let verb = if difference_count == 1 { "differs" } else { "differ" };
         return format!(
             "compareHSM: {} {verb} on {location}\n",
-            format_count(different, "user or key", "users and keys")
+            format_count(difference_count, "user or key", "users and keys")
         );
     }
     let keys = format_count(first.keys.len(), "key", "keys");
-    match only {
+    match crypto_user {
         Some(name) => {
             format!("compareHSM: {keys} of {name} {} the same on {location}\n", is_or_are(first.keys.len()))
         }
@@ -273,23 +288,24 @@ fn condensed_plan(source: usize, plans: &[CopyPlan]) -> String {
     format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{skipped}")
 }
 
-/// Formats the commands to run, with each remark prefixed by `mark`.
-fn plan_text(source: usize, plans: &[CopyPlan], mark: &str) -> String {
-    let mut text =
-        format!("{mark}To make the other servers match server {source}, after loginHSM, with --yes:\n");
+/// Formats the commands to run. Each line that is not a command begins with `remark_prefix`.
+fn plan_text(source: usize, plans: &[CopyPlan], remark_prefix: &str) -> String {
+    let mut text = format!(
+        "{remark_prefix}To make the other servers match server {source}, after loginHSM, with --yes:\n"
+    );
     let lines: Vec<String> = plans.iter().flat_map(CopyPlan::lines).collect();
     if lines.is_empty() {
-        text.push_str(&format!("{mark}There is nothing to copy.\n"));
+        text.push_str(&format!("{remark_prefix}There is nothing to copy.\n"));
     } else {
         text.push_str(&format!("server {source}\n{}\nexit\n", lines.join("\n")));
     }
-    text + &skipped_lines(plans, mark, Items::text)
+    text + &skipped_lines(plans, remark_prefix, Items::text)
 }
 
 /// Formats the lines about objects that need manual repair.
-fn skipped_lines(plans: &[CopyPlan], mark: &str, name: fn(&Items) -> String) -> String {
+fn skipped_lines(plans: &[CopyPlan], remark_prefix: &str, format_items: fn(&Items) -> String) -> String {
     let line = |to: usize, Skipped { items, reason }: &Skipped| {
-        format!("{mark}Left on server {to}: {}: {reason}\n", name(items))
+        format!("{remark_prefix}Left on server {to}: {}: {reason}\n", format_items(items))
     };
     plans
         .iter()

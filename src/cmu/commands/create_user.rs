@@ -37,19 +37,22 @@ impl Action for CreateUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
-        // Check first, so that the operator does not type a password for a command that cannot succeed.
+        // Check first, so that the operator does not type a password for a command that cannot succeed. For a program
+        // that expects the prompts of AWS's CMU, the `check_` functions pass everything, and the HSMs reject it later.
         check_type(session.console, user_type)?;
         check_name(session.console, &name)?;
-        second_factor.as_ref().map_or(Ok(()), AuthFile::must_be_free)?;
+        if let Some(file) = &second_factor {
+            file.must_be_free()?;
+        }
 
         let password = password.read_new(session, "Enter password: ", "Re-enter password: ")?;
         check_password(session.console, &password)?;
         confirm_with_banner(session)?;
 
         session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
-        let option = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
+        let second_factor_suffix = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::CreateUser { user_type, name: name.clone(), password, second_factor: None };
-        let repeat_line = format!("createUser {type_word} {name} -hpswd{option}");
+        let repeat_line = format!("createUser {type_word} {name} -hpswd{second_factor_suffix}");
 
         let change = Change {
             heading: Some(format!("Creating User {name}({type_word})")),
@@ -65,12 +68,12 @@ impl Action for CreateUser {
             ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
 
-        let digest = GetDigest { purpose: Purpose::CreateUser, user_type, name };
+        let digest_request = GetDigest { purpose: Purpose::CreateUser, user_type, name };
         match second_factor {
             None => change.run(session, operation),
-            Some(file) => {
-                file.run(session, change, operation, digest, |op, new| op.second_factor = Some(new))
-            }
+            Some(file) => file.run(session, change, operation, digest_request, |operation, new_factor| {
+                operation.second_factor = Some(new_factor);
+            }),
         }
     }
 

@@ -1,4 +1,7 @@
-//! The `enable_e2e` command.
+//! The `enable_e2e` command, and the messages about authenticating a server, which startup and reconnections share.
+//!
+//! A server is *trusted* once it has proved that it belongs to the cluster. A server that is connected without that
+//! proof is in *limited commands mode*.
 
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::console::Console;
@@ -30,7 +33,7 @@ impl Action for EnableE2e {
         let mut text = String::new();
         let untrusted: Vec<usize> =
             scope.iter().copied().filter(|number| !is_trusted(session, *number)).collect();
-        // Reconnect only the untrusted servers, because a new connection ends the login.
+        // Open new connections only to the untrusted servers, because a new connection ends the login.
         let mut failures = session.watched(async |cluster| {
             let mut failures = Vec::new();
             cluster
@@ -45,7 +48,10 @@ impl Action for EnableE2e {
 
         for number in scope {
             match failures.iter().position(|(failed, _)| *failed == number) {
-                Some(at) => text.push_str(&failures.swap_remove(at).1),
+                Some(index) => {
+                    let (_, lines) = failures.swap_remove(index);
+                    text.push_str(&lines);
+                }
                 None => text.push_str(&session.server(number).map(trusted_lines).unwrap_or_default()),
             }
         }
@@ -54,8 +60,8 @@ impl Action for EnableE2e {
             warn_of_new_cluster(session.core.console, server);
         }
 
-        let are_trusted = untrusted.iter().all(|number| is_trusted(session, *number));
-        if are_trusted { Ok(()) } else { Err(Stop::Servers) }
+        let are_all_trusted = untrusted.iter().all(|number| is_trusted(session, *number));
+        if are_all_trusted { Ok(()) } else { Err(Stop::Servers) }
     }
 }
 
@@ -77,11 +83,12 @@ pub fn limited_lines(server: &Server, limitation: &Limitation) -> String {
         "{reason}\nServer {}({}) is in unencrypted mode now...\nrunning in limited commands mode\n{}",
         server.number(),
         server.name(),
-        not_enabled(limitation),
+        setup_failure_lines(limitation),
     )
 }
 
-/// Warns if the connection that a server has just got leads to a new cluster.
+/// Warns if a server's new connection leads to another cluster than its previous connection did, unless that is the
+/// cluster of its first connection.
 pub(in crate::cmu) fn warn_of_new_cluster(console: &mut dyn Console, server: &Server) {
     if let Some(change) = server.cluster_change() {
         console.warn(&format!(
@@ -90,6 +97,7 @@ pub(in crate::cmu) fn warn_of_new_cluster(console: &mut dyn Console, server: &Se
     }
 }
 
+/// Returns the server's number and the lines to print, unless the new connection is trusted.
 fn connection_failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, String)> {
     let text = match opened {
         OpenOutcome::Trusted(_) => return None,
@@ -99,7 +107,7 @@ fn connection_failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, S
     Some((server.number(), text))
 }
 
-fn not_enabled(limitation: &Limitation) -> String {
+fn setup_failure_lines(limitation: &Limitation) -> String {
     let reason = match limitation {
         Limitation::NoAnchor(AnchorError::Missing(_)) => {
             "Error: partition owner certificate doesn't exist at given path.\nFailed to create client ssl ctx"

@@ -19,7 +19,8 @@ struct Exit;
 
 impl Action for Exit {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        if session.pinned.take().is_some() {
+        let selected_server = session.pinned.take();
+        if selected_server.is_some() {
             return Ok(());
         }
         Err(Stop::failed(NOT_IN_SERVER_MODE))

@@ -33,12 +33,15 @@ file, replacing its contents.",
     example: "findAllKeys 3 1",
     permission: Some(Permission::of::<ListKeys>()),
     build: |args| {
-        let user = Some(UserRef::parse(args, &USER_ID)?).filter(|user| *user != UserRef::Id(UserId(0)));
+        let user = Some(UserRef::parse(args, &USER_ID)?).filter(|user| *user != ALL_USERS);
         let hash = args.boolean(&HASH)?;
         let handle_filter = args.optional_value(&HANDLES, parse_handles)?;
         Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
     },
 };
+
+/// The ID that stands for all users.
+const ALL_USERS: UserRef = UserRef::Id(UserId(0));
 
 const HASH: Argument = Argument { what: "key-hash", ..Argument::word("key-hash (0/1)", Kind::Number) };
 
@@ -60,6 +63,7 @@ type Handles = Vec<RangeInclusive<KeyHandle>>;
 struct FindAllKeys {
     /// The user, or `None` for all users.
     user: Option<UserRef>,
+    /// Whether to show the hash over the keys of all users.
     hash: bool,
     /// The handles to list, or `None` for all keys.
     handle_filter: Option<Handles>,
@@ -70,16 +74,17 @@ impl Action for FindAllKeys {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { user, hash, handle_filter, file } = *self;
         let success = success_formatter(session, COMMAND.name);
-        // With hashes, AWS's CMU prints its blank line after each hash instead.
-        let between = if hash { "" } else { "\n" };
+        // AWS's CMU separates two servers' lists by a blank line. With hashes, that line follows each hash instead.
+        let separator = if hash { "" } else { "\n" };
 
-        let keep = |list: &mut KeyList| {
+        let filter_handles = |list: &mut KeyList| {
             let Some(handle_filter) = &handle_filter else { return };
             list.keys.retain(|(handle, _)| handle_filter.iter().any(|range| range.contains(handle)));
         };
 
         let scope = session.scope();
         session.reconnect(&scope);
+        // Each server has its own ID for a user, so a name must be looked up in every server's list of users.
         let mut lists = UserLists(Vec::new());
         if let Some(name @ UserRef::Name(..)) = &user {
             lists = UserLists::read(session, &scope);
@@ -89,13 +94,14 @@ impl Action for FindAllKeys {
         let request =
             lists.request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
         let responses = scope.iter().copied().zip(session.execute(&scope, &request)).collect();
-        let responses = filter_responses::<ListKeys>(session, responses, keep);
+        let responses = filter_responses::<ListKeys>(session, responses, filter_handles);
 
+        // Record that the hashes depend on the keys and may differ from run to run, which transcripts must allow for.
         session.result.follows_from(Origin::AllKeys);
         for hash in responses.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
             session.result.random("hash", &HEXLOWER.encode(&hash));
         }
-        Report { name: COMMAND.name, between, file }.show(session, responses, |server, keys| {
+        Report { name: COMMAND.name, separator, file }.show(session, responses, |server, keys| {
             Ok(format!("{}{}", format_key_list(server, &keys), success(server)))
         })
     }
@@ -115,11 +121,11 @@ fn format_key_list(server: &Server, KeyList { keys, hash }: &KeyList) -> String 
     text
 }
 
-fn format_handle((handle, hold): &(KeyHandle, Option<KeyRelation>)) -> String {
-    let mark = match hold {
+fn format_handle((handle, relation): &(KeyHandle, Option<KeyRelation>)) -> String {
+    let suffix = match relation {
         None => "",
         Some(KeyRelation::Owned) => "(o)",
         Some(KeyRelation::Shared) => "(s)",
     };
-    format!("{handle}{mark}")
+    format!("{handle}{suffix}")
 }

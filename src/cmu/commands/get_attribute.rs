@@ -38,9 +38,11 @@ struct GetAttribute {
 
 impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        // Some printed values, such as the key check value, depend on the key and may differ from run to run. Record
+        // this key and, below, those values, because transcripts must allow for them.
         session.result.follows_from(Origin::Key(self.handle));
         let Self { handle, wanted, file } = *self;
-        let report = Report { name: COMMAND.name, between: "\n", file };
+        let report = Report { name: COMMAND.name, separator: "\n", file };
         let responses = send_to_all(session, ReadAttributes { handle })?;
         for attributes in responses.iter().filter_map(|(_, response)| response.as_ref().ok()) {
             for (name, _, value) in random_attributes(attributes) {
@@ -73,7 +75,7 @@ fn format_all_attributes(attributes: &Attributes) -> String {
     present.map(|(attribute, value)| format!("{}\n{}\n", attribute.name(), format_listed(&value))).collect()
 }
 
-/// Formats a value that is shown on its own. AWS's CMU then pads a byte to the width of a number.
+/// Formats a value that is shown on its own. AWS's CMU then gives even a byte eight hex digits, as in `0x00000001`.
 fn format_single(value: &Value) -> String {
     match value {
         Value::Byte(byte) => format!("{byte:#010x}"),
@@ -81,7 +83,8 @@ fn format_single(value: &Value) -> String {
     }
 }
 
-/// Formats a value in a list of all attributes, at the width in which the HSM stores it.
+/// Formats a value for the list of all attributes. A byte has two hex digits there, as in `0x01`, and a number has
+/// eight.
 fn format_listed(value: &Value) -> String {
     match value {
         Value::Byte(byte) => format!("{byte:#04x}"),

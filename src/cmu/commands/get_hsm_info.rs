@@ -22,7 +22,8 @@ struct GetHsmInfo;
 
 impl Action for GetHsmInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        if session.pinned.is_none() {
+        let is_global_mode = session.pinned.is_none();
+        if is_global_mode {
             let nodes = session.scope().len();
             session.console.print(&format!("Getting HSM Info on {nodes} nodes\n"));
         }

@@ -36,10 +36,10 @@ impl Action for GetKeyInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { handle, file } = *self;
         // AWS's CMU reports success only in server mode.
-        let end = session.pinned.map(|_| format!("{} success\n", COMMAND.name)).unwrap_or_default();
-        let report = Report { name: COMMAND.name, between: "", file };
+        let success_line = session.pinned.map(|_| format!("{} success\n", COMMAND.name)).unwrap_or_default();
+        let report = Report { name: COMMAND.name, separator: "", file };
         report.read(session, DescribeKey { handle }, |server, key| {
-            Ok(format!("{}{end}", format_key_info(server, &key)))
+            Ok(format!("{}{success_line}", format_key_info(server, &key)))
         })
     }
 }
@@ -60,14 +60,15 @@ fn format_key_info(server: &Server, key: &KeyDescription) -> String {
     text
 }
 
-/// Returns the line about approvals. If the key has been unshared since its creation, too few users may be left to
-/// approve.
+/// Returns the line that says how many users must approve the key's use (M), or nothing if M is at most 1. If the key
+/// has been unshared since its creation, its remaining users (N) may be fewer than M.
 fn approvals_line(key: &KeyDescription) -> String {
     let needed = usize::from(key.m_value);
-    let users = key.shared_with.len().saturating_add(1);
+    // The owner can approve, too.
+    let approvers = key.shared_with.len().saturating_add(1);
     match needed {
         0 | 1 => String::new(),
-        _ if needed > users => "\n\t This key is unusable as M > N. Better delete this.".to_owned(),
+        _ if needed > approvers => "\n\t This key is unusable as M > N. Better delete this.".to_owned(),
         _ => format!("\n\t {needed} Users need to approve to use/manage this key"),
     }
 }

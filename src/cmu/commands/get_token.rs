@@ -31,10 +31,12 @@ A token is valid for one operation in this session. It expires at logoutHSM, or 
         let service = parse_service(args)?;
         let name = args.text(&USER_NAME)?;
         let file = args.text(&FILE)?;
-        let key = match (service.is_of_key(), args.has(&KEY)) {
-            (true, _) => args.handle(&KEY)?,
-            (false, true) => return Err(UsageError::TooMany),
-            (false, false) => KeyHandle(0),
+        let key = if service.is_of_key() {
+            args.handle(&KEY)?
+        } else if args.has(&KEY) {
+            return Err(UsageError::TooMany);
+        } else {
+            NO_KEY
         };
         Ok(Box::new(GetToken { operation: quorum::GetToken { service, name, key }, file }))
     },
@@ -43,6 +45,9 @@ A token is valid for one operation in this session. It expires at logoutHSM, or 
 const FILE: Argument = Argument::word("token-file", Kind::File);
 /// The key's handle, for the services that concern a key.
 const KEY: Argument = KEY_HANDLE.optional();
+
+/// The handle to send for a service that concerns no key.
+const NO_KEY: KeyHandle = KeyHandle(0);
 
 struct GetToken {
     operation: quorum::GetToken,
@@ -67,6 +72,7 @@ impl Action for GetToken {
             match &issued {
                 Ok(token) => session.tally.done::<quorum::GetToken>(number, token),
                 Err(TokenError::Failed(failure)) => session.tally.failed(number, failure),
+                // The server has issued a token for something other than was requested, which counts as no answer.
                 Err(reason @ TokenError::Foreign) => {
                     session.tally.failed(number, &ServerError::NoAnswer(reason.to_string()));
                 }

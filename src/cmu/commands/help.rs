@@ -1,4 +1,4 @@
-//! The `help` command.
+//! The `help` command, which prints the list of commands, or the help text (*page*) of one command.
 
 use crate::cmu::{Action, COMMANDS, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Group, Kind, LookupError, ParsedArgs, Permission};
@@ -23,6 +23,12 @@ const WORD: Argument = Argument::word("command", Kind::Command).optional();
 
 /// The width to which help is wrapped.
 const COLUMNS: usize = 80;
+
+/// The columns of a row in the list of commands that are blank: four before the name, and two after it.
+const ROW_PADDING: usize = 6;
+
+/// The indentation of the rest of a page's line, such as the syntax, that is too long for one row.
+const CONTINUATION_INDENT: usize = 8;
 
 struct Help {
     word: Option<String>,
@@ -64,7 +70,7 @@ fn format_command_list() -> String {
 fn format_row(command: &Command) -> String {
     let width = COMMANDS.iter().map(|command| command.name.len()).max().unwrap_or_default();
     let line = format!("    {:<width$}  {}\n", command.name, command.summary);
-    fold(&line, COLUMNS, width.saturating_add(6))
+    fold(&line, COLUMNS, width.saturating_add(ROW_PADDING))
 }
 
 /// Lists the commands for a word, such as `users`. The group with that heading comes first, then the commands that have
@@ -104,14 +110,15 @@ pub fn page(command: &Command) -> String {
         syntax = command.syntax(),
         example = command.example,
         permission_lines = match command.name {
-            // These send no request, but they reconnect.
+            // These commands need no permission, but they connect to servers, so "no HSM is contacted" would be false.
             "enable_e2e" | "info" | "server" => "Who: anyone, even in limited commands mode\n".to_owned(),
             _ => permission_lines(command.permission),
         },
-        // Unlike the `exit` of key_mgmt_util, this one only leaves server mode.
+        // The table of successors also serves key_mgmt_util, and its `exit` is that tool's command. The console's
+        // `exit` only leaves server mode, so it gets the line of `server`.
         successor_line = successor_line(if command.name == "exit" { "server" } else { command.name }),
     );
-    fold(&page, COLUMNS, 8)
+    fold(&page, COLUMNS, CONTINUATION_INDENT)
 }
 
 /// Returns the line that names the command's equivalent in `cloudhsm-cli`.
@@ -138,7 +145,8 @@ fn approvals_line(permission: Option<Permission>) -> String {
     format!("Approvals: service {number} ({name}), {when}\n")
 }
 
-/// Describes the users who may run a command. The AU is omitted, because it belongs to AWS and nobody can log in as it.
+/// Describes the users who may run a command. The appliance user (AU) is omitted, because that account belongs to AWS
+/// and nobody can log in to it.
 pub(in crate::cmu) fn permitted_users(permission: Option<Permission>) -> &'static str {
     match permission.map(|permission| permission.access) {
         None => "anyone; no HSM is contacted",

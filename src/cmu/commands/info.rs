@@ -18,11 +18,13 @@ the user who is logged in there from this console.",
     example: "info server 0",
     permission: None,
     build: |args| match args.surplus() {
+        // The number must follow the word `server`, so `info 0` is an error.
         Some(word) if !args.has(&NUMBER) => Err(args.invalid(&NUMBER, word, "the word server")),
         Some(_) | None => Ok(Box::new(Info { number: args.optional_value(&NUMBER, ParsedArgs::number)? })),
     },
 };
 
+/// The optional words `server <server-number>`.
 const NUMBER: Argument = Argument { flag: Some("server"), ..SERVER }.optional();
 
 struct Info {
@@ -59,12 +61,12 @@ impl Action for Info {
 }
 
 fn json_data(server: &Server) -> Value {
-    let dial = server.dial();
+    let settings = server.dial();
     // A disconnected server still remembers the login of its lost connection.
     let login = server.login().filter(|_| server.is_connected());
     json!({
-        "hostname": dial.hostname,
-        "port": dial.port,
+        "hostname": settings.hostname,
+        "port": settings.port,
         "connected": server.is_connected(),
         "trusted": server.is_connected() && server.is_trusted(),
         "login": login.map(|who| json!({ "type": who.user_type.to_string(), "name": who.name })),
@@ -75,7 +77,7 @@ const HEADER: &str =
     "Id     \tName   \t\t\tHostname       \t Port  \tState  \t\tPartition      \t LoginState\n";
 
 fn format_row(server: &Server) -> String {
-    let dial = server.dial();
+    let settings = server.dial();
     let state = if server.is_connected() { "Connected" } else { "Not connected" };
     let login = match server.login().filter(|_| server.is_connected()) {
         Some(who) => format!("Logged in as '{who}'"),
@@ -84,9 +86,9 @@ fn format_row(server: &Server) -> String {
     format!(
         "{:<7}\t{:<15}\t\t{:<15}\t{}\t{}\t{:<15}\t {}\n",
         server.number(),
-        dial.name,
-        dial.hostname,
-        dial.port,
+        settings.name,
+        settings.hostname,
+        settings.port,
         state,
         server.hsm_id().unwrap_or("-"),
         login,

@@ -1,4 +1,4 @@
-//! The `listKeys` command.
+//! The `listKeys` command, which merges the keys of all servers into one table.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -32,6 +32,8 @@ AWS's CMU does not have this command.",
 
 const WORD: Argument = Argument::word("word", Kind::Text).optional();
 
+const COLUMN_COUNT: usize = 6;
+
 struct ListKeys {
     word: Option<String>,
 }
@@ -46,12 +48,13 @@ impl Action for ListKeys {
         let mut key_table = KeyTable::default();
         let mut failures = Vec::new();
         for ((number, keys), users) in scope.into_iter().zip(keys).zip(users) {
-            match keys.and_then(|keys| Ok((keys, users?))) {
-                Ok((pages, users)) => {
+            match (keys, users) {
+                (Ok(pages), Ok(users)) => {
                     key_table.add(number, pages, &users);
+                    // The server gets no JSON data of its own, because the table is reported as a whole below.
                     session.tally.known(number, Value::Null);
                 }
-                Err(failure) => failures.push((number, failure)),
+                (Err(failure), _) | (Ok(_), Err(failure)) => failures.push((number, failure)),
             }
         }
 
@@ -77,13 +80,15 @@ impl Action for ListKeys {
 #[derive(Default)]
 struct KeyTable {
     servers: Vec<usize>,
-    /// The versions under each handle, with the servers that have them.
+    /// For each handle, its distinct versions, each with the servers that have that version. A handle has a single
+    /// version if the servers agree.
     keys: BTreeMap<KeyHandle, Vec<(KeyVersion, Vec<usize>)>>,
 }
 
 /// A key as one server has it. Users are given by name, because their IDs differ between servers.
 #[derive(PartialEq)]
 struct KeyVersion {
+    /// Tells two different keys with the same handle apart from two versions of the same key.
     identity: [u8; 16],
     class: KeyClass,
     key_type: KeyType,
@@ -105,16 +110,17 @@ struct KeyRow<'a> {
 }
 
 impl KeyTable {
+    /// Adds the keys of the server with this number. `pages` are the responses in which the server has listed them.
     fn add(&mut self, number: usize, pages: Vec<KeySummaries>, users: &[UserRow]) {
         self.servers.push(number);
         let names: HashMap<u32, &str> = users.iter().map(|user| (user.id.0, user.name.as_str())).collect();
-        let name =
+        let name_of =
             |id: UserId| names.get(&id.0).map_or_else(|| id.to_string(), |name| name.to_ascii_lowercase());
         for KeySummary { handle, identity, class, key_type, label, owner, shared_with } in
             pages.into_iter().flat_map(|page| page.keys)
         {
-            let shared_with = shared_with.into_iter().map(name).collect();
-            let version = KeyVersion { identity, class, key_type, label, owner: name(owner), shared_with };
+            let shared_with = shared_with.into_iter().map(name_of).collect();
+            let version = KeyVersion { identity, class, key_type, label, owner: name_of(owner), shared_with };
             let versions = self.keys.entry(handle).or_default();
             match versions.iter_mut().find(|(known, _)| *known == version) {
                 Some((_, servers)) => servers.push(number),
@@ -147,7 +153,7 @@ impl KeyTable {
 
 impl KeyRow<'_> {
     /// Returns the row's cells. The label comes last, so that its text cannot be mistaken for another column.
-    fn cells(&self) -> [String; 6] {
+    fn cells(&self) -> [String; COLUMN_COUNT] {
         let or_dash = |text: String| if text.is_empty() { "-".to_owned() } else { shown(&text).into_owned() };
         let class = match self.key.class {
             KeyClass::Secret => String::new(),
@@ -194,7 +200,7 @@ fn format_table(servers: &[usize], rows: &[KeyRow<'_>]) -> String {
     let header = ["Handle", "Type", "Owner", "Shared with", "Missing on", "Label"].map(str::to_owned);
     let lines: Vec<_> = [header].into_iter().chain(rows.iter().map(KeyRow::cells)).collect();
 
-    let mut widths = [0; 6];
+    let mut widths = [0; COLUMN_COUNT];
     for cells in &lines {
         widths.iter_mut().zip(cells).for_each(|(width, cell)| *width = cell.len().max(*width));
     }

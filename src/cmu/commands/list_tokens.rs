@@ -25,6 +25,7 @@ struct ListTokens;
 
 impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        // Record for transcripts that the number after this label differs from run to run.
         session.result.measured("Token Validity");
         let mut result = Ok(());
         for (number, response) in send_to_all(session, quorum::ListTokens)? {
@@ -50,19 +51,20 @@ impl Action for ListTokens {
 fn format_server(server: &Server, tokens: &[TokenRow]) -> String {
     let line = "=".repeat(21);
     let title = format!("Server {}({})", server.number(), server.name());
-    let entries: String = tokens.iter().enumerate().map(|(at, token)| format_token(at, token)).collect();
+    let entries: String =
+        tokens.iter().enumerate().map(|(index, token)| format_token(index, token)).collect();
     format!("\n{line}\n    {title}\n{line}\n{entries}Num of tokens = {}\n", tokens.len())
 }
 
-fn format_token(at: usize, token: &TokenRow) -> String {
+fn format_token(index: usize, token: &TokenRow) -> String {
     let TokenRow { about, validity, required, approvers } = token;
-    let mut text = format!("-------- Token - {at} ----------\n{}", format_token_info(about));
+    let mut text = format!("-------- Token - {index} ----------\n{}", format_token_info(about));
     text.push_str(&format!(
         "Token Validity: {validity} sec\nRequired num of approvers : {required}\nCurrent num of approvals : {}\n",
         approvers.len()
     ));
-    for (at, name) in approvers.iter().enumerate() {
-        text.push_str(&format!("Approver-{at}: {}\n", shown(name)));
+    for (index, name) in approvers.iter().enumerate() {
+        text.push_str(&format!("Approver-{index}: {}\n", shown(name)));
     }
     text
 }

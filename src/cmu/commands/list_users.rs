@@ -32,9 +32,9 @@ struct ListUsers {
 impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         if let Some(word) = self.word {
-            let keep = |users: &mut Vec<UserRow>| users.retain(|user| matches_filter(user, &word));
+            let filter_users = |users: &mut Vec<UserRow>| users.retain(|user| matches_filter(user, &word));
             let responses = send_to_all(session, user::ListUsers)?;
-            let responses = filter_responses::<user::ListUsers>(session, responses, keep);
+            let responses = filter_responses::<user::ListUsers>(session, responses, filter_users);
             let has_match =
                 responses.iter().any(|(_, response)| response.as_ref().is_ok_and(|users| !users.is_empty()));
             print_responses(session, COMMAND.name, responses, |server, users| format_users(server, &users))?;
@@ -45,11 +45,11 @@ impl Action for ListUsers {
             }
             return Ok(());
         }
-        let known = session.known.clone();
+        let completion_data = session.known.clone();
         read_and_print(session, COMMAND.name, user::ListUsers, |server, users| {
             let text = format_users(server, &users);
-            // Tab completes user names from the last list.
-            known.users(server.number(), users);
+            // Store the list, so that Tab can complete the names in it.
+            completion_data.users(server.number(), users);
             text
         })
     }
@@ -72,34 +72,33 @@ fn format_users(server: &Server, users: &[UserRow]) -> String {
     text
 }
 
-/// Appends a user's row. This avoids `format!`, which pads one space at a time, because each of many HSMs may have a
-/// thousand users.
+/// Appends a user's row. Each of many HSMs may have a thousand users, so this function avoids `format!`, which is slow
+/// because it pads one space at a time. The numbers are the widths of the columns.
 fn add_row(text: &mut String, user: &UserRow) {
-    add_right(text, &user.id.0.to_string(), 10);
+    add_right_aligned(text, &user.id.0.to_string(), 10);
     text.push_str("\t\t");
     text.push_str(&user.user_type.to_string());
     text.push_str("\t\t");
-    add_left(text, &shown(&user.name), 32);
+    add_left_aligned(text, &shown(&user.name), 32);
     text.push('\t');
-    add_right(text, yes_or_no(user.quorum_key), 3);
-    add_right(text, &user.login_failures.to_string(), 16);
+    add_right_aligned(text, yes_or_no(user.quorum_key), 3);
+    add_right_aligned(text, &user.login_failures.to_string(), 16);
     text.push_str("\t\t");
-    add_right(text, yes_or_no(user.second_factor), 4);
+    add_right_aligned(text, yes_or_no(user.second_factor), 4);
     text.push('\n');
 }
 
-fn add_left(text: &mut String, cell: &str, columns: usize) {
+fn add_left_aligned(text: &mut String, cell: &str, columns: usize) {
     text.push_str(cell);
     text.push_str(padding(cell, columns));
 }
 
-/// Appends a right-aligned cell.
-fn add_right(text: &mut String, cell: &str, columns: usize) {
+fn add_right_aligned(text: &mut String, cell: &str, columns: usize) {
     text.push_str(padding(cell, columns));
     text.push_str(cell);
 }
 
-/// Returns the spaces that pad a cell to this many columns.
+/// Returns the spaces that pad a cell to this many columns, which must be at most 32.
 fn padding(cell: &str, columns: usize) -> &'static str {
     const SPACES: &str = "                                ";
     SPACES.get(..columns.saturating_sub(cell.chars().count())).unwrap_or_default()

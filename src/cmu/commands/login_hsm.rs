@@ -59,7 +59,9 @@ impl Action for LoginHsm {
         let responses = send_to_all(session, login.clone())?;
 
         client::login::warn_if_refused(&login.password, &responses);
-        remember_login(session, &login, &responses);
+        note_credentials(session, &login, &responses);
+
+        // Later advice needs to know which servers have refused the password, and whether the user needs `-2fa`.
         let user = LoggedInUser { user_type, name: login.name };
         note_login(session, &user, &login.password, &responses);
         note_second_factor(session, &user, auth_file.as_ref().map(AuthFile::words));
@@ -74,21 +76,22 @@ impl Action for LoginHsm {
     }
 }
 
-/// Remembers the credentials, so that Retry can log in again. They are kept for the servers that accepted them and, if
-/// any did, for those that were not reached.
-fn remember_login(session: &mut Session<'_>, login: &Login, responses: &Responses<()>) {
-    let is_accepted = responses.iter().any(|(_, response)| response.is_ok());
+/// Keeps the credentials, so that the console can log in again if the operator answers Retry after a later failure.
+/// If any server has accepted the credentials, they are also kept for the servers that were not reached.
+fn note_credentials(session: &mut Session<'_>, login: &Login, responses: &Responses<()>) {
+    let has_any_accepted = responses.iter().any(|(_, response)| response.is_ok());
     for (number, response) in responses {
         match response {
             // The earlier login is still in effect on this server.
             Err(ServerError::Refused(_) | ServerError::Limited) => {}
-            _ if is_accepted => session.cluster.keep_login(*number, login),
+            _ if has_any_accepted => session.cluster.keep_login(*number, login),
             _ => session.cluster.forget_login(*number),
         }
     }
 }
 
-/// Obtains the signed digests. A user without a second factor can leave them unsigned, because the HSM ignores them.
+/// Writes each server's digest to the `-2fa` file, and waits for the operator to sign the digests. A user without a
+/// second factor can leave them unsigned, because the HSM ignores them.
 fn sign_digests(
     session: &mut Session<'_>,
     file: &AuthFile,
@@ -97,6 +100,6 @@ fn sign_digests(
 ) -> Result<SignedDigests, Stop> {
     let scope = session.scope();
     session.reconnect(&scope);
-    let digest = GetDigest { purpose: Purpose::Login, user_type, name: name.to_owned() };
-    file.sign(session, COMMAND.name, &scope, digest, AuthData::signed_so_far)
+    let digest_request = GetDigest { purpose: Purpose::Login, user_type, name: name.to_owned() };
+    file.sign(session, COMMAND.name, &scope, digest_request, AuthData::signed_so_far)
 }

@@ -38,14 +38,18 @@ const SHARING: Argument =
 impl Action for Share {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.reconnect(&session.scope());
+        // This is the inherent `Share::check`, which checks the users on the servers, and not `Action::check` below.
         let share = Some(self.check(session)?);
         let change = Change { share, ..Change::of_key(COMMAND.name, self.command_line(), "getKeyInfo") };
         confirm_with_banner(session)?;
-        if self.users.iter().all(|user| matches!(user, UserRef::Id(_))) {
+        let has_only_ids = self.users.iter().all(|user| matches!(user, UserRef::Id(_)));
+        if has_only_ids {
+            // No name has to be looked up, so the operation needs no list of users.
             return change.run(session, self.operation(&[]));
         }
-        // Retry may bring back a server whose user IDs are not known yet, so resolve the names after the dry run. Any
-        // request that needs a login would do as the probe.
+        // Each server has its own ID for a name. If a server is down and the operator answers Retry, that server may
+        // come back with IDs that are not known yet. So a dry run first settles which servers take part, and the names
+        // are looked up afterwards. That dry run uses `ListTokens`, but any request that needs a login would do.
         change.run_after_probe(session, ListTokens, |session, servers| {
             UserLists::read(session, servers).request(|users| self.operation(users))
         })

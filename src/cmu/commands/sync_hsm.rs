@@ -1,4 +1,8 @@
 //! The `syncHSM` command.
+//!
+//! The command fetches each server's *inventory*, which lists its users and keys, and makes a *plan* of the copies that
+//! each destination needs. After a dry run and a confirmation, it makes the copies. Finally it plans once more, to find
+//! out what still differs.
 
 use serde_json::Value;
 
@@ -43,10 +47,12 @@ additional users and keys on it do not count.",
     permission: Some(Permission::of::<InsertKeys>()),
     build: |args| {
         let destination = if args.has(&ALL) { None } else { Some(args.number(&SERVER)?) };
-        let choice = match () {
-            () if args.has(&USERS) => SyncScope::Users,
-            () if args.has(&KEYS) => SyncScope::Keys,
-            () => args.optional_value(&USER_ID, UserRef::parse)?.map_or(SyncScope::Everything, SyncScope::KeysOf),
+        let choice = if args.has(&USERS) {
+            SyncChoice::Users
+        } else if args.has(&KEYS) {
+            SyncChoice::Keys
+        } else {
+            args.optional_value(&USER_ID, UserRef::parse)?.map_or(SyncChoice::Everything, SyncChoice::KeysOf)
         };
         Ok(Box::new(SyncHsm { destination, choice }))
     },
@@ -61,10 +67,11 @@ const KEYS: Argument = Argument::switch("keys");
 struct SyncHsm {
     /// The server to copy to, or `None` for all other servers.
     destination: Option<usize>,
-    choice: SyncScope,
+    choice: SyncChoice,
 }
 
-enum SyncScope {
+/// What the command line asks to copy. [`SyncHsm::selection`] turns this into what is really copied.
+enum SyncChoice {
     Everything,
     Users,
     Keys,
@@ -86,26 +93,28 @@ impl Action for SyncHsm {
         sync.covered_users = sync.selected_users(&inventories);
 
         let plans = sync.plans(&inventories);
-        let count = plans.len();
+        let count_before_dry_run = plans.len();
         let plans = sync.dry_run(plans);
-        let is_complete = inventories.missing.is_empty() && plans.len() == count;
+        let covers_all_servers = inventories.missing.is_empty() && plans.len() == count_before_dry_run;
 
         print_plans(sync.session, &plans);
         sync.show_preview(&inventories, &plans);
         drop(inventories);
 
         if plans.is_empty() {
+            // The dry run has failed for every destination.
             return Err(Stop::Servers);
         }
         if plans.iter().all(CopyPlan::is_empty) {
+            // There is nothing to copy, so the first comparison is also the final one.
             let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
-            return sync.finish(&results, &plans, is_complete);
+            return sync.finish(&results, &plans, covers_all_servers);
         }
 
         confirm_with_banner(sync.session)?;
         let results = sync.copy(&plans)?;
-        let verified = sync.verify(&results);
-        sync.finish(&results, &verified, is_complete)
+        let remaining_plans = sync.verify(&results);
+        sync.finish(&results, &remaining_plans, covers_all_servers)
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
@@ -127,28 +136,30 @@ impl SyncHsm {
         }
     }
 
+    /// Returns what to copy, given the command line and who is logged in. A CU can copy only their own keys.
     fn selection(
         &self,
         session: &mut Session<'_>,
         inventories: &Inventories,
         source: usize,
     ) -> Result<Selection, Stop> {
-        let id = match (&self.choice, &inventories.only) {
-            (SyncScope::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
-            (SyncScope::Everything | SyncScope::Keys, Some(owner)) => {
+        let logged_in_cu = &inventories.only;
+        let id = match (&self.choice, logged_in_cu) {
+            (SyncChoice::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
+            (SyncChoice::Everything | SyncChoice::Keys, Some(owner)) => {
                 return Ok(Selection::KeysOf(owner.clone()));
             }
-            (SyncScope::Everything, None) => return Ok(Selection::Everything),
-            (SyncScope::Users, None) => return Ok(Selection::Users),
-            (SyncScope::Keys, None) => return Ok(Selection::Keys),
-            (SyncScope::KeysOf(user), _) => user.id_on(session, source)?,
+            (SyncChoice::Everything, None) => return Ok(Selection::Everything),
+            (SyncChoice::Users, None) => return Ok(Selection::Users),
+            (SyncChoice::Keys, None) => return Ok(Selection::Keys),
+            (SyncChoice::KeysOf(user), _) => user.id_on(session, source)?,
         };
         let Some(owner) = inventories.of(source).and_then(|inventory| inventory.name(id)) else {
             return Err(Stop::failed(format!("server {source} has no user {id}")));
         };
 
         // An HSM shows a CU only their own keys. Another user would seem to have no keys, and so nothing to copy.
-        if inventories.only.as_ref().is_some_and(|crypto_user| crypto_user != owner) {
+        if logged_in_cu.as_ref().is_some_and(|crypto_user| crypto_user != owner) {
             return Err(Stop::refused(
                 Refusal::KeyAccessDenied,
                 "Only a CO can copy the keys of another user.",
@@ -165,18 +176,18 @@ struct SyncRun<'a, 'b> {
     /// The servers that take part, with the source first.
     scope: Vec<usize>,
     selection: Selection,
-    /// The source's users if the command copies users, including those that need no copy. Otherwise, it is empty.
+    /// All users of the source, even those who need no copy. The list is empty if the command copies only keys.
     covered_users: Vec<Name>,
 }
 
 impl SyncRun<'_, '_> {
-    /// Fetches the servers' contents, and reports those that cannot be compared. Fails without the source or without a
-    /// destination.
+    /// Fetches the inventories, and reports the servers that cannot be compared. Fails unless the source and at least
+    /// one destination can be compared.
     fn gather(&mut self) -> Result<Inventories, Stop> {
         let inventories = fetch_inventories(self.session, &self.scope, Some(self.source))?;
         for (number, failure) in &inventories.missing {
-            let server_name = self.session.server(*number);
-            let text = failure_lines(COMMAND.name, default_context, server_name, failure);
+            let server = self.session.server(*number);
+            let text = failure_lines(COMMAND.name, default_context, server, failure);
             self.session.console.print(&text);
         }
         if inventories.of(self.source).is_none() || inventories.compared.len() < 2 {
@@ -196,6 +207,7 @@ impl SyncRun<'_, '_> {
         }
     }
 
+    /// Returns a plan for each destination that has been compared.
     fn plans(&self, inventories: &Inventories) -> Vec<CopyPlan> {
         let Some(from) = inventories.of(self.source) else { return Vec::new() };
         let others = inventories.compared.iter().filter(|inventory| inventory.number != self.source);
@@ -208,14 +220,16 @@ impl SyncRun<'_, '_> {
             .collect()
     }
 
-    /// Does a dry run of a copy on each destination, which may need approvals. Drops the plans whose destination
-    /// rejects it.
+    /// Does a dry run for each plan, and drops the plans for which it fails. A destination may reject a copy, for
+    /// example, because the copy needs approvals.
     fn dry_run(&mut self, mut plans: Vec<CopyPlan>) -> Vec<CopyPlan> {
-        plans.retain_mut(|plan| self.accepts(plan).unwrap_or(false));
+        plans.retain_mut(|plan| self.passes_dry_run(plan).unwrap_or(false));
         plans
     }
 
-    fn accepts(&mut self, plan: &mut CopyPlan) -> Result<bool, Stop> {
+    /// Returns whether the plan's destination accepts a dry run, and prints the first failure if not. The dry run is
+    /// only a sample: a request to insert keys that contains no key, and a request to insert one user.
+    fn passes_dry_run(&mut self, plan: &mut CopyPlan) -> Result<bool, Stop> {
         let to = [plan.destination];
         let mut responses = match plan.keys.is_empty() {
             true => Vec::new(),
@@ -224,24 +238,24 @@ impl SyncRun<'_, '_> {
         responses.extend(self.dry_run_user(plan)?);
 
         let Some(failure) = responses.into_iter().find_map(Result::err) else { return Ok(true) };
-        let server_name = self.session.server(plan.destination);
-        let text = failure_lines(COMMAND.name, default_context, server_name, &failure);
+        let server = self.session.server(plan.destination);
+        let text = failure_lines(COMMAND.name, default_context, server, &failure);
         self.session.console.print(&text);
         Ok(false)
     }
 
-    /// Does a dry run with the plan's first user. One whom another client has deleted since the comparison is removed
-    /// from the plan, and the next one is tried.
+    /// Does a dry run with the plan's first user. If another client has deleted that user from the source since the
+    /// comparison, the user is removed from the plan, and the next user is tried. Returns at most one result.
     fn dry_run_user(&mut self, plan: &mut CopyPlan) -> Result<Vec<ServerResult<()>>, Stop> {
-        while let Some(&(id, _, existing)) = plan.users.first() {
+        while let Some(&(id, _, on_conflict)) = plan.users.first() {
             let source = self.source;
-            match self
+            let extracted = self
                 .session
                 .watched(async |cluster| cluster.read(&[source], ExtractUser { id }).await)?
-                .pop()
-            {
+                .pop();
+            match extracted {
                 Some(Ok(object)) => {
-                    let insert = PreparedRequest::new(InsertUser { object, existing })?;
+                    let insert = PreparedRequest::new(InsertUser { object, existing: on_conflict })?;
                     return Ok(self.session.dry_run(&[plan.destination], &insert));
                 }
                 Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => drop(plan.users.remove(0)),
@@ -255,7 +269,8 @@ impl SyncRun<'_, '_> {
         Ok(Vec::new())
     }
 
-    /// Shows what the plans add and replace. Without line editing it goes to standard error, even if hints are off.
+    /// Shows what the plans add and replace. Unless a person is typing, this preview is printed as a warning, so it
+    /// goes to standard error even if hints are off.
     fn show_preview(&mut self, inventories: &Inventories, plans: &[CopyPlan]) {
         if !self.session.wants_diagnostics() || plans.iter().all(CopyPlan::is_empty) {
             return;
@@ -276,6 +291,7 @@ impl SyncRun<'_, '_> {
         }
     }
 
+    /// Makes the planned copies while the console shows their progress, and returns the result of each plan.
     fn copy(&mut self, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
         let total = plans.iter().map(|plan| plan.users.len().saturating_add(plan.keys.len())).sum();
         let progress = TransferProgress::new(total);
@@ -283,7 +299,8 @@ impl SyncRun<'_, '_> {
         let source = self.source;
         let copied = self.session.counted(
             async |cluster| {
-                // Let requests in flight complete after an interrupt, so that every copy is accounted for.
+                // Ctrl-C must not cut off a request in flight, or the outcome of that copy would be unknown. So the
+                // cluster gets an interrupt that is never raised, and only `execute_plans` watches the real interrupt.
                 let previous = cluster.set_interrupt(Interrupt::default());
                 let copied = execute_plans(cluster, source, plans, &progress, &interrupt).await;
                 cluster.set_interrupt(previous);
@@ -291,16 +308,17 @@ impl SyncRun<'_, '_> {
             },
             |elapsed| progress.text(elapsed),
         );
-        let (results, lost) = copied?;
-        if let Some(failure) = &lost {
-            let server_name = self.session.server(self.source);
-            let text = failure_lines(COMMAND.name, default_context, server_name, failure);
+        let (results, source_failure) = copied?;
+        if let Some(failure) = &source_failure {
+            let server = self.session.server(self.source);
+            let text = failure_lines(COMMAND.name, default_context, server, failure);
             self.session.console.print(&text);
         }
         Ok(results)
     }
 
-    /// Reports what was copied, and compares the servers again.
+    /// Reports what was copied, compares the servers again, and returns the plans for what still differs. A destination
+    /// that could not be compared has no plan, and after Ctrl-C none has.
     fn verify(&mut self, results: &[TransferResult]) -> Vec<CopyPlan> {
         for result in results {
             let text = describe_result(self.session, result);
@@ -322,20 +340,21 @@ impl SyncRun<'_, '_> {
         self.gather().map(|inventories| self.plans(&inventories)).unwrap_or_default()
     }
 
-    /// Reports what still differs.
+    /// Reports what still differs. `covers_all_servers` is false if a destination was left out because it could not be
+    /// compared or its dry run failed. The command then fails even if the other destinations match.
     fn finish(
         &mut self,
         results: &[TransferResult],
-        verified: &[CopyPlan],
-        is_complete: bool,
+        remaining_plans: &[CopyPlan],
+        covers_all_servers: bool,
     ) -> Result<(), Stop> {
-        let mut all_match = is_complete;
+        let mut all_match = covers_all_servers;
         let mut text = String::new();
         self.session.tally.known(self.source, Value::Null);
         for result in results {
             let server_name =
                 self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
-            let remaining = verified.iter().find(|plan| plan.destination == result.destination);
+            let remaining = remaining_plans.iter().find(|plan| plan.destination == result.destination);
             all_match &= remaining.is_some_and(CopyPlan::is_fulfilled);
             text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));
             self.session.tally.known(result.destination, json_data(result, remaining));

@@ -1,5 +1,8 @@
 //! Runs a command that makes one persistent change on every server: first as a dry run on all of them, then as a
 //! commit.
+//!
+//! If a server fails, a [`ChangeSupervisor`] prompts the operator to retry, to ignore that server, or to abort. If only
+//! some servers have made the change in the end, the operator gets the command lines that repair the others.
 
 use std::collections::BTreeSet;
 use std::mem::replace;
@@ -64,9 +67,10 @@ impl Change {
 
         let request = prepare(run.session, probed.servers()).map_err(|stop| run.note_interrupt(stop))?;
 
-        // Repeat the dry run, because signing can take minutes and the signatures themselves may be rejected.
-        let agreement = run.dry_run(probed.servers(), &request).after(probed);
-        run.commit(agreement, &request)
+        // The real request needs its own dry run. `prepare` may have waited minutes for signatures, and the servers may
+        // reject those signatures. `after` carries over the servers that the first dry run has left out.
+        let prepared = run.dry_run(probed.servers(), &request).after(probed);
+        run.commit(prepared, &request)
     }
 }
 
@@ -80,7 +84,7 @@ struct PendingChange<'a, 'b> {
 impl<'a, 'b> PendingChange<'a, 'b> {
     fn new(session: &'a mut Session<'b>, change: Change) -> Self {
         let user = suitable_user(session, None);
-        let differs = user
+        let passwords_differ = user
             .as_ref()
             .is_some_and(|user| password_mismatch_note(session, user, &session.scope()).is_some());
 
@@ -90,7 +94,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             is_stopped: false,
             has_failed: false,
             retried: BTreeSet::new(),
-            login: if differs {
+            // Advice may suggest this line for logging in again. If the user's password is known to differ between
+            // servers, no single login would work on all of them.
+            login: if passwords_differ {
                 "help loginHSM".to_owned()
             } else {
                 login_line(session, user.as_ref(), None)
@@ -105,20 +111,27 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let scope = self.session.scope();
         self.session.reconnect(&scope);
 
-        // Advice precedes the prompt only if all servers reject the change. With one down they cannot, so hint here.
-        let has_outage =
-            scope.iter().filter_map(|number| self.session.server(*number)).any(|it| !it.is_connected());
+        // A missing login normally makes all servers reject the dry run, and the operator then gets advice before the
+        // prompt. A server that is down rejects nothing, so that advice would not come. Give a hint now instead.
+        let has_outage = scope
+            .iter()
+            .filter_map(|number| self.session.server(*number))
+            .any(|server| !server.is_connected());
         if has_outage && self.session.on_refusal == OnRefusal::Ask {
             hint_at_missing_login(self.session);
         }
 
-        if let (Some(heading), None) = (&self.change.heading, self.session.pinned) {
+        let is_global_mode = self.session.pinned.is_none();
+        if is_global_mode && let Some(heading) = &self.change.heading {
             self.session.console.print(&format!("{heading} on {} nodes\n", scope.len()));
         }
         scope
     }
 
-    /// Does the dry run. If all servers reject it, a person gets the advice before the prompt.
+    /// Does the dry run, during which the supervisor prompts the operator about failures.
+    ///
+    /// If all servers reject the dry run for the same reason, a person at the terminal should see advice before the
+    /// prompt. The supervisor cannot give that advice, so it defers the prompt to this function.
     fn dry_run<O: Operation>(&mut self, scope: &[usize], request: &PreparedRequest<O>) -> PreparedChange {
         let advises_first = self.session.console.has_person() && self.session.on_refusal == OnRefusal::Ask;
         loop {
@@ -127,10 +140,11 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             }
             let prepared = self
                 .supervised(async |cluster, supervisor| cluster.prepare(scope, request, supervisor).await);
-            let handling = replace(&mut self.prompt_state.unanimous, UnanimousRejection::Prompt);
+            let is_prompt_due = replace(&mut self.prompt_state.unanimous, UnanimousRejection::Prompt)
+                == UnanimousRejection::Deferred;
 
-            // No server has accepted, so ignoring them is the same as aborting.
-            if handling != UnanimousRejection::Deferred || self.advise_and_prompt() != Choice::Retry {
+            // If the prompt is due, no server has accepted the change, so Ignore has the same effect as Abort.
+            if !is_prompt_due || self.advise_and_prompt() != Choice::Retry {
                 return prepared;
             }
 
@@ -145,6 +159,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         mut prepared: PreparedChange,
         request: &PreparedRequest<O>,
     ) -> Result<(), Stop> {
+        // For `shareKey`, a user ID must mean the same user on all servers. Check that now on the servers where it is
+        // still unknown. The check's request ends the dry run's reservation, which the commit must then take again.
         for number in prepared.servers().to_vec() {
             if let Some(share) = &mut self.change.share
                 && share.is_unchecked_on(number)
@@ -159,6 +175,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         self.finish::<O>(&changed)
     }
 
+    /// Shows the advice for a dry run that all servers have rejected, and then prompts the operator.
     fn advise_and_prompt(&mut self) -> Choice {
         if show_advice(self.session) {
             let letter = self.change.prompt.safe_letter();
@@ -168,6 +185,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let choice = self.supervised(async |_, supervisor| supervisor.prompt_operator());
         tracing::debug!(?choice, "after a failure on all servers");
 
+        // Unless the operator retries, the command now fails, and the same advice must not be shown again.
         if let Some(running) = &mut self.session.running {
             running.is_advised = choice != Choice::Retry;
         }
@@ -180,24 +198,24 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         work: impl AsyncFnOnce(&mut Cluster, &mut ChangeSupervisor<'_, '_>) -> T,
     ) -> T {
         let success = success_formatter(self.session, self.change.name);
-        let is_pinned = self.session.pinned.is_some();
+        let is_server_mode = self.session.pinned.is_some();
         let change = &self.change;
         let prompt_state = &mut self.prompt_state;
         let interrupt = self.session.interrupt.clone();
         let tally = &mut self.session.tally;
 
         self.session.core.watched_with_console(async |cluster, console| {
-            let mut supervision = ChangeSupervisor {
+            let mut supervisor = ChangeSupervisor {
                 console,
                 tally,
                 interrupt: &interrupt,
                 change,
                 success: &success,
-                is_pinned,
+                is_pinned: is_server_mode,
                 prompt_state,
                 dry_run: DryRunResults::default(),
             };
-            work(cluster, &mut supervision).await
+            work(cluster, &mut supervisor).await
         })
     }
 
@@ -209,8 +227,10 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         }
     }
 
-    /// Reports which servers made the change, if only some did or if any outcome is unknown.
+    /// Returns the command's result. If only some servers have made the change, or if the outcome on a server is
+    /// unknown, this first reports which servers have the change, and how to repair the others.
     fn finish<O: Operation>(&mut self, changed: &ChangeOutcome) -> Result<(), Stop> {
+        // A server that has refused the change because it already has it needs no repair.
         let missing: Vec<usize> = changed
             .missing
             .iter()
@@ -229,12 +249,13 @@ impl<'a, 'b> PendingChange<'a, 'b> {
                 hint_at_outage(self.session, *number);
             }
 
-            let repair_logs_in =
+            let repair_needs_login =
                 missing.iter().chain(unknown).any(|number| needs_login(self.session, *number));
-            if self.change.is_own_password && repair_logs_in {
-                let secret = self.session.secret_word();
-                let hint =
-                    format!("On a server that has missed the change, loginHSM needs the earlier {secret}.");
+            if self.change.is_own_password && repair_needs_login {
+                let password_word = self.session.secret_word();
+                let hint = format!(
+                    "On a server that has missed the change, loginHSM needs the earlier {password_word}."
+                );
                 self.session.console.hint(&hint);
             }
         } else if self.prompt_state.has_failed && done.is_empty() {
@@ -275,6 +296,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         }
 
         for number in missing.iter().chain(unknown) {
+            // The server that lacks the change is also the server on which the repair runs.
             text.push_str(&repair_instructions(session, *number, *number, &self.change.repair_line(*number)));
         }
         if let Some(service) = O::SERVICE {

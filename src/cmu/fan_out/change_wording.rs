@@ -1,4 +1,5 @@
-//! The messages and the prompt that belong to a change.
+//! Describes a command that makes a change on every server: its messages, its prompt after a failure, and how to
+//! *repair* a server that has missed the change. The module `change` runs the command.
 
 use super::share::CheckedShare;
 use crate::cmu::failure::{FailureContext, default_context};
@@ -8,8 +9,9 @@ use protocol::Refusal;
 
 /// The description of a change, for its messages.
 pub(in crate::cmu) struct Change {
+    /// The command's name, such as `createUser`.
     pub(in crate::cmu) name: &'static str,
-    /// The heading in global mode, to which ` on 3 nodes` is appended. Not all commands have one.
+    /// The heading in global mode, to which ` on 3 nodes` is appended. Some commands have no heading.
     pub(in crate::cmu) heading: Option<String>,
     /// Formats the line that names the server on which the command failed.
     pub(in crate::cmu) context: FailureContext,
@@ -17,9 +19,10 @@ pub(in crate::cmu) struct Change {
     pub(in crate::cmu) prompt: &'static prompt::Prompt<Choice>,
     /// The command line that repeats the change on a server that missed it.
     pub(in crate::cmu) repeat_line: String,
-    /// The line that names the command which shows whether a server has the change, if this user has one.
+    /// The line to print if the outcome on a server is unknown, such as `Use listUsers to see what is there.` This is
+    /// `None` if the logged-in user has no command that would show the change.
     pub(in crate::cmu) verification: Option<String>,
-    /// Whether the change is to the password with which its repair logs in.
+    /// Whether the logged-in user is changing their own password. A repair must then log in with the old password.
     pub(in crate::cmu) is_own_password: bool,
     /// The errors with which a server says that it already has the change, and so needs no repair.
     pub(in crate::cmu) already_done: Option<AlreadyDone>,
@@ -34,20 +37,21 @@ pub(in crate::cmu) struct Change {
 pub(in crate::cmu) struct AlreadyDone {
     /// A different command made the change, perhaps with another password.
     pub(in crate::cmu) by_other_command: Refusal,
-    /// An identical command made the change. In server mode this counts as success, because it resolves a change whose
-    /// outcome was unknown. In global mode a repeated command fails, as in AWS's CMU.
+    /// An identical command made the change. In server mode this counts as success, because that is where the operator
+    /// repeats a change whose outcome was unknown. In global mode a repeated command fails, as in AWS's CMU.
     pub(in crate::cmu) by_same_command: Refusal,
 }
 
 impl AlreadyDone {
     /// Returns whether the error means that the server already has the change.
-    pub(in crate::cmu) fn is(self, refusal: Refusal) -> bool {
+    pub(in crate::cmu) fn includes(self, refusal: Refusal) -> bool {
         refusal == self.by_other_command || refusal.is_of_repetition()
     }
 }
 
 impl Change {
-    /// Creates a description with the wording that most commands use.
+    /// Creates a description with the wording that most commands use. `verify_command` is the command that shows
+    /// whether a server has the change.
     pub(in crate::cmu) fn new(name: &'static str, repeat_line: String, verify_command: &'static str) -> Self {
         Self {
             name,
@@ -72,7 +76,8 @@ impl Change {
         Self { is_replicated: true, ..Self::new(name, repeat_line, verify_command) }
     }
 
-    /// Returns the command line that repairs this server.
+    /// Returns the command line that repairs this server. If it is unknown whom the IDs of `shareKey` mean on the
+    /// server, the line has the users' names instead.
     pub(super) fn repair_line(&self, number: usize) -> String {
         match &self.share {
             Some(share) if share.is_unchecked_on(number) => share.line_with_names(),
@@ -83,7 +88,7 @@ impl Change {
     /// Returns whether a server has failed because it has this change already, from whichever command.
     pub(super) fn is_already_done(&self, failure: &ServerError) -> bool {
         let ServerError::Refused(refusal) = failure else { return false };
-        self.already_done.is_some_and(|already| already.is(*refusal))
+        self.already_done.is_some_and(|already| already.includes(*refusal))
     }
 
     /// Like [`is_already_done`](Self::is_already_done), but only if the same command has made the change.

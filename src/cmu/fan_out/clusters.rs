@@ -17,15 +17,14 @@ impl Session<'_> {
         }
     }
 
-    /// Groups the servers by cluster. A server that has not authenticated is in none. HSMs of early releases do not tell a
-    /// clone from its original, so they count as one cluster.
+    /// Returns the numbers of the servers, grouped by cluster. A server that has not proved which cluster it belongs to
+    /// is left out. HSMs of early releases send no cluster ID, so a clone and its original then count as one cluster.
     pub(in crate::cmu) fn clusters(&self) -> Vec<Vec<usize>> {
         let mut clusters: Vec<Vec<&Server>> = Vec::new();
         for server in self.cluster.servers().iter().filter(|server| server.is_trusted()) {
-            match clusters
-                .iter_mut()
-                .find(|members| !members.iter().any(|member| member.is_foreign_to(server)))
-            {
+            let may_be_own_cluster =
+                |members: &[&Server]| !members.iter().any(|member| member.is_foreign_to(server));
+            match clusters.iter_mut().find(|members| may_be_own_cluster(members)) {
                 Some(members) => members.push(server),
                 None => clusters.push(vec![server]),
             }

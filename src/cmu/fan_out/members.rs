@@ -15,18 +15,19 @@ use files::config::{Config, ServerConfig};
 use protocol::message::PORT;
 
 impl Session<'_> {
-    /// Returns the members that the configuration lacks at startup. The caller warns of them, so changes warn only of members
-    /// that join later.
+    /// Returns the members that the configuration lacks at startup, for the caller to warn of. The session remembers
+    /// these members, so that [`warn_of_new_members`] warns only of members that join later.
     pub(crate) fn unlisted_at_startup(&mut self, config: &Config) -> Vec<UnlistedMembers> {
         let unlisted = self.wait(async |cluster, _| all_unlisted(cluster, config).await);
         let members = unlisted.iter().flat_map(|cluster| &cluster.members);
-        let members = members.map(|member| ServerConfig::new(&member.hostname, member.port, Path::new("")));
+        let members = members.map(|member| address_entry(&member.hostname, member.port));
         self.known_members = Some(Config::of(config.entries().iter().cloned().chain(members)));
         with_unique_names(self, unlisted)
     }
 }
 
-/// Warns about members that have joined since the console started, and so lack the change that `done` have made.
+/// Warns about members that have joined since the console started, and so have missed a change. `done` has the numbers
+/// of the servers that have made the change.
 pub(in crate::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done: &[usize]) {
     if !session.wants_diagnostics() {
         return;
@@ -34,7 +35,8 @@ pub(in crate::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &s
     let known = session.known_members.clone().unwrap_or_else(|| session_config(session));
     let mut servers = Vec::new();
     for members in session.clusters() {
-        // A server that has just responded is unlikely to keep the operator waiting.
+        // Ask one server of each cluster for its members. Choose a server that has just made the change, because it is
+        // unlikely to keep the operator waiting.
         servers.extend(members.into_iter().find(|number| done.contains(number)));
     }
     let peers = session.uncounted(async |cluster| peers_of_each(cluster, &known, &servers).await);
@@ -49,7 +51,8 @@ pub(in crate::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &s
     }
 }
 
-/// Warns about members that are not in the configuration. `verdict` says what the command has not done on them.
+/// Warns about members that are not in the configuration. `verdict` says what the command has not done on them,
+/// such as `Not compared`.
 pub(in crate::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
     if !session.wants_diagnostics() {
         return;
@@ -74,14 +77,19 @@ pub(in crate::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str)
     }
 }
 
-/// Names each cluster's server by its number and address, if its `name` alone could mean another one. That happens when an
-/// entry is copied for a clone.
+/// Makes the names in a warning unambiguous.
+///
+/// A warning identifies a cluster by the name of the server that was `asked` for its members. Several servers can have
+/// that name, as when an entry of the configuration was copied for a clone. The name is then replaced with the server's
+/// number and address, as in `server 1(10.0.2.9)`.
 fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) -> Vec<UnlistedMembers> {
     for UnlistedMembers { asked, .. } in &mut unlisted {
         let namesakes: Vec<_> =
             session.cluster.servers().iter().filter(|server| server.name() == asked.name).collect();
-        let own = namesakes.iter().find(|server| Arc::ptr_eq(&server.dial(), asked));
-        if let Some(server) = own.filter(|_| namesakes.len() > 1) {
+        let asked_server = namesakes.iter().find(|server| Arc::ptr_eq(&server.dial(), asked));
+        if namesakes.len() > 1
+            && let Some(server) = asked_server
+        {
             let name = format!("server {}({})", server.number(), format_address(&asked.hostname, asked.port));
             Arc::make_mut(asked).name = name;
         }
@@ -89,10 +97,16 @@ fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) 
     unlisted
 }
 
-/// Returns the addresses of the session's servers, which exclude entries that the file disables.
+/// Returns a configuration with the addresses of the session's servers. Unlike the configuration file, it has no
+/// disabled entries.
 pub(super) fn session_config(session: &Session<'_>) -> Config {
     let dials = session.cluster.servers().iter().map(Server::dial);
-    Config::of(dials.map(|dial| ServerConfig::new(&dial.hostname, dial.port, Path::new(""))))
+    Config::of(dials.map(|dial| address_entry(&dial.hostname, dial.port)))
+}
+
+/// Returns a configuration entry that has only an address, and no path of a CA certificate.
+fn address_entry(hostname: &str, port: u16) -> ServerConfig {
+    ServerConfig::new(hostname, port, Path::new(""))
 }
 
 pub(super) fn format_address(hostname: &str, port: u16) -> String {

@@ -1,7 +1,7 @@
 //! Runs a command that sends one operation to every server and makes no persistent change.
 //!
 //! No dry run is needed, because a failure on one server does not affect the others. The command takes one round trip,
-//! however many servers there are.
+//! however many servers there are. The servers *in scope* are all servers, or in server mode the selected one.
 
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::{Session, Stop};
@@ -62,15 +62,16 @@ pub(in crate::cmu) fn send_to_all<O: Operation>(
     Ok(scope.into_iter().zip(responses).collect())
 }
 
-/// Filters each response in place, so that `--output json` shows the same subset as the text.
+/// Applies `filter` to each successful response, and records the filtered response as the server's result, so that
+/// `--output json` shows the same subset as the text.
 pub(in crate::cmu) fn filter_responses<O: Operation>(
     session: &mut Session<'_>,
     mut responses: Responses<O::Reply>,
-    keep: impl Fn(&mut O::Reply),
+    filter: impl Fn(&mut O::Reply),
 ) -> Responses<O::Reply> {
     for (number, response) in &mut responses {
         if let Ok(reply) = response {
-            keep(reply);
+            filter(reply);
             session.tally.done::<O>(*number, reply);
         }
     }

@@ -7,11 +7,12 @@ use crate::common::OutputFile;
 use client::cluster::Server;
 use protocol::Operation;
 
-/// The presentation of a command's responses.
+/// How and where a command shows the servers' responses.
 pub(in crate::cmu) struct Report {
+    /// The command's name, for the lines that report a failure.
     pub(in crate::cmu) name: &'static str,
     /// The text between the responses of two servers.
-    pub(in crate::cmu) between: &'static str,
+    pub(in crate::cmu) separator: &'static str,
     /// The file that receives the responses instead of the console.
     pub(in crate::cmu) file: Option<OutputFile>,
 }
@@ -28,17 +29,18 @@ impl Report {
         self.show(session, responses, show)
     }
 
-    /// Prints or writes the responses. Failures are always printed, and the file is written if any server responded.
+    /// Prints or writes the responses. Failures are always printed. The file is written only if at least one response
+    /// is usable; otherwise it keeps its previous contents.
     ///
-    /// `show` fails if a response lacks the requested information.
+    /// `show` formats one response. It fails if the response lacks the requested information, and so is unusable.
     pub(in crate::cmu) fn show<R>(
         self,
         session: &mut Session<'_>,
         responses: Responses<R>,
         show: impl Fn(&Server, R) -> Result<String, String>,
     ) -> Result<(), Stop> {
-        let mut written = String::new();
-        let mut printed = String::new();
+        let mut usable_responses = String::new();
+        let mut console_text = String::new();
         let mut result = Ok(());
 
         for (number, response) in responses {
@@ -49,26 +51,27 @@ impl Report {
             };
             match text {
                 Ok(text) => {
-                    let between = if written.is_empty() { "" } else { self.between };
-                    let text = format!("{between}{text}");
+                    let separator = if usable_responses.is_empty() { "" } else { self.separator };
+                    let text = format!("{separator}{text}");
                     if self.file.is_none() {
-                        printed.push_str(&text);
+                        console_text.push_str(&text);
                     }
-                    written.push_str(&text);
+                    usable_responses.push_str(&text);
                 }
                 Err(failure) => {
                     session.tally.unusable(number, &failure);
                     let location = session.server_to_name(number);
-                    printed.push_str(&failure_lines(self.name, default_context, location, &failure));
+                    console_text.push_str(&failure_lines(self.name, default_context, location, &failure));
                     result = Err(Stop::Servers);
                 }
             }
         }
 
-        session.console.list(&printed);
-        // If no server responded, the file keeps its previous contents.
-        if let Some(file) = self.file.filter(|_| !written.is_empty()) {
-            session.console.print(&file.write(&written)?);
+        session.console.list(&console_text);
+        if !usable_responses.is_empty()
+            && let Some(file) = self.file
+        {
+            session.console.print(&file.write(&usable_responses)?);
         }
         result
     }
