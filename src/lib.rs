@@ -1,13 +1,19 @@
 //! The CloudHSM management console, and the software HSM that it manages.
 //!
+//! Three tools read commands at a prompt. The two *old tools* follow those of AWS's Client SDK 3: `cloudhsm_mgmt_util`
+//! (the management console, or [`cmu`]) and `key_mgmt_util` ([`kmu`]). The third is Client SDK 5's `cloudhsm-cli`. The
+//! module [`console`] is not the management console, but the input and output of all three tools.
+//!
 //! # One command, from its line to the HSMs and back
 //!
-//! 0. The **program** reads its configuration, opens the [`console`], and has a [`testbed::Testbed`] connect the session.
+//! 0. The **program** reads its configuration, opens the [`console`], and has a [`testbed::Testbed`] connect the
+//!    session. Despite its name, the testbed also connects to real clusters.
 //! 1. The **command loop**, [`shell::run_observed`], prints the prompt and reads `createUser CU alice …`.
 //! 2. The **dispatcher**, [`shell::Shell::run_line`], finds the name in [`cmu::COMMANDS`], parses the arguments by that
-//!    command's declaration, and runs its action, which confirms and builds a [`protocol::user::CreateUser`].
+//!    command's declaration, and runs its action, which asks for confirmation and builds a
+//!    [`protocol::user::CreateUser`].
 //! 3. The **fan-out** sends that operation to all servers at once: [`cluster::Cluster::prepare`] as a dry run and, if all
-//!    agree, [`cluster::Cluster::commit`]. After a failure, it calls back for `Retry/Ignore/Abort?`.
+//!    agree, [`cluster::Cluster::commit`]. After a failure, the fan-out has the console ask `Retry/Ignore/Abort?`.
 //! 4. On each server, [`hsm::Hsm::decide`] turns the request into events, which [`hsmd`] stores before it responds.
 //! 5. The action prints a line for each server. Its [`outcome::Outcome`] tells the loop whether to go on, and determines
 //!    the exit code.
@@ -19,7 +25,8 @@
 //! keys. [`cluster`] addresses each server separately. The `examples` directory has complete programs.
 //!
 //! Stable modules only grow: a renamed item keeps a deprecated alias. Enums may gain variants, and structs that only this
-//! library creates may gain fields. All other modules keep their paths, but their items may change.
+//! library creates may gain fields. The other modules keep their paths, and their public items are not renamed
+//! either, but other programs should rely only on the stable modules.
 //!
 //! # Layout
 //!
@@ -61,8 +68,8 @@
 //!   completion and password masking use that declaration. [`session`] is the state that commands work with.
 //! * [`console`] does input and output, on terminals and pipes. [`sanitize`] keeps untrusted text from controlling a
 //!   terminal.
-//! * [`transcript`] records and checks sessions, also in Markdown. [`dev`] runs HSMs in-process. [`testbed`] prepares
-//!   them for a test, and is where every session starts, on any cluster.
+//! * [`transcript`] records and checks sessions, also in Markdown. [`dev`] runs HSMs in-process.
+//! * [`testbed`] prepares HSMs for a test. Every session starts there, even a session on a real cluster.
 //! * [`signing`] signs quorum tokens outside the console, and [`command_log`] logs commands for translation.
 //! * [`configure`] edits configuration files, and [`generate`] renders completions and manual pages.
 //! * [`arguments`] reads the command line, and hides its passwords from the process list.

@@ -1,4 +1,5 @@
-//! The software HSM, and under their names the other programs.
+//! The software HSM. If this executable is called by the name of another program, such as `key_mgmt_util`, it runs that
+//! program instead.
 
 use std::process::ExitCode;
 

@@ -64,6 +64,7 @@ impl<A: ?Sized> Table<A> {
         if let [only] = self.matching(word).as_slice() { Some(only) } else { None }
     }
 
+    /// Returns all commands that the word may name. `?` names the help command.
     fn matching(&self, word: &str) -> Vec<&'static Command<A>> {
         // Try full names first, because scripts use them and each line is looked up several times.
         if let Some(command) = self.named(word).or((word == "?").then_some(self.help)) {
@@ -78,8 +79,9 @@ impl<A: ?Sized> Table<A> {
         }
     }
 
-    /// Turns `COMMAND -h` into `help COMMAND`, unless `-h` is a valid value there, such as a password or a label. Any
-    /// other line is returned as it is.
+    /// Turns `COMMAND -h` into `help COMMAND`, and likewise with `--help`. As the first argument, `-h` always asks for
+    /// help. Later, it may be a value, such as a password or a label, so it asks for help only if the arguments are
+    /// invalid. Any other command is returned as it is.
     pub(crate) fn or_help<'l>(
         &self,
         command: &'static Command<A>,
@@ -105,6 +107,8 @@ impl<A: ?Sized> Table<A> {
         matching
     }
 
+    /// Returns the name that is most similar to the word, ignoring case, if the word may be a typo of that name. A typo
+    /// has up to two edits, or one edit for every four characters of a longer name.
     fn nearest(&self, word: &str) -> Option<&'static str> {
         if word.len() > MAX_WORD_LENGTH {
             return None;

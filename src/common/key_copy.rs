@@ -3,6 +3,8 @@
 //! A copy that an HSM accepts need not equal its original. If a CU makes the copy, the destination keeps its own value of
 //! `trusted`, and its own restrictions, such as an unextractable key or a higher M value. If a CO makes the copy, the
 //! destination only keeps an unmodifiable key unmodifiable.
+//!
+//! A key's *M value* is the number of users who have to approve an operation with the key.
 
 use crate::sanitize::shown;
 use protocol::attribute::{Attribute, Attributes, Value};
@@ -47,6 +49,7 @@ pub(crate) fn explain_remaining_differences(
     let (_, original_attributes) = original;
     let (_, copy_attributes) = copy;
     let stays_unmodifiable = copy_attributes.unmodifiable && !original_attributes.unmodifiable;
+    // If the key stays unmodifiable, that is one of the differences.
     let differs_otherwise = differences(original, copy).len() > usize::from(stays_unmodifiable);
 
     let mut lines = Vec::new();
@@ -91,7 +94,7 @@ pub(crate) fn key_user_changes(old: &KeyUsers, new: &KeyUsers) -> Vec<String> {
     changes
 }
 
-/// Returns those of `candidates` that `list` does not have.
+/// Returns the names in `candidates` that `list` does not have.
 fn names_missing_from<'a>(list: &[String], candidates: &'a [String]) -> Vec<&'a str> {
     candidates.iter().filter(|name| !list.contains(name)).map(String::as_str).collect()
 }

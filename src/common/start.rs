@@ -1,4 +1,4 @@
-//! Advice if no HSM responds.
+//! Advice on how to start the HSMs, for a tool that has reached none of them.
 
 use std::path::Path;
 
@@ -8,8 +8,9 @@ use client::cluster::{Dial, Owner};
 use hsmd::storage::directory::hsm_directories;
 use protocol::message::{CLIENT_PORT, PORT};
 
-/// Returns the command that starts the HSMs, given the reasons why they were not reached. Returns `None` if one of them is
-/// running, and for a development cluster, which runs in the program itself.
+/// Returns the command that starts the HSMs, given the reasons why they were not reached. Returns `None` if a reason
+/// shows that an HSM is running, and for a development cluster, which runs in the program itself. `dial` has the
+/// connection settings of one of the HSMs.
 pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'r str>) -> Option<String> {
     // A running HSM also counts as unreachable if it refuses the client's certificate, or if the CA certificate cannot
     // be read to authenticate it. The public errors say so only in their text, which is that of `OpenError` or of
@@ -23,7 +24,8 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
     }
 
     let Owner::File(certificate) = &dial.owner else { return None };
-    // The configurations of a cluster's directory use the CA certificate beside its HSMs.
+    // A cluster's directory holds both the HSMs and the CA certificate that its configuration files name. So the
+    // certificate's directory is the best guess. `components` removes the slash at its end.
     let directory = certificate.with_file_name("");
     let directory =
         if directory == Path::new("") { Path::new(".") } else { directory.components().as_path() };
@@ -33,11 +35,11 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
     })
 }
 
-/// Returns the [`start_advice`] if a client of these HSMs could not connect because none has responded. A
-/// second line has the ports, which the error lacks.
+/// Returns the [`start_advice`] if a client could not connect because no HSM has responded. `seeds` are the configured
+/// addresses. A second line lists them with their ports, because the error does not have the ports.
 ///
-/// `has_port_2223` says whether the configuration file has that port. The seeds have 2225 in its place, so a tunnel that
-/// listens on 2223 has not been tried.
+/// `has_port_2223` says whether the configuration file has port 2223. A client connects to 2225 in its place, so a
+/// tunnel that listens on 2223 has not been tried, and the advice then says so.
 pub(crate) fn start_advice_after(error: &Error, seeds: &[Dial], has_port_2223: bool) -> Option<String> {
     if !matches!(error, Error::Unreachable(_)) {
         return None;

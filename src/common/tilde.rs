@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-/// Returns a hint if one of these arguments, or the value of one, is a missing path that begins with `~/`.
+/// Returns a hint if an argument is a path that begins with `~/` and does not exist. The path may also be the value of
+/// an option, as in `--path=~/key.pem`.
 pub(crate) fn tilde_hint(mut arguments: impl Iterator<Item = impl AsRef<str>>) -> Option<&'static str> {
     let is_unexpanded = |argument: &str| {
         let value = argument.strip_prefix("--").and_then(|option| option.split_once('='));

@@ -1,7 +1,8 @@
 //! Compares two versions of a user, for the warnings of the commands that copy users and keys.
 //!
 //! An HSM shows a CO the [`UserDetails`] of each user. They hold fingerprints of the password and of the registered key,
-//! so versions can be compared without revealing either.
+//! so versions can be compared without revealing either. The *registered key* is the public key with which the user
+//! approves quorum tokens or proves a second factor.
 
 use protocol::compare::UserDetails;
 
@@ -13,7 +14,7 @@ pub(crate) fn has_same_credentials(one: &UserDetails, other: &UserDetails) -> bo
 }
 
 /// Returns whether a copy leaves the user locked on the destination, although the user can log in on the source. A
-/// replacement unlocks the user, so this happens only if the credentials are the same.
+/// copy that replaces the user also unlocks the user. But if the credentials are the same, the HSM replaces nothing.
 pub(crate) fn stays_locked(source: &UserDetails, destination: &UserDetails) -> bool {
     has_same_credentials(source, destination) && destination.locked && !source.locked
 }

@@ -1,4 +1,7 @@
-//! The management console as a shell.
+//! Implements [`Shell`] for the management console, `cloudhsm_mgmt_util`: finds each line's command, runs it, and logs
+//! it.
+//!
+//! In *global mode*, commands go to all servers. In *server mode*, they go to one server, and the prompt names it.
 
 use super::misplaced::{self, Prompt};
 use super::{Shell, state};
@@ -63,7 +66,8 @@ impl Shell for Session<'_> {
 
 /// Runs a command, and adds its line to the command log if that is on.
 fn run_and_log(session: &mut Session<'_>, command: &Command, arguments: &str, line: &str) -> Outcome {
-    // The command may change the mode.
+    // The log needs the prompt and the server from before the command, which may change the mode. In global mode, the
+    // command's user IDs are looked up on server 0.
     let prompt = session.prompt();
     let server = session.pinned.unwrap_or_default();
     let outcome = session.run(command, arguments);
@@ -81,7 +85,8 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     session.console.print(&format!("{unknown}\n").replacen(word, &shown, 1));
     session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
 
-    // Without line editing, even the current prompt is not accepted.
+    // Only the line editor strips the current prompt from a pasted line. Without the editor, a change of mode would not
+    // make such a line work, so the hint about another mode would mislead.
     let has_line_editing = session.console.screen().is_some();
     let other_mode = if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };
     if let Some(mut advice) = other_mode
@@ -99,7 +104,7 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     }
 }
 
-/// Returns a part of the last line, or stars if that whole line may be a password.
+/// Returns `text`, which is taken from the last line. If that whole line may be a password, returns stars instead.
 fn mask_stray_password(session: &Session<'_>, text: &str) -> String {
     if session.console.masks_line() { redact_every_word(text) } else { text.to_owned() }
 }

@@ -1,4 +1,4 @@
-//! `key_mgmt_util` as a shell.
+//! Implements [`Shell`] for `key_mgmt_util`: runs each line, and adds a hint if the line belongs somewhere else.
 
 use super::misplaced::{self, Prompt};
 use super::{Shell, state};

@@ -16,14 +16,14 @@ pub enum SessionStatus {
     Partial,
     /// The input could not be read or the output not be written; the remaining commands were not run.
     ConsoleLost,
-    /// This signal ended a command; the remaining commands were not run.
+    /// The signal with this number ended the session; the remaining commands were not run.
     Interrupted(i32),
 }
 
 /// The source of the commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operator {
-    /// A person, who has seen any failure, so the exit code is 0.
+    /// A person. The person has already seen any failed command, so such a failure does not change the exit code.
     Person,
     /// A script, which sees only the exit code.
     Script,
@@ -40,7 +40,8 @@ pub mod code {
     /// A command succeeded on only some servers, or servers differ.
     pub const PARTIAL: u8 = 4;
 
-    /// Returns the exit code of two sessions together, in the order of [`SessionStatus`](super::SessionStatus).
+    /// Returns the more severe of two sessions' exit codes. As in [`SessionStatus`](super::SessionStatus), 0 is the
+    /// mildest, and [`UNREACHED`] comes next. The other codes rank by their numbers.
     #[must_use]
     pub fn worse(one: u8, other: u8) -> u8 {
         let rank = |code: &u8| (*code != 0, *code != UNREACHED, *code);
@@ -60,7 +61,8 @@ impl SessionStatus {
         }
     }
 
-    /// Reports on standard error what the session has not shown, and returns the program's exit code.
+    /// Returns the program's exit code. If input or output has failed, the session could not say so itself, so this
+    /// function reports that on standard error.
     #[must_use]
     pub fn report(self, program: &str, operator: Operator) -> u8 {
         if self == Self::ConsoleLost {
