@@ -1,4 +1,7 @@
-//! The results of commands, for the command loop, exit codes, set-ups and transcripts.
+//! The result of a command: how it ended, what it changed, and which of its printed values may differ in the next run.
+//!
+//! The command loop and the exit code depend on how a command ended. The set-up of a test cluster uses the changes. A
+//! transcript, which is a saved session that later runs are compared with, needs wildcards for the values that differ.
 
 use std::mem;
 
@@ -18,7 +21,7 @@ pub enum Outcome {
     Failed,
     /// The command succeeded on only some servers.
     Partial,
-    /// The command succeeded on all reachable servers, and the operator allows unreachable ones.
+    /// The command succeeded on all reachable servers, and went on without the others, as the operator has allowed.
     Without,
     /// Servers were compared, and differ.
     Different,
@@ -80,10 +83,11 @@ pub struct Account {
     pub password: Secret,
 }
 
-/// A printed value that differs from run to run.
+/// A printed value that may differ from run to run, or a fact that helps to decide whether it does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unstable {
-    /// A value that follows from key material, so that equal texts prove equal keys.
+    /// A value that is computed from key material, such as a key check value. If the same text is printed twice, it
+    /// stands for the same key.
     Random {
         /// The kind of value, such as `kcv`.
         name: &'static str,
@@ -92,7 +96,8 @@ pub enum Unstable {
     },
     /// The number after this label depends on the time, on other programs, or on the length of a random value.
     Measured(&'static str),
-    /// What the command's random values, files and keys follow from. Without this, it may have drawn randomness.
+    /// One source of the values, files and keys that the command produces. They are the same in the next run if all of
+    /// their sources are. A command that records no source is assumed to have drawn randomness.
     Origin(Origin),
 }
 
@@ -100,7 +105,7 @@ pub enum Unstable {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Origin {
-    /// Nothing but those.
+    /// The arguments and the files alone determine the results.
     Input,
     /// The value of this key.
     Key(KeyHandle),
@@ -108,7 +113,7 @@ pub enum Origin {
     AllKeys,
     /// The cluster's own keys and certificates.
     Cluster,
-    /// This key alone determines this one printed value.
+    /// The text is a printed attribute of this key. The key alone determines that text, but not the other results.
     Attribute(KeyHandle, String),
     /// The command draws randomness, as it does to generate a key.
     Randomness,
@@ -147,21 +152,22 @@ impl CommandResult {
 
     /// Records a random value as it is printed, possibly on several lines.
     pub(crate) fn random(&mut self, name: &'static str, text: &str) {
-        self.unstable.extend(bare(text).map(|text| Unstable::Random { name, text }));
+        self.unstable.extend(without_hex_prefix(text).map(|text| Unstable::Random { name, text }));
     }
 
     /// Records a [random](Self::random) value that is an attribute of a key.
     pub(crate) fn attribute(&mut self, key: KeyHandle, name: &'static str, text: &str) {
         self.random(name, text);
-        self.unstable.extend(bare(text).map(|text| Unstable::Origin(Origin::Attribute(key, text))));
+        self.unstable
+            .extend(without_hex_prefix(text).map(|text| Unstable::Origin(Origin::Attribute(key, text))));
     }
 
-    /// Records what the command's results follow from.
+    /// Records one of the things that determine the command's results.
     pub(crate) fn follows_from(&mut self, origin: Origin) {
         self.unstable.push(Unstable::Origin(origin));
     }
 
-    /// Records the origin of a signature.
+    /// Records what determines a signature: the key and, unless the scheme is deterministic, randomness.
     pub(crate) fn signs(&mut self, scheme: SignScheme, key: KeyHandle) {
         use SignScheme::{Ed25519, Ed25519ph, RsaPkcs, RsaPkcsAny, RsaRaw};
         self.follows_from(Origin::Key(key));
@@ -170,7 +176,8 @@ impl CommandResult {
         }
     }
 
-    /// Records the origin of a wrapped key.
+    /// Records what determines a wrapped key: the key itself, the wrapping key and, unless the mechanism is
+    /// deterministic, randomness.
     pub(crate) fn wraps(&mut self, mechanism: &WrapMechanism, keys: [KeyHandle; 2]) {
         use WrapMechanism::{AesWrap, AesWrapPad, AesWrapPkcs5};
         self.unstable.extend(keys.map(Origin::Key).map(Unstable::Origin));
@@ -192,22 +199,24 @@ impl CommandResult {
         })
     }
 
-    /// Returns the result of the command that has ended like this, and leaves an empty one for the next.
+    /// Returns the result of the command that has ended with `outcome`, and leaves an empty result for the next
+    /// command.
     pub(crate) fn finish(&mut self, outcome: Outcome) -> Self {
         let mut result = Self { outcome, ..mem::take(self) };
         if outcome.is_success() {
             result.error = None;
         } else {
+            // A failed command may still have created its key on some HSMs. Its effects on users are not reliable.
             result.effects.retain(|effect| matches!(effect, Effect::KeyCreated(_)));
         }
         result
     }
 }
 
-/// Returns a printed value without `0x`, unless it is empty.
-fn bare(text: &str) -> Option<String> {
+/// Returns a printed value without `0x`, or `None` if nothing remains.
+fn without_hex_prefix(text: &str) -> Option<String> {
     let text = text.trim();
-    // Base64 may begin with 0x, too.
+    // Base64 text may happen to begin with `0x`, so the prefix is removed only if hexadecimal digits follow it.
     let is_hexadecimal = |digits: &&str| digits.chars().all(|it| it.is_ascii_hexdigit() || it == '\n');
     let text = text.strip_prefix("0x").filter(is_hexadecimal).unwrap_or(text);
     (!text.is_empty()).then(|| text.to_owned())

@@ -1,4 +1,5 @@
-//! The state that the sessions of both older tools share: the HSMs, a console, and blocking waits.
+//! The part of a session that `cloudhsm_mgmt_util` and `key_mgmt_util` have in common: the connections to the HSMs, the
+//! input and output, and the methods with which a command waits for asynchronous work.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -18,14 +19,14 @@ use files::{AccessLog, Protection};
 use protocol::user::UserId;
 use wire::Limits;
 
-/// The part of a session that does not depend on its commands. It blocks while the cluster waits: a person or a script does
-/// one thing at a time.
+/// The part of a session that does not depend on its commands. Its methods block until the HSMs have responded,
+/// because a person or a script does one thing at a time.
 pub struct SessionCore<'a> {
     /// The session's input and output.
     pub console: &'a mut dyn Console,
     /// The configured HSMs.
     pub cluster: Cluster,
-    /// Raised by Ctrl-C while the cluster waits.
+    /// Ctrl-C raises this interrupt, to end a wait for the HSMs.
     pub interrupt: Interrupt,
     /// The log of commands for `translate`.
     pub log: CommandLog,
@@ -33,6 +34,7 @@ pub struct SessionCore<'a> {
     pub(crate) result: CommandResult,
     pub(crate) verbosity: Verbosity,
     runtime: Rc<Runtime>,
+    /// Formats an HSM for progress messages, given its number and its connection settings.
     name: fn(usize, &Dial) -> String,
 }
 
@@ -78,16 +80,20 @@ impl<'a> SessionCore<'a> {
         self.cluster.servers().iter().any(|server| matches!(server.dial().owner, Owner::Known(_)))
     }
 
-    /// Adds a line to advice that names the other tool, which with `--dev` would start a cluster of its own.
+    /// Extends advice that sends the user to `other_tool`. On a development cluster, that tool would start a cluster of
+    /// its own with `--dev`, so the added line says how both tools can share one cluster.
     pub(crate) fn with_dev_dir(&self, advice: String, other_tool: &str) -> String {
-        // Advice is text by now, so it gets this line only if it spells out the tool's name.
+        // The advice is plain text, so the only sign that it refers to the other tool is that tool's name.
         if !self.is_dev() || !advice.contains(other_tool) {
             return advice;
         }
         format!("{advice}\nTo share a development cluster, start both tools with the same --dev-dir DIR")
     }
 
-    /// Logs a command that has run, with the users whom its arguments name by id on this server. `line` has no password.
+    /// Adds a command that has run to the command log. `line` must already be redacted.
+    ///
+    /// `ids` are the user IDs in the command's arguments. `translate` needs names instead, so the log also gets the
+    /// type and name that each of these users has on `server`.
     pub(crate) fn log_command(
         &mut self,
         name: &str,
@@ -96,7 +102,8 @@ impl<'a> SessionCore<'a> {
         (server, ids): (usize, &[UserId]),
     ) {
         let dial = self.cluster.servers().get(server).map(|server| Dial::clone(&server.dial()));
-        let dials = Vec::from_iter(dial.filter(|_| !ids.is_empty()));
+        // Without IDs to look up, no server is contacted.
+        let dials = if ids.is_empty() { Vec::new() } else { Vec::from_iter(dial) };
         let lists = self.runtime.block_on(authenticated_users(&dials, Limits::default().call));
         for user in lists.into_iter().flatten().flatten().filter(|user| ids.contains(&user.id)) {
             self.log.note(&format!("# user {} is {} {}", user.id, user.user_type, user.name));
@@ -109,8 +116,8 @@ impl<'a> SessionCore<'a> {
         self.watched_with_console(async |cluster, _| work(cluster).await)
     }
 
-    /// As [`watched`](Self::watched), for work that uses the console, too. It must not borrow the console across an `await`,
-    /// where the report borrows it.
+    /// As [`watched`](Self::watched), for work that uses the console, too. The work must not borrow the console across
+    /// an `await`, because the progress report borrows the console while the work waits.
     pub fn watched_with_console<T>(
         &mut self,
         work: impl AsyncFnOnce(&mut Cluster, &RefCell<&mut dyn Console>) -> T,
@@ -124,7 +131,8 @@ impl<'a> SessionCore<'a> {
         watched(&self.runtime, work(&mut self.cluster, &console), report)
     }
 
-    /// Runs work as [`watched`](Self::watched) does, but shows `status` of the elapsed time instead of the HSMs.
+    /// Runs work as [`watched`](Self::watched) does, but the progress message does not name the HSMs. Instead, it is
+    /// the text that `status` returns for the elapsed time.
     pub fn counted<T>(
         &mut self,
         work: impl AsyncFnOnce(&mut Cluster) -> T,
@@ -142,7 +150,8 @@ impl<'a> SessionCore<'a> {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
         let (sender, receiver) = oneshot::channel();
-        // The work uses files on this thread's behalf.
+        // The policy for writing files and the log of file accesses belong to a thread. So the new thread takes over
+        // this thread's policy, and hands its accesses back together with its result.
         let protection = Protection::current();
         let work = move || {
             let files = AccessLog::start();
@@ -166,7 +175,8 @@ impl<'a> SessionCore<'a> {
     }
 }
 
-/// Returns the word for a password in advice. A script may take the usual word for a prompt, and type its own.
+/// Returns the word that advice uses for a password. An expect script may take the word "password" for a prompt, and
+/// type its password in response. So advice says "secret", unless a person is known to be typing.
 pub(crate) fn secret_word(console: &dyn Console) -> &'static str {
     if console.has_person() { "password" } else { "secret" }
 }

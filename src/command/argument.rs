@@ -14,11 +14,11 @@ pub struct Argument {
     pub kind: Kind,
     /// Whether the argument is required.
     pub need: Need,
-    /// The argument's name in usage errors.
+    /// The argument's name in usage errors, as in `{what} is missing`.
     pub what: &'static str,
     /// A one-line explanation for the help page, or empty if the command's description explains the argument.
     pub help: &'static str,
-    /// The alternatives that may be given instead.
+    /// The alternatives that may be given instead, such as `-hpswd` for a password.
     pub instead: &'static [Self],
 }
 
@@ -29,7 +29,7 @@ pub enum Kind {
     Switch,
     /// A user type, such as CO or CU.
     UserType,
-    /// A user's name. An earlier argument gives the user's type, or a service that implies it.
+    /// A user's name. An earlier argument gives the user's type, or a quorum service that implies the type.
     UserName,
     /// A user's ID.
     UserId,
@@ -41,7 +41,7 @@ pub enum Kind {
     Server,
     /// The number of a quorum service.
     Service,
-    /// The name or number of an attribute, or of all of them.
+    /// The name or number of an attribute, or `OBJ_ATTR_ALL` for all attributes.
     Attribute,
     /// The name or number of a settable attribute.
     SettableAttribute,
@@ -121,14 +121,16 @@ impl Argument {
     /// | -hpswd }`.
     #[must_use]
     pub fn syntax(&self) -> String {
-        let instead = |separator: &str, word: fn(&Self) -> String| -> String {
-            self.instead.iter().map(|other| format!("{separator}{}", word(other))).collect()
+        let alternatives = |separator: &str, format_one: fn(&Self) -> String| -> String {
+            self.instead.iter().map(|other| format!("{separator}{}", format_one(other))).collect()
         };
         let syntax = match (self.flag, self.instead) {
             (_, []) => self.with_flag(&self.label()),
-            (None, _) => format!("<{}{}>", self.name, instead(" |", |other| other.with_flag(other.name))),
+            (None, _) => {
+                format!("<{}{}>", self.name, alternatives(" |", |other| other.with_flag(other.name)))
+            }
             (Some(_), _) => {
-                let others = instead(" | ", |other| other.with_flag(&other.label()));
+                let others = alternatives(" | ", |other| other.with_flag(&other.label()));
                 format!("{{ {}{others} }}", self.with_flag(&self.label()))
             }
         };
@@ -143,12 +145,13 @@ impl Argument {
         if self.kind == Kind::Switch { String::new() } else { format!("<{}>", self.name) }
     }
 
+    /// Puts the argument's flag, if it has one, before `value`.
     fn with_flag(&self, value: &str) -> String {
         let words = [self.flag.unwrap_or_default(), value];
         words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
     }
 
-    /// Returns whether both declare the same argument, ignoring their help texts.
+    /// Returns whether `self` and `other` declare the same argument, ignoring their help texts.
     pub(super) fn is(&self, other: &Self) -> bool {
         (self.flag, self.name) == (other.flag, other.name)
     }
@@ -160,7 +163,8 @@ impl Kind {
         self == Self::Password
     }
 
-    /// Returns whether a word could be intended as a value of this kind. User types are often mistyped in lowercase.
+    /// Returns whether a word could be intended as a value of this kind. Only user types are checked, and any word fits
+    /// the other kinds. The check ignores case, because user types are often mistyped in lowercase.
     pub(super) fn fits(self, word: &str) -> bool {
         self != Self::UserType || UserType::parse(&word.to_ascii_uppercase()) != UserType::Unknown
     }

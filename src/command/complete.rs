@@ -1,4 +1,5 @@
-//! Completes a line from the kind of the next argument, and from the servers' users and keys.
+//! Tab completion. The kind of the next argument determines what is offered, such as flags, paths, or the servers'
+//! users and keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +35,7 @@ struct Cursor<'a, A: ?Sized + 'static> {
     earlier: Vec<(WordRole, &'a str)>,
     /// The part of the word that has been typed.
     word: &'a str,
+    /// The servers, users and keys that can be offered.
     known: &'a CompletionData,
 }
 
@@ -68,6 +70,7 @@ impl<A: ?Sized> Cursor<'_, A> {
             Kind::UserIds => self.share_recipients(),
             Kind::Handle => self.keys(),
             Kind::Server => (0..self.known.server_count()).map(|number| number.to_string()).collect(),
+            // The quorum services: user management, other CO operations, key use and key management.
             Kind::Service => words(&["3", "4", "5", "6"]),
             Kind::Attribute => self.attributes(|_| true, Some((ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME))),
             Kind::SettableAttribute => self.attributes(|attribute| attribute.set_by() != SetBy::Nobody, None),
@@ -83,11 +86,12 @@ impl<A: ?Sized> Cursor<'_, A> {
         users
     }
 
-    /// Offers user IDs with the names as descriptions, or the names themselves once a letter is typed after `list`.
+    /// Offers user IDs, with the users' names as descriptions. Once something other than a digit is typed, offers the
+    /// names themselves. `list` is the finished part of a comma-separated list, such as `3,4,`, and may be empty.
     fn user_references(&self, list: &str, user_type: Option<UserType>) -> Vec<Candidate> {
         let users = self.users(user_type);
         let typed = self.word.strip_prefix(list).unwrap_or_default();
-        // Only the console, whose arguments are positional, accepts names.
+        // Only the management console, whose arguments are positional, accepts names.
         if self.table.layout == Layout::InOrder && typed.starts_with(|at: char| !at.is_ascii_digit()) {
             return names(&users).into_iter().map(Candidate::from).collect();
         }
@@ -108,8 +112,8 @@ impl<A: ?Sized> Cursor<'_, A> {
         keys.map(|(handle, label)| Candidate { word: handle.to_string(), description: label }).collect()
     }
 
-    /// Returns the type of the user whose name comes next, as given earlier or implied by a token's service. `None`
-    /// means any type.
+    /// Returns the type of the user whose name comes next, or `None` for any type. An earlier argument gives the type,
+    /// or implies it: CUs approve the quorum services for keys, and COs approve the others.
     fn user_type(&self) -> Option<UserType> {
         let mut types = self.earlier.iter().filter_map(|(role, word)| match role {
             WordRole::Value(Argument { kind: Kind::UserType, .. }) => Some(UserType::parse(word)),
@@ -122,7 +126,7 @@ impl<A: ?Sized> Cursor<'_, A> {
         types.next_back()
     }
 
-    /// Offers the typed list of users to share a key with, extended by one more CU.
+    /// Offers the typed list of users to share a key with, extended by one more CU. For example, `3,` becomes `3,4`.
     fn share_recipients(&self) -> Completion {
         let list = self.word.rfind(',').and_then(|comma| self.word.get(..=comma)).unwrap_or_default();
         let users = self.user_references(list, Some(UserType::Cu)).into_iter();
@@ -131,12 +135,15 @@ impl<A: ?Sized> Cursor<'_, A> {
     }
 
     /// Offers attribute names, or numbers once a digit is typed. Offering both in sorted columns would look like a
-    /// wrong mapping between them.
+    /// wrong mapping between them. `all` is the number and name that stand for all attributes, if the argument takes
+    /// them.
     fn attributes(&self, is_wanted: fn(&Attribute) -> bool, all: Option<(u32, &'static str)>) -> Completion {
         let wanted = Attribute::ALL.iter().copied().filter(is_wanted);
-        let both = wanted.map(|attribute| (attribute.number(), attribute.name())).chain(all);
+        let numbers_and_names = wanted.map(|attribute| (attribute.number(), attribute.name())).chain(all);
         let is_numbered = self.word.starts_with(|at: char| at.is_ascii_digit());
-        both.map(|(number, name)| if is_numbered { number.to_string() } else { name.to_owned() }).collect()
+        numbers_and_names
+            .map(|(number, name)| if is_numbered { number.to_string() } else { name.to_owned() })
+            .collect()
     }
 }
 

@@ -12,17 +12,17 @@ impl<A: ?Sized> Table<A> {
         let command = self.find(words.next()?).ok()?;
 
         let mut walk = Walk::new(self.layout, command.arguments);
-        let mut is_name = true;
+        let mut has_only_name = true;
         for word in words {
             walk.take(word);
-            is_name = false;
+            has_only_name = false;
         }
 
         let has_space = line.ends_with(|at: char| at.is_ascii_whitespace());
         let rest = match walk.next() {
-            Next::Value(argument) => self.value(command.arguments, argument),
+            Next::Value(argument) => self.placeholder(command.arguments, argument),
             Next::Arguments(arguments)
-                if is_name
+                if has_only_name
                     && !has_space
                     && arguments.iter().all(|argument| argument.need == Need::Optional) =>
             {
@@ -36,8 +36,9 @@ impl<A: ?Sized> Table<A> {
         (!rest.is_empty()).then(|| format!("{space}{rest}"))
     }
 
-    /// Returns a value's placeholder. An alternative such as `-file PATH` has no angle brackets of its own.
-    fn value(&self, arguments: &[Argument], argument: &Argument) -> String {
+    /// Returns a value's placeholder as the syntax line has it, usually in angle brackets. The alternatives of a
+    /// positional argument have no brackets of their own, like `PATH` in `<password |-file PATH>`.
+    fn placeholder(&self, arguments: &[Argument], argument: &Argument) -> String {
         let is_alternative =
             self.layout == Layout::InOrder && !arguments.iter().any(|other| other.is(argument));
         if is_alternative { argument.name.to_owned() } else { argument.label() }

@@ -1,8 +1,9 @@
-//! The grammar of command lines. Each command declares its syntax once, as a list of [`Argument`]s.
+//! The grammar of the commands of `cloudhsm_mgmt_util` and `key_mgmt_util`. Each command declares its syntax once, as a
+//! list of [`Argument`]s.
 //!
-//! Syntax lines, help, hints, completion, redaction, history and usage errors are all derived from that list. The two
-//! tools differ in how arguments are laid out ([`Layout`]) and how names are matched ([`Names`]), which are both
-//! properties of their [`Table`].
+//! Syntax lines, help, hints, completion, redaction (the masking of passwords), history and usage errors are all
+//! derived from that list. The two tools differ in how arguments are laid out ([`Layout`]) and how names are matched
+//! ([`Names`]), which are both properties of their [`Table`].
 
 mod argument;
 mod complete;
@@ -52,7 +53,7 @@ pub struct Command<A: ?Sized + 'static> {
 pub struct Permission {
     /// The users who may run the command.
     pub access: Access,
-    /// The service whose quorum has to approve the command.
+    /// The quorum service, that is, the class of operations whose required approvals apply to the command.
     pub service: Option<Service>,
 }
 
@@ -115,6 +116,7 @@ impl<A: ?Sized> Command<A> {
         self.description.split("\n\n").map(|paragraph| paragraph.replace('\n', " ")).collect()
     }
 
+    /// Returns the command's password argument, if it has one.
     fn secret(&self) -> Option<&'static Argument> {
         self.arguments.iter().find(|argument| argument.kind.is_secret())
     }
@@ -143,7 +145,7 @@ impl<A: ?Sized> Table<A> {
         let args = ParsedArgs::read(self.layout, command.arguments, arguments)?;
         let action = (command.build)(&args)?;
         // Check for surplus words last, because an invalid value is the more useful error.
-        args.surplus().map_or(Ok(action), |_| Err(UsageError::TooMany))
+        if args.surplus().is_some() { Err(UsageError::TooMany) } else { Ok(action) }
     }
 
     /// Returns whether the line is a command with valid arguments.
@@ -152,12 +154,13 @@ impl<A: ?Sized> Table<A> {
         self.get(word).is_some_and(|command| self.read(command, arguments).is_ok())
     }
 
-    /// Returns whether the line is a valid command, or asks for one's help, and does not abbreviate its name.
+    /// Returns whether the line has a command's full name or an alias, followed by valid arguments or by [`HELP`].
     pub(crate) fn is_whole(&self, line: &str) -> bool {
         let (word, arguments) = split(line).unwrap_or_default();
         let Some(command) = self.get(word) else { return false };
-        let is_alias = self.names != Names::Prefix && word != "?";
-        (command.name == word || is_alias) && (arguments.trim_start() == HELP || self.accepts(line))
+        // A table with exact names finds a command only by its full name, by an alias, or by `?` for help.
+        let is_unabbreviated = command.name == word || (self.names != Names::Prefix && word != "?");
+        is_unabbreviated && (arguments.trim_start() == HELP || self.accepts(line))
     }
 
     /// Returns the user IDs in a command's arguments.

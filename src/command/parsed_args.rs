@@ -13,6 +13,7 @@ pub struct ParsedArgs<'a> {
     arguments: &'static [Argument],
     /// The arguments that were given, each with its value if it has one.
     words: Vec<(&'static Argument, Option<&'a str>)>,
+    /// The first word that belongs to no argument. Only the positional layout keeps such a word.
     surplus: Option<&'a str>,
 }
 
@@ -22,7 +23,7 @@ pub enum UsageError {
     /// A value is missing.
     #[error("{0} is missing")]
     Missing(&'static str),
-    /// A required flag is missing, or its value, or the value is not a number.
+    /// A required flag is missing, or a flag's value is missing or invalid.
     #[error("{what} ({flag}) is missing.")]
     MissingFlag {
         /// The argument's name.
@@ -44,7 +45,7 @@ pub enum UsageError {
     /// A word belongs to no flag.
     #[error("Unknown argument {0}")]
     Stray(String),
-    /// A word belongs to no flag. It may be a password, so it is identified by the flag before it.
+    /// A word belongs to no flag. The word may be a password, so the error names only the flag before it, if any.
     #[error("{}", stray_word_message(*.0))]
     StrayAfter(Option<&'static str>),
     /// The command has no such flag.
@@ -106,6 +107,7 @@ impl<'a> ParsedArgs<'a> {
             (WordRole::Value(argument), _) if argument.flag.is_none() => {
                 self.words.push((argument, Some(word)));
             }
+            // The value of a flag. The previous word was that flag, and has added the last entry.
             (WordRole::Value(_), _) => {
                 if let Some((_, value)) = self.words.last_mut() {
                     *value = Some(word);
@@ -115,8 +117,8 @@ impl<'a> ParsedArgs<'a> {
         Ok(())
     }
 
-    /// Returns the error for an unexpected word. The word is quoted only if it cannot be a misplaced password, or one
-    /// joined to its flag.
+    /// Returns the error for an unexpected word. If the command takes a password, the word may be that password, either
+    /// misplaced or joined to its flag as in `-psecret`. The error then does not quote the word.
     fn unknown(&self, word: &str) -> UsageError {
         let has_secret =
             self.arguments.iter().flat_map(Argument::choices).any(|choice| choice.kind.is_secret());
@@ -127,12 +129,16 @@ impl<'a> ParsedArgs<'a> {
         }
     }
 
+    /// Fails if a required argument is missing, or if the line ends with the flag of `pending`, without its value.
     fn check_complete(&self, pending: Option<&Argument>) -> Result<(), UsageError> {
         let is_omitted = |argument: &&'static Argument| {
             argument.need == Need::Required && !argument.choices().any(|choice| self.has(choice))
         };
         let missing = pending.or_else(|| self.arguments.iter().find(is_omitted));
-        missing.map_or(Ok(()), |argument| Err(self.missing(argument)))
+        match missing {
+            Some(argument) => Err(self.missing(argument)),
+            None => Ok(()),
+        }
     }
 
     /// Returns whether an argument was given.
@@ -194,7 +200,8 @@ impl<'a> ParsedArgs<'a> {
         self.surplus
     }
 
-    /// Returns the error for an invalid value of an argument.
+    /// Returns the error for an invalid value of an argument. The [`Layout::ByFlag`] layout reports such a value as
+    /// missing.
     pub(crate) fn invalid(&self, argument: &Argument, word: &str, expected: &'static str) -> UsageError {
         match self.layout {
             Layout::InOrder => UsageError::Invalid { word: word.to_owned(), expected },
@@ -214,6 +221,7 @@ impl<'a> ParsedArgs<'a> {
 
     /// Parses a part of a value as a decimal number.
     pub(crate) fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, UsageError> {
+        // `parse` alone would also accept a leading `+`.
         let digits = Some(word).filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()));
         let number = digits.and_then(|digits| digits.parse().ok());
         number.ok_or_else(|| self.invalid(argument, word, "a number"))

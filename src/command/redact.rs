@@ -9,10 +9,11 @@ impl<A: ?Sized> Table<A> {
     /// Replaces each character that may belong to a password with `*`, even if the line is invalid.
     ///
     /// The result has as many characters as the line, and its beginning does not change when more is typed, so a
-    /// terminal can echo as the user types. A prefix of a hidden word that could still become a flag is shown.
+    /// terminal can echo as the user types. For that reason, the beginning of a password is shown for as long as it
+    /// could still become a flag: `-hidden12` begins like `-hpswd`, and becomes `-h*******`.
     ///
-    /// A line that ends in a newline is complete. If it is invalid and resembles a command with a password, only its
-    /// known words are shown.
+    /// A line that ends in a newline is complete. If such a line is invalid and resembles a command with a password,
+    /// the password may be anywhere. Only the command's name, user types and flags are then shown.
     #[must_use]
     pub fn redact(&self, line: &str) -> String {
         let mut redacted = String::with_capacity(line.len());
@@ -31,17 +32,21 @@ impl<A: ?Sized> Table<A> {
         redact_unknown_words(&redacted, |word| self.knows(word))
     }
 
-    /// Returns whether the line resembles a command with a password, and does not have or name that password.
+    /// Returns whether the line resembles a command with a password, but neither contains the password nor names its
+    /// source, as `-env NAME` does. That is so if the line has `-hpswd`, or if it is invalid and has no password.
     pub(crate) fn lacks_password(&self, line: &str) -> bool {
         if !self.resembles_secret(line) {
             return false;
         }
         let redacted = self.redact(line);
         let mut words = line.split_whitespace().zip(redacted.split_whitespace());
-        // In an invalid line, a flag may have moved into the password's place.
-        let has_none =
-            words.find(|(word, shown)| word != shown).is_none_or(|(word, _)| word.starts_with(DASHES));
-        line.split_whitespace().any(is_like_prompted) || (has_none && !self.accepts(line))
+        let first_hidden = words.find(|(word, shown)| word != shown);
+        let has_no_password = match first_hidden {
+            // In an invalid line, a flag may have moved into the password's place, and be hidden for that reason.
+            Some((word, _)) => word.starts_with(DASHES),
+            None => true,
+        };
+        line.split_whitespace().any(is_like_prompted) || (has_no_password && !self.accepts(line))
     }
 
     /// Returns whether the line begins with the name of a command with a password, perhaps misspelt.
@@ -69,17 +74,17 @@ impl<A: ?Sized> Table<A> {
     pub fn recall(&self, line: &str) -> String {
         let mut redactor = Redactor::new(self);
         let mut kept = Vec::new();
-        let mut position = None;
+        let mut password_position = None;
         for word in line.split_ascii_whitespace() {
-            let is_whole = redactor.shown(word) == word.chars().count();
+            let is_fully_shown = redactor.shown(word) == word.chars().count();
             // Drop the password's flag too, or the next word would be taken for the password.
-            if is_whole && !redactor.expects_secret() {
+            if is_fully_shown && !redactor.expects_secret() {
                 kept.push(word);
             } else {
-                position.get_or_insert(kept.len());
+                password_position.get_or_insert(kept.len());
             }
         }
-        let Some(position) = position else { return line.to_owned() };
+        let Some(position) = password_position else { return line.to_owned() };
         if !kept.contains(&PROMPTED) {
             let end = kept.len();
             kept.insert(if self.layout == Layout::InOrder { position } else { end }, PROMPTED);
@@ -87,8 +92,8 @@ impl<A: ?Sized> Table<A> {
         kept.join(" ")
     }
 
-    /// Returns whether the line may be saved in a file. It must be a valid command, none of whose arguments can be a
-    /// password.
+    /// Returns whether the line may be saved in the history file. It must be a valid command, none of whose arguments
+    /// can be a password.
     #[must_use]
     pub fn is_public(&self, line: &str) -> bool {
         let Some((word, arguments)) = split(line) else { return false };
@@ -102,15 +107,16 @@ impl<A: ?Sized> Table<A> {
 
     /// Returns whether no argument can be a misplaced password.
     ///
-    /// With positional arguments, the word after `-env` or `-2fa` may be one, so the line must end in `-hpswd`. The
-    /// argument of `help` must name a command.
+    /// If a command with positional arguments takes a password, the user may have typed the password after `-env` or
+    /// `-2fa` by mistake, so the line must end in `-hpswd`. The argument of `help` could be a password too, so it must
+    /// name a command.
     fn has_no_stray_secret(&self, command: &Command<A>, arguments: &str) -> bool {
         let Ok(args) = ParsedArgs::read(self.layout, command.arguments, arguments) else { return false };
         let is_not_a_command =
             |(argument, word): (&Argument, &str)| argument.kind == Kind::Command && self.find(word).is_err();
         let ends_with_prompt = arguments.split_ascii_whitespace().last() == Some(PROMPTED);
-        let may_follow = self.layout == Layout::ByFlag || command.secret().is_none();
-        !args.values().any(is_not_a_command) && (may_follow || ends_with_prompt)
+        let has_positional_password = self.layout == Layout::InOrder && command.secret().is_some();
+        !args.values().any(is_not_a_command) && (!has_positional_password || ends_with_prompt)
     }
 }
 

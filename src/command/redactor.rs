@@ -1,8 +1,13 @@
-//! Decides, word by word, how much of a line may be shown.
+//! Decides, word by word, how much of a line may be shown without revealing a secret, that is, a password.
+//!
+//! A terminal echoes the line while it is typed, so the decision about a word never depends on later words.
 
-use super::unknown::{is_like_secret, unknown};
+use super::unknown::{is_like_secret, shown_after_unknown_name};
 use super::walk::{Walk, WordRole};
 use super::{Argument, Command, Kind, Layout, Table};
+
+/// The length of `login`, the shortest abbreviation in use of a command with a password.
+const SHORTEST_ABBREVIATION: usize = 5;
 
 /// A state machine that consumes the words of one line.
 pub(super) struct Redactor<'t, A: ?Sized + 'static> {
@@ -13,17 +18,14 @@ pub(super) struct Redactor<'t, A: ?Sized + 'static> {
 enum RedactorState {
     /// The next word should name a command.
     Name,
-    /// A command without a secret.
+    /// The line is a command without a secret. Its words are shown, unless another command follows on the same line.
     Public,
     /// A comment. If its last word may abbreviate a command with a secret, these are that command's arguments.
     Comment(Option<&'static [Argument]>),
-    /// A command with a secret, or a misspelled command.
+    /// The line is a command with a secret, or a misspelled command. The walk assigns its words to their arguments.
     Secret(Walk),
-    /// An unknown command that resembles none with a secret. Its words are shown up to a password flag.
-    Unknown {
-        /// Whether a password flag has been seen.
-        is_secret: bool,
-    },
+    /// The command is unknown, and resembles no command with a secret. Its words are shown up to a password flag.
+    Unknown { has_seen_password_flag: bool },
 }
 
 impl<'t, A: ?Sized> Redactor<'t, A> {
@@ -33,7 +35,8 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
 
     /// Consumes the next word, and returns how many of its characters may be shown.
     ///
-    /// A non-breaking space does not separate words for a command, but its author thought that it did.
+    /// A word may contain a non-breaking space. The parser does not split there, but whoever wrote the line meant
+    /// separate words, so each part is judged as a word. Once a character is hidden, so is the rest of the whole word.
     pub(super) fn shown(&mut self, word: &str) -> usize {
         let mut shown = 0;
         let mut is_hidden = false;
@@ -48,6 +51,7 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
         shown
     }
 
+    /// Consumes a word that contains no whitespace of any kind, and returns how many of its characters may be shown.
     fn shown_part(&mut self, word: &str) -> usize {
         let all = word.chars().count();
         match &mut self.state {
@@ -74,10 +78,12 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
                 }
                 all
             }
-            RedactorState::Unknown { is_secret } => unknown(is_secret, word).unwrap_or(all),
+            RedactorState::Unknown { has_seen_password_flag } => {
+                shown_after_unknown_name(has_seen_password_flag, word).unwrap_or(all)
+            }
             RedactorState::Secret(walk) => match self.table.layout {
-                Layout::InOrder => in_order(walk, word).unwrap_or(all),
-                Layout::ByFlag => by_flag(walk, word).unwrap_or(all),
+                Layout::InOrder => shown_in_order(walk, word).unwrap_or(all),
+                Layout::ByFlag => shown_by_flag(walk, word).unwrap_or(all),
             },
         }
     }
@@ -90,11 +96,13 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
         // The name may be followed by a separator such as `;`.
         let name = word.trim_end_matches(ends_name);
         let command = match self.table.find(word).or_else(|_| self.table.find(name)) {
+            // A whole command line may follow `help`.
             Ok(command) if std::ptr::eq(command, self.table.help) => return RedactorState::Name,
             Ok(command) => Some(command),
             Err(_) if self.table.layout == Layout::ByFlag && !is_like_secret(word) => {
-                return RedactorState::Unknown { is_secret: false };
+                return RedactorState::Unknown { has_seen_password_flag: false };
             }
+            // Treat the unknown name as the table's first command with a password.
             Err(_) => self.table.iter().find(|command| command.secret().is_some()),
         };
         match command.filter(|command| command.secret().is_some()) {
@@ -103,8 +111,9 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
         }
     }
 
-    /// Returns the state after a word in a comment, which may be a commented-out command. An abbreviation such as
-    /// `login` is also an ordinary word, so the next word decides.
+    /// Returns the state after a word in a comment, which may be a commented-out command. The full name of a command
+    /// with a secret starts the masking at once. An abbreviation such as `login` is also an ordinary word, so the
+    /// masking starts only if the next word looks like the command's first argument.
     fn in_comment(&self, word: &str) -> RedactorState {
         match self.secret_within(word) {
             Some(command) if word.to_lowercase().ends_with(&command.name.to_lowercase()) => {
@@ -117,13 +126,14 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
     /// Returns the command with a secret that a word names in the middle of a line, as when commands are joined by `;`
     /// or `&&`.
     fn secret_within(&self, word: &str) -> Option<&'static Command<A>> {
+        // Take the last name in the word, such as `login` in `1;login`.
         let name = word.trim_end_matches(ends_name).rsplit(ends_name).next()?;
-        // No abbreviation in use is shorter than `login`, so shorter words are values.
-        let begins = |command: &&Command<A>| {
-            name.len() >= 5
+        // A short word is more likely a value than an abbreviation.
+        let begins_with_name = |command: &&Command<A>| {
+            name.len() >= SHORTEST_ABBREVIATION
                 && command.name.get(..name.len()).is_some_and(|start| start.eq_ignore_ascii_case(name))
         };
-        self.table.iter().filter(|command| command.secret().is_some()).find(begins)
+        self.table.iter().filter(|command| command.secret().is_some()).find(begins_with_name)
     }
 
     /// Returns whether the next word is a password.
@@ -153,9 +163,10 @@ fn ends_name(character: char) -> bool {
 
 /// Returns how many characters of a positional argument to show, or `None` for all.
 ///
-/// From the password on, everything that could be part of it is hidden. If the user type is missing, the password comes
-/// one word earlier.
-fn in_order(walk: &mut Walk, word: &str) -> Option<usize> {
+/// From the password on, everything that could be part of it is hidden. Only the beginning of a word that could still
+/// become a flag is shown. If the user type is missing, as in `loginHSM admin secret`, the password comes one word
+/// earlier.
+fn shown_in_order(walk: &mut Walk, word: &str) -> Option<usize> {
     walk.skip_unless_fits(word);
     let role = walk.take(word);
     match role {
@@ -170,15 +181,17 @@ fn in_order(walk: &mut Walk, word: &str) -> Option<usize> {
 }
 
 /// Returns how many characters of a word to show, or `None` for all. Only flags and non-secret values are shown.
-fn by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
+fn shown_by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
     let is_flag = word.starts_with('-');
-    // The previous flag's value is missing, and this flag may be followed by the password.
+    // If a flag stands where another flag's value is due, as in `-s -p secret`, that value is missing. The word must
+    // not be taken for the value, because it may be the flag of the password.
     if is_flag && walk.pending.is_some_and(|argument| !argument.kind.is_secret()) {
         walk.pending = None;
     }
     match walk.take(word) {
         WordRole::Value(argument) => argument.kind.is_secret().then_some(0),
         WordRole::Flag(_) => None,
+        // An unknown flag is shown in full, unless it is the password's flag with text attached, as in `-psecret`.
         WordRole::Stray if is_flag => {
             let mut secrets = walk.arguments.iter().filter(|argument| argument.kind.is_secret());
             secrets.find_map(|secret| secret.flag.filter(|flag| word.starts_with(flag))).map(str::len)

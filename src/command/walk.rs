@@ -10,6 +10,7 @@ pub(super) struct Walk {
     rest: &'static [Argument],
     /// The argument whose flag was the last word, and whose value comes next.
     pub(super) pending: Option<&'static Argument>,
+    /// The arguments that the line has had so far.
     given: Vec<&'static Argument>,
 }
 
@@ -53,7 +54,8 @@ impl Walk {
         };
         match role {
             WordRole::Flag(argument) => {
-                self.pending = Some(argument).filter(|argument| argument.kind != Kind::Switch);
+                let takes_value = argument.kind != Kind::Switch;
+                self.pending = takes_value.then_some(argument);
                 self.given.push(argument);
             }
             WordRole::Value(argument) => self.given.push(argument),
@@ -62,7 +64,8 @@ impl Walk {
         role
     }
 
-    /// Assigns a word to the next positional argument, skipping omitted flags.
+    /// Assigns a word to the next argument in the order of the declarations. An argument with a flag is skipped if the
+    /// word is not that flag. For example, in `[-k] <key-handle>`, the word `7` skips `-k` and is the handle.
     fn take_in_order(&mut self, word: &str) -> WordRole {
         while let Some((argument, rest)) = self.rest.split_first() {
             self.rest = rest;
@@ -75,6 +78,7 @@ impl Walk {
         WordRole::Stray
     }
 
+    /// Returns what may come next. If the order is free, the required arguments are listed before the optional ones.
     pub(super) fn next(&self) -> Next {
         match (self.pending, self.layout) {
             (Some(argument), _) => Next::Value(argument),

@@ -1,4 +1,7 @@
 //! Describes the progress of the quorum approvals that an operation still needs.
+//!
+//! To get approvals, a user obtains a *token* from the HSM, and other users sign the token's file. A token is for one
+//! *service*, which is a class of operations such as user management.
 
 use protocol::key::KeyHandle;
 use protocol::quorum::{Service, TokenInfo, TokenRow};
@@ -8,6 +11,7 @@ pub(crate) type IssuedToken = (TokenInfo, String);
 
 /// The approval status of an operation that was rejected for lack of approvals.
 pub(crate) struct ApprovalStatus<'a> {
+    /// The number of approvals so far.
     count: usize,
     required: u8,
     /// The file that the approvers have to sign, or `None` if there is no token yet.
@@ -22,12 +26,13 @@ impl<'a> ApprovalStatus<'a> {
         issued: &'a [IssuedToken],
         (service, key): (Service, KeyHandle),
     ) -> Option<Self> {
-        tokens.iter().filter(|token| token.validity > 0).find_map(|token| {
+        let mut unexpired = tokens.iter().filter(|token| token.validity > 0);
+        unexpired.find_map(|token| {
             let (_, file) = issued.iter().rev().find(|(about, _)| *about == token.about)?;
-            let is_for_this = (token.about.service, token.about.key) == (service, key);
+            let is_for_operation = (token.about.service, token.about.key) == (service, key);
             let count = token.approvers.len();
             let required = token.required;
-            is_for_this.then_some(Self { count, required, file: Some(file) })
+            is_for_operation.then_some(Self { count, required, file: Some(file) })
         })
     }
 

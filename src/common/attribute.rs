@@ -1,12 +1,14 @@
-//! Formats key attributes as both old tools print them.
+//! Formats key attributes as `cloudhsm_mgmt_util` and `key_mgmt_util` print them.
 
 use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::key::Curve;
 
 /// Returns the value to print for an attribute. As the size of an EC key, AWS's tools show OpenSSL's NID of its curve.
 pub(crate) fn printed(attributes: &Attributes, attribute: Attribute) -> Option<Value> {
-    let curve = attributes.curve().filter(|_| attribute == Attribute::ModulusBits);
-    curve.map(|curve| Value::Number(openssl_number(curve))).or_else(|| attributes.value(attribute))
+    match attributes.curve() {
+        Some(curve) if attribute == Attribute::ModulusBits => Some(Value::Number(openssl_number(curve))),
+        Some(_) | None => attributes.value(attribute),
+    }
 }
 
 /// Returns OpenSSL's NID of a curve.
@@ -28,7 +30,9 @@ pub(crate) fn wrap_digits(digits: &str) -> String {
     lines.join("\n")
 }
 
-/// Returns the attributes of a key that follow from its random value, each with a name for a transcript's wildcard.
+/// Returns the attributes of a key that are computed from its key material, and so differ for each generated key. A
+/// transcript (a saved session) has a wildcard in place of such a value, and each attribute comes with that wildcard's
+/// name.
 pub(crate) fn random_attributes(key: &Attributes) -> impl Iterator<Item = (&'static str, Attribute, Value)> {
     let random = [("kcv", Attribute::Kcv), ("modulus", Attribute::Modulus)];
     random.into_iter().filter_map(|(name, attribute)| Some((name, attribute, printed(key, attribute)?)))

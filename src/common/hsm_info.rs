@@ -11,8 +11,9 @@ pub(crate) fn hsm_info(name: &str, hsm: &HsmDescription, cluster_type: ClusterTy
     };
     let total = hsm.total_public_memory.to_string();
     let free = hsm.free_public_memory.to_string();
-    let major = hsm.firmware.0.to_string();
-    let minor = format!("{:02}", hsm.firmware.1);
+    let (major, minor) = hsm.firmware;
+    let major = major.to_string();
+    let minor = format!("{minor:02}");
 
     [
         format!("\t\t*** {name} HSM Info ***\n"),
@@ -29,6 +30,7 @@ pub(crate) fn hsm_info(name: &str, hsm: &HsmDescription, cluster_type: ClusterTy
             ("System vendor ID", "177D"),
             ("SubSystem ID", "10"),
         ]),
+        // One blank line separates the groups. `replacen` adds a second one before this group.
         fields(&[
             ("TotalPublicMemory", &total),
             ("FreePublicMemory", &free),

@@ -7,24 +7,25 @@ use crate::sanitize::shown;
 use protocol::user::{LOCKOUT, UserRow, UserType};
 
 /// Returns advice for a user whose login was rejected, given each HSM's users, or `None` if no HSM has the user.
-/// `console` names the tool in which a CO runs the unlock command, and `secret` is the word for a password.
+/// `in_tool` says where a CO runs the unlock command, as in `" in cloudhsm_mgmt_util"`, and is empty in that tool
+/// itself. `secret_word` is the advice's word for a password.
 pub(crate) fn after_login(
     hsms: &[Vec<UserRow>],
     user_type: UserType,
     name: &str,
-    console: &str,
-    secret: &str,
+    in_tool: &str,
+    secret_word: &str,
 ) -> Option<String> {
     let (users, user) = nearest_to_lockout(hsms, user_type, name)?;
     let who = format!("{user_type} {}", shown(&user.name));
     Some(tries_left(user, &who).unwrap_or_else(|| {
-        let how = unlock_advice(users, user, &who, console, secret);
+        let how = unlock_advice(users, user, &who, in_tool, secret_word);
         format!("{who} is locked out; {how}")
     }))
 }
 
-/// Returns the user's entry on the HSM with the most failed logins. Each HSM counts separately, and the first lockout
-/// prevents logins to the cluster.
+/// Finds the HSM on which the user has the most failed logins, and returns all of its users and this user's entry. Each
+/// HSM counts separately, and the first lockout prevents logins to the cluster.
 pub(crate) fn nearest_to_lockout<'a>(
     hsms: &'a [Vec<UserRow>],
     user_type: UserType,
@@ -45,13 +46,17 @@ pub(crate) fn tries_left(user: &UserRow, who: &str) -> Option<String> {
     }
 }
 
-fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, console: &str, secret: &str) -> String {
-    let is_officer = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
+/// Says how a locked user can be unlocked. A CO does that by changing the password. If no CO can, it takes
+/// `hsmd unlock` on each HSM's directory.
+fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, secret_word: &str) -> String {
+    let is_unlocked_co = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
     // No CO can change the AU's password.
-    if user.user_type != UserType::Au && users.iter().any(|other| is_officer(&other)) {
-        return format!("a CO unlocks{console}: changePswd {who} -hpswd");
+    if user.user_type != UserType::Au && users.iter().any(|other| is_unlocked_co(&other)) {
+        return format!("a CO unlocks{in_tool}: changePswd {who} -hpswd");
     }
-    format!("the owner of each HSM unlocks, which resets no {secret}: hsmd unlock <HSM's directory> {who}")
+    format!(
+        "the owner of each HSM unlocks, which resets no {secret_word}: hsmd unlock <HSM's directory> {who}"
+    )
 }
 
 #[cfg(test)]

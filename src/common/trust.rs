@@ -9,24 +9,27 @@ use wire::certificate::TrustError;
 pub(crate) enum TrustAdvice {
     /// Copy the cluster's CA certificate to this absolute path.
     CopyTo(PathBuf),
-    /// Leave the certificate alone, because another server needs it. The text says so.
+    /// Leave the certificate alone, because a server of another cluster needs it. The text is the advice to print.
     OtherCluster(String),
 }
 
-/// Returns `None` unless the CA certificate is why the server is limited.
+/// Returns advice for a limited server, that is, a server that is connected but has not proved that it belongs to the
+/// cluster. Returns `None` unless the configured CA certificate is the cause.
 pub(crate) fn trust_advice(cluster: &Cluster, server: &Server) -> Option<TrustAdvice> {
     let (Limitation::NoAnchor(_) | Limitation::Distrust(TrustError::Signature | TrustError::Issuer)) =
         server.limitation()?
     else {
-        // The problem lies in the cluster's own certificate.
+        // Other problems, such as an expired certificate, are no sign that the CA file is missing or is the wrong one.
         return None;
     };
     let path = ca_file(server)?;
-    let real = path.canonicalize().ok();
-    let needs_file =
-        |other: &&Server| other.is_trusted() && ca_file(other).and_then(|it| it.canonicalize().ok()) == real;
+    let real_path = path.canonicalize().ok();
+    // If the same file has authenticated another server, replacing the file would break that server's connection.
+    let needs_file = |other: &&Server| {
+        other.is_trusted() && ca_file(other).and_then(|it| it.canonicalize().ok()) == real_path
+    };
     Some(match cluster.servers().iter().find(needs_file) {
-        Some(other) if real.is_some() => TrustAdvice::OtherCluster(format!(
+        Some(other) if real_path.is_some() => TrustAdvice::OtherCluster(format!(
             "The HSM of {server} belongs to another cluster than {other}; give each cluster its own configuration \
              file and CA certificate"
         )),

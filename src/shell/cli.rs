@@ -1,4 +1,4 @@
-//! `cloudhsm-cli` as a shell.
+//! Implements [`Shell`] for `cloudhsm-cli`: parses each line, runs its command, and prints the response or the error.
 
 use super::{Shell, state};
 use crate::cli::{
@@ -27,14 +27,14 @@ impl Shell for Session<'_> {
         self.interrupt.clear();
     }
 
-    /// Joins a line that ends with a backslash with the next one.
+    /// A line that ends with a backslash continues on the next line, unless the line may be a password.
     fn run_line(&mut self, line: &str) -> Outcome {
         let mut line = line.to_owned();
         while !self.console.masks_line()
-            && let Some(begun) = line.strip_suffix('\\')
+            && let Some(beginning) = line.strip_suffix('\\')
         {
             let Input::Given(next) = self.console.line("> ") else { return Outcome::Failed };
-            line = format!("{begun}{next}");
+            line = format!("{beginning}{next}");
         }
         if line.trim().is_empty() {
             return Outcome::Done;
@@ -44,15 +44,17 @@ impl Shell for Session<'_> {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
                 let _span = tracing::debug_span!("command", name = %command_name_in(&line)).entered();
+                // A session that was given its own login variables, such as `CLOUDHSM_PIN`, logs in for each line.
                 if !self.variables.is_empty()
                     && let Err(failure) = self.log_in_for(&command, cluster_id.as_deref())
                 {
                     return self.fail(failure);
                 }
-                let usual = self.coverage;
-                self.coverage = if allow_unreachable { Coverage::Reachable } else { usual };
+                // `allow_unreachable` applies to this line only.
+                let session_coverage = self.coverage;
+                self.coverage = if allow_unreachable { Coverage::Reachable } else { session_coverage };
                 let outcome = self.run_command(cluster_id.as_deref(), *command);
-                self.coverage = usual;
+                self.coverage = session_coverage;
                 outcome
             }
             Err(error) if error.is_help => {
@@ -73,23 +75,25 @@ impl Shell for Session<'_> {
 }
 
 impl Session<'_> {
-    /// Prepares the console for a single command.
+    /// Marks the start of a command that runs outside the command loop. See [`Console::commence`].
     pub fn commence(&mut self) {
         self.console.commence();
     }
 
     /// Prints why a line is not a command.
     fn report_invalid_line(&mut self, line: &str, mut error: LineError) -> Outcome {
+        // If the line is a command of the old tools, the error has a tip that names the command to use here.
         let tip = error.successor.take();
+        // The error quotes the line. If the whole line may be a password, use the error for a line of stars instead.
         let is_masked = self.console.masks_line();
         if is_masked && let Err(masked) = parse(&redact_every_word(line)) {
             error = masked;
         }
 
         // Programs that parse standard output expect only JSON there.
-        let is_shown = !self.console.prints_only_answers();
-        if is_shown {
-            // The output of a script is often logged.
+        let prints_error = !self.console.prints_only_answers();
+        if prints_error {
+            // The output of a script is often logged, so quoted words that may be a password are left out of it.
             let is_script = self.console.has_diagnostics()
                 && !self.console.has_person()
                 && !self.console.expects_the_original();
@@ -100,8 +104,9 @@ impl Session<'_> {
         let summary = error.summary(line);
         self.console.blame(&summary.message);
         self.result.error = Some(summary);
+        // The tip has not been shown yet if the error was replaced above, or was not printed.
         if let Some(tip) = tip
-            && (is_masked || !is_shown)
+            && (is_masked || !prints_error)
         {
             self.console.hint(&tip);
         }
@@ -119,8 +124,8 @@ impl Session<'_> {
     /// Runs a command on a cluster, and prints its response.
     pub fn run_command(&mut self, cluster: Option<&str>, command: Command) -> Outcome {
         // A command that names two clusters starts on the first.
-        let own = command.clusters().into_iter().next().flatten();
-        let answer = self.choose(own.as_deref().or(cluster)).and_then(|()| command.run(self));
+        let named_cluster = command.clusters().into_iter().next().flatten();
+        let answer = self.choose(named_cluster.as_deref().or(cluster)).and_then(|()| command.run(self));
         match answer {
             Ok(answer) => self.console.print(&answer),
             Err(why) => return self.fail(why),
@@ -129,11 +134,15 @@ impl Session<'_> {
     }
 }
 
-/// Returns a usage error whose tip does not trigger a script that drives the terminal.
+/// Returns the usage error `text` in a form that is safe to print.
+///
+/// An expect script that drives the terminal may take the word `password` for a prompt, and type its password. The tip
+/// can contain that word, as in `user change-password`. If such a script may be reading, a backslash splits the word.
 fn split_triggers_in_tip(console: &dyn Console, text: &str, tip: Option<&str>) -> String {
-    let tip = tip.filter(|_| console.expects_the_original() && console.has_diagnostics());
-    tip.map_or_else(
-        || text.to_owned(),
-        |tip| text.replace(tip, &split_trigger_words(tip, &[PASSWORD_PROMPT])),
-    )
+    match tip {
+        Some(tip) if console.expects_the_original() && console.has_diagnostics() => {
+            text.replace(tip, &split_trigger_words(tip, &[PASSWORD_PROMPT]))
+        }
+        Some(_) | None => text.to_owned(),
+    }
 }

@@ -1,4 +1,5 @@
-//! Each tool's answers to the questions whether a line is a command, and whether it may be a password.
+//! Classifies lines by each tool's grammar. The console knows no commands itself, so it uses these rules to tell
+//! whether a line of a script or of a paste is a command, or may be a password.
 
 use super::Tool;
 use super::misplaced::{self, Prompt};
@@ -8,8 +9,8 @@ use crate::{cli, cmu, kmu};
 use protocol::user::PASSWORD_LENGTHS;
 
 impl Tool {
-    /// Returns the function that tells whether a pasted line is a command. A person may abbreviate its name, and may
-    /// leave out the password to be prompted for it.
+    /// Returns the function that tells whether a pasted line is a command. A person may abbreviate the command's name,
+    /// and may leave out the password, because the tool then prompts for it.
     pub(crate) fn is_pasted_command(self) -> fn(&str) -> bool {
         fn is_command(tool: Tool, line: &str) -> bool {
             tool.is_whole_command(line) || tool.accepts(line) || tool.accepts(&format!("{line} {PROMPTED}"))
@@ -21,35 +22,37 @@ impl Tool {
         }
     }
 
-    /// Returns whether a password may follow this line, in whichever tool it is for.
+    /// Returns whether the line after this one may be a password, whichever tool this line is meant for.
     pub(crate) fn may_precede_password(line: &str) -> bool {
         [Self::Console, Self::Keys].into_iter().any(|tool| expects_password_line(line, tool.redact()))
             || Self::intended(line).is_some_and(|tool| tool.lacks_password(line))
     }
 
-    /// Returns whether the error about an unknown word says what it may have meant.
+    /// Returns whether the tool can say what a word was meant to be, such as a misspelt command or a command of another
+    /// tool.
     fn has_suggestion(self, word: &str) -> bool {
         let (unknown, prompt) = match self {
             Self::Console => (cmu::COMMANDS.find(word).err(), Prompt::Console),
             Self::Keys => (kmu::COMMANDS.find(word).err(), Prompt::Keys),
             Self::Cli => return cli::parse(word).is_err_and(|error| error.successor.is_some()),
         };
-        !matches!(unknown, Some(LookupError::Nothing { nearest: None, .. }))
-            || misplaced::advice(word, prompt).is_some()
+        let resembles_no_command = matches!(unknown, Some(LookupError::Nothing { nearest: None, .. }));
+        !resembles_no_command || misplaced::advice(word, prompt).is_some()
     }
 }
 
 impl LineRules for Tool {
     fn is_whole_command(&self, line: &str) -> bool {
-        let first = |line| split(line).map_or("", |(word, _)| word);
+        let first_word = |line| split(line).map_or("", |(word, _)| word);
         match (self, self.continued(line)) {
             (Self::Console, _) => cmu::COMMANDS.is_whole(line),
             (Self::Keys, _) => kmu::COMMANDS.is_whole(line),
-            // The rest of the command has not been read yet.
-            (Self::Cli, Some(begun)) => cli::is_command(first(begun)),
+            // The command continues on a line that has not been read yet, so only its first word can be checked.
+            (Self::Cli, Some(beginning)) => cli::is_command(first_word(beginning)),
             (Self::Cli, None) => {
-                let is_named = first(line) == "help" || cli::is_command(first(line));
-                cli::accepts(line) || is_named && cli::parse(line).is_err_and(|error| error.is_help)
+                let begins_with_command = first_word(line) == "help" || cli::is_command(first_word(line));
+                cli::accepts(line)
+                    || (begins_with_command && cli::parse(line).is_err_and(|error| error.is_help))
             }
         }
     }
@@ -69,7 +72,8 @@ impl LineRules for Tool {
         }
     }
 
-    /// Most passwords have a digit, and hardly any command.
+    /// Most passwords contain a digit, and hardly any command's name does. So a line resembles a password if it is a
+    /// single word with a digit, is long enough, and does not look like a mistaken command.
     fn resembles_password(&self, line: &str) -> bool {
         let Some((word, "")) = split(line) else { return false };
         word.contains(|it: char| it.is_ascii_digit())

@@ -1,4 +1,8 @@
-//! Hints for input that was typed in the wrong place: at another tool's prompt, with a pasted prompt, or in a shell.
+//! Hints for input that was typed in the wrong place. Examples are a command of another tool, a line that was pasted
+//! together with its prompt, and a command that was given as an argument of the program.
+//!
+//! Here, "the console" is the management console, `cloudhsm_mgmt_util`. In its *server mode*, commands go to one
+//! server, and the prompt is `server0>`, for example, instead of `aws-cloudhsm>`.
 
 use super::Tool;
 use crate::command::{Command, Need};
@@ -14,8 +18,8 @@ pub enum Prompt {
     Keys,
 }
 
-/// The ends of both tools' prompts.
-const PROMPTS: [&str; 2] = [">", "Command:"];
+/// The prompt of `key_mgmt_util`, without the spaces after it.
+const KEYS_PROMPT: &str = "Command:";
 
 /// Programs that an operator may mistake for commands.
 const PROGRAMS: [&str; 6] =
@@ -24,7 +28,7 @@ const PROGRAMS: [&str; 6] =
 /// The console's commands that work only in server mode.
 const IN_SERVER_MODE: [&str; 5] = ["exit", "getCert", "syncHSM", "syncKey", "syncUser"];
 
-/// The commands of `key_mgmt_util` that generate keys. `genPBEKey` always fails.
+/// The commands of `key_mgmt_util` that generate keys. `genPBEKey` is left out, because it always fails.
 const KEY_GENERATORS: [&str; 4] = ["genDSAKeyPair", "genECCKeyPair", "genRSAKeyPair", "genSymKey"];
 
 /// The names that people guess for `changePswd`, in lowercase and without `-` or `_`.
@@ -34,7 +38,7 @@ const PASSWORD_CHANGES: [&str; 5] =
 /// Returns a hint for an unknown command that belongs somewhere else. An unrecognized word is never repeated, because
 /// it may be a password.
 pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
-    if PROMPTS.iter().any(|prompt| is_after_prompt(word, prompt)) {
+    if begins_with_console_prompt(word) || word.starts_with(KEYS_PROMPT) {
         return Some("Type the command without the prompt before it".to_owned());
     }
     if let Some(program) = program_named(word) {
@@ -49,6 +53,7 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
         Prompt::Console if word == "sign" => {
             Some("In a shell, cloudhsm_mgmt_util sign approves; in key_mgmt_util, sign uses a key".to_owned())
         }
+        // Earlier releases of AWS's tool had this command.
         Prompt::Console if word == "registerMofnPubKey" => {
             let syntax = cmu::COMMANDS.find("registerQuorumPubKey").map(Command::syntax).ok()?;
             Some(format!(
@@ -64,10 +69,11 @@ pub(super) fn advice(word: &str, at: Prompt) -> Option<String> {
     }
 }
 
-/// Returns a hint at `changePswd` for a guess such as `changePassword`.
+/// Returns a hint that names `changePswd`, if `word` is a guess such as `changePassword`. `secret_word` is the hint's
+/// word for a password.
 ///
-/// Such a guess is too far from the real name for the `Did you mean` of the error. That search must not be widened,
-/// because users' transcripts contain its results.
+/// Such a guess is too far from the real name for the `Did you mean` of the error. The search for a similar name must
+/// not be widened, because users compare the tool's output with saved transcripts, which contain that error.
 pub(super) fn password_change(word: &str, at: Prompt, secret_word: &str) -> Option<String> {
     let guess = word.to_lowercase().replace(['-', '_'], "");
     if !PASSWORD_CHANGES.contains(&guess.as_str()) {
@@ -80,8 +86,11 @@ pub(super) fn password_change(word: &str, at: Prompt, secret_word: &str) -> Opti
     Some(format!("To change a {secret_word}{place}: changePswd <user-type> <user-name> -hpswd"))
 }
 
-/// Says how the console of a development cluster runs this command, if it generates a key. The backticks keep a wrapped
-/// line from beginning with `#!`, which `check` would run in a copy of the session.
+/// Returns a hint if `word` is a command of `key_mgmt_util` that generates a key. On a development cluster, the console
+/// can run such a command through the directive `#! setup`.
+///
+/// The hint has its directives in backticks. Otherwise a wrapped line could begin with `#!`, and `check` would run that
+/// line if the user saved the session as a transcript.
 pub(super) fn key_by_setup(word: &str, secret_word: &str) -> Option<String> {
     KEY_GENERATORS.contains(&word).then(|| {
         format!(
@@ -96,18 +105,22 @@ pub(crate) fn program_named(word: &str) -> Option<&'static str> {
     PROGRAMS.into_iter().find(|program| word.rsplit('/').next() == Some(program))
 }
 
-/// Returns a hint for a line that begins with the console's prompt of another mode. Leaving that prompt out would run
-/// the command on other servers.
+/// Returns a hint for a line that begins with the console's prompt of another mode. The usual advice, to
+/// leave the prompt out, could run the command on other servers than the line was meant for.
 pub(super) fn other_mode(line: &str, current: &str) -> Option<String> {
     let line = line.trim_start();
-    let (prompt, typed) = line.split_at(line.find('>').filter(|_| is_after_prompt(line, ">"))? + 1);
+    if !begins_with_console_prompt(line) {
+        return None;
+    }
+    let (prompt, typed) = line.split_at(line.find('>')? + 1);
     Some(match way_to_prompt(prompt, typed) {
         Some(step) => format!("This line is for the prompt {prompt}; to get there: {step}"),
         None => format!("The prompt here is {current}, and the command needs it; type it without {prompt}"),
     })
 }
 
-/// Returns the command that leads to one of the console's prompts, or `None` if the typed command would not work there.
+/// Returns the command that leads to one of the console's prompts: `server 1` for `server1>`, and `exit` for
+/// `aws-cloudhsm>`. Returns `None` if the prompt is `aws-cloudhsm>` but the `typed` command works only in server mode.
 pub(crate) fn way_to_prompt(prompt: &str, typed: &str) -> Option<String> {
     if let Some(number) = prompt.trim_end_matches('>').strip_prefix("server") {
         return Some(format!("server {number}"));
@@ -123,8 +136,8 @@ pub fn for_command_line(word: &str, at: Prompt) -> Option<String> {
         Prompt::Console => cmu::COMMANDS.iter().find(|command| command.name == word)?.arguments,
         Prompt::Keys => kmu::COMMANDS.iter().find(|command| command.name == word)?.arguments,
     };
-    let is_alone = arguments.iter().all(|argument| argument.need == Need::Optional);
-    Some(match (at, is_alone) {
+    let needs_no_arguments = arguments.iter().all(|argument| argument.need == Need::Optional);
+    Some(match (at, needs_no_arguments) {
         (Prompt::Console, true) => format!("-c {word}"),
         (Prompt::Console, false) => format!("-c '{word} …'"),
         (Prompt::Keys, true) => format!("singlecmd {word}"),
@@ -135,11 +148,11 @@ pub fn for_command_line(word: &str, at: Prompt) -> Option<String> {
     })
 }
 
-/// Returns whether a word begins with a prompt that has this ending.
-fn is_after_prompt(word: &str, end: &str) -> bool {
-    let Some((before, _)) = word.split_once(end) else { return false };
-    let server = before.strip_prefix("server").is_some_and(|number| number.parse::<usize>().is_ok());
-    (end == ">" && (before == "aws-cloudhsm" || server)) || (end != ">" && before.is_empty())
+/// Returns whether the text begins with `aws-cloudhsm>`, or with a prompt of server mode such as `server0>`.
+fn begins_with_console_prompt(text: &str) -> bool {
+    let Some((name, _)) = text.split_once('>') else { return false };
+    let is_server = name.strip_prefix("server").is_some_and(|number| number.parse::<usize>().is_ok());
+    name == "aws-cloudhsm" || is_server
 }
 
 fn other_tool_hint(
@@ -150,12 +163,13 @@ fn other_tool_hint(
     commands.find(|name| *name == word).map(|name| format!("{name} is a command of {tool}"))
 }
 
-/// Names this tool's equivalent of a line that is meant for `cloudhsm-cli`.
+/// If the line is meant for `cloudhsm-cli`, returns a hint that names the equivalent command of the old tools.
 pub(super) fn from_cli(line: &str, at: Prompt) -> Option<String> {
     let is_here = |name: &str| match at {
         Prompt::Console => cmu::COMMANDS.iter().any(|command| command.name == name),
         Prompt::Keys => kmu::COMMANDS.iter().any(|command| command.name == name),
     };
+    // If several old commands are equivalent, prefer one that this tool has.
     let (old, new) = predecessors(line).min_by_key(|(old, _)| !is_here(old))?;
     let tool = match at {
         _ if is_here(old) => "here",

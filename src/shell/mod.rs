@@ -1,4 +1,4 @@
-//! The read-eval-print loop of all three tools.
+//! The read-eval-print loop of all three tools: `cloudhsm_mgmt_util`, `key_mgmt_util` and `cloudhsm-cli`.
 //!
 //! Each tool's session is a [`Shell`]: it has a prompt, runs a line, and disconnects.
 
@@ -33,7 +33,7 @@ pub trait Shell {
     /// Returns the prompt. Only its last line is redrawn during line editing.
     fn prompt(&self) -> String;
 
-    /// Describes who is logged in and which servers are down, without sending a request. It may be empty.
+    /// Describes who is logged in and which servers are down, without sending a request. The text may be empty.
     fn state(&mut self) -> String {
         String::new()
     }
@@ -52,12 +52,13 @@ pub trait Shell {
     /// Runs one line.
     fn run_line(&mut self, line: &str) -> Outcome;
 
-    /// Returns the result of the line that has just ended like this.
+    /// Returns the full result of the line that has just run and ended with `outcome`.
     fn take_result(&mut self, outcome: Outcome) -> CommandResult {
         CommandResult { outcome, ..CommandResult::default() }
     }
 
-    /// Called when a line was abandoned or is not valid text, so that it is still accounted for.
+    /// Called when a line was abandoned or is not valid text. A tool that prints one JSON record for each line prints
+    /// a failure here.
     fn skip_line(&mut self) {}
 
     /// Ends the session.
@@ -73,7 +74,7 @@ pub enum OnError {
 }
 
 impl OnError {
-    /// Returns whether a command that has ended like this ends its session, and keeps later ones from running.
+    /// Returns whether a command with this outcome ends its session, and keeps later sessions from running.
     pub(crate) fn stops_after(self, outcome: Outcome) -> bool {
         self == Self::Stop && is_failure(outcome)
     }
@@ -99,6 +100,7 @@ pub fn run_observed(
     mut observe: impl FnMut(Event),
 ) -> SessionStatus {
     if shell.console().reads_standard_input() {
+        // If standard input is a pipe, a command that read `/dev/stdin` as a file would consume the next commands.
         files::reserve_for_script("/dev/stdin");
     }
 
@@ -136,16 +138,16 @@ pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
     Some(shell.take_result(outcome))
 }
 
-/// Returns whether a line that has succeeded was the request for the list of commands.
+/// Returns whether the line is `help`, a prefix of `help`, or `?`. If such a line succeeds, it has listed the commands.
 fn is_help(line: &str) -> bool {
     let word = line.trim();
     word == "?" || (!word.is_empty() && "help".starts_with(word))
 }
 
-/// Returns whether later lines cannot rely on a command that has ended like this.
+/// Returns whether a command with this outcome has failed, so that later lines cannot rely on it.
 fn is_failure(outcome: Outcome) -> bool {
     match outcome {
-        // With `Without`, the operator has allowed unreachable servers.
+        // `Without` has left out unreachable servers, but the operator has allowed that.
         Outcome::Done | Outcome::Without | Outcome::Quit => false,
         Outcome::Unreached | Outcome::Failed | Outcome::Partial | Outcome::Different => true,
     }
@@ -154,8 +156,9 @@ fn is_failure(outcome: Outcome) -> bool {
 fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     shell.begin();
     let prompt = shell.prompt();
-    let (above, prompt) = prompt.split_at(prompt.rfind('\n').map_or(0, |end| end.saturating_add(1)));
-    shell.console().print(above);
+    let last_line_start = prompt.rfind('\n').map_or(0, |newline| newline.saturating_add(1));
+    let (lines_above, prompt) = prompt.split_at(last_line_start);
+    shell.console().print(lines_above);
     let state = shell.state();
     shell.console().show_state(state);
 
@@ -163,13 +166,14 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
         Input::Given(line) if line.trim_start().starts_with('#') => Some(Outcome::Done),
         Input::Given(line) => {
             shell.console().commence();
-            // A signal that came with the line is already ending the program.
+            // If a signal arrived while the line was being read, the program is about to exit, so the line is not run.
             if shell.console().ended_by().is_some() {
                 return None;
             }
 
             let outcome = shell.run_line(&line);
-            // The line is redacted, so that the hint says nothing about a password.
+            // The command may have failed because `~/` is not expanded here. Passwords are masked before the search, or
+            // else the hint could reveal that a password begins with `~/`.
             if outcome == Outcome::Failed
                 && line.contains('~')
                 && let Some(hint) = tilde_hint(redact_for_any_tool(&line).split_whitespace().skip(1))

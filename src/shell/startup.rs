@@ -1,4 +1,4 @@
-//! The console's startup: connections and banner.
+//! Starts a session of the management console: connects to the servers, and prints a banner about each connection.
 
 use crate::cmu::{Session, Unreachable, limited_lines, trusted_lines};
 use crate::console::{Console, Verbosity};
@@ -11,6 +11,9 @@ depending on the server(s) load, please wait...
 ";
 
 /// Connects to all servers and prints the results. Returns `false` if the session must not begin.
+///
+/// `sets_e2e` says whether the configuration file has the obsolete flag for end-to-end encryption, which the banner
+/// then mentions.
 pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreachable) -> bool {
     if sets_e2e {
         session.print_unless_quiet("Ignoring E2E enable flag in the configuration file\n\n");
@@ -22,18 +25,18 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
     session.print_unless_quiet(CONNECTING);
     let verbosity = session.verbosity;
     let scope = session.cluster.server_numbers();
-    let missing = session.wait(async |cluster, console| {
-        let mut missing = 0_usize;
-        // Both closures print, and `open` holds both at once.
+    let failed_count = session.wait(async |cluster, console| {
+        let mut failed_count = 0_usize;
+        // `open` calls `before` and `after` around each connection. Both closures print, so they share the console.
         let console = std::cell::RefCell::new(console);
         let before =
             |server: &Server| verbosity.print_unless_quiet(*console.borrow_mut(), &connecting_line(server));
         let after = |server: &Server, opened: &OpenOutcome| {
             print_connection(*console.borrow_mut(), verbosity, server, opened);
-            missing = missing.saturating_add(usize::from(matches!(opened, OpenOutcome::Failed(_))));
+            failed_count = failed_count.saturating_add(usize::from(matches!(opened, OpenOutcome::Failed(_))));
         };
         cluster.open(&scope, before, after).await;
-        missing
+        failed_count
     });
 
     if let Some((one, other)) = session.cluster.duplicate_servers() {
@@ -43,12 +46,14 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
         return false;
     }
 
-    let goes_on = missing == 0 || (unreachable == Unreachable::GoOn && missing < scope.len());
+    // Even if unreachable servers are allowed, the session needs at least one server.
+    let goes_on = failed_count == 0 || (unreachable == Unreachable::GoOn && failed_count < scope.len());
     if !goes_on {
         session.console.print("Connection to one of servers failed, exiting...\n");
     }
     session.record_start(goes_on);
     if goes_on {
+        // The operator knows the servers by number, so from now on no server may reconnect to another server's HSM.
         session.cluster.pin_servers();
         session.hint_at_clusters();
     }
@@ -65,6 +70,7 @@ fn print_connection(console: &mut dyn Console, verbosity: Verbosity, server: &Se
     let connected = format!("Connected to server '{name}': hostname '{hostname}', port {port}.\n");
 
     match opened {
+        // A trusted server has proved that it belongs to the cluster. A limited server is connected, but has not.
         OpenOutcome::Trusted(_) => {
             verbosity.print_unless_quiet(console, &(connected + &trusted_lines(server)));
         }

@@ -20,7 +20,8 @@ pub(super) fn of_servers(session: &mut SessionCore<'_>, scope: &[usize], noun: &
             logins.entry(user.to_string()).or_default().push(server.number());
         }
     }
-    let login = |(user, servers): (String, Vec<usize>)| {
+    // The servers are named only if the user is not logged in on all of them, as in `admin(CO) on server 1`.
+    let describe_login = |(user, servers): (String, Vec<usize>)| {
         if servers.len() == up.len() {
             user
         } else {
@@ -28,7 +29,7 @@ pub(super) fn of_servers(session: &mut SessionCore<'_>, scope: &[usize], noun: &
         }
     };
     let down: Vec<usize> = down.into_iter().map(Server::number).collect();
-    summary(logins.into_iter().map(login), &down, noun)
+    summary(logins.into_iter().map(describe_login), &down, noun)
 }
 
 /// Joins the parts, as in `admin(CO); servers 1, 2 down`.
@@ -37,6 +38,7 @@ pub(super) fn summary(logins: impl IntoIterator<Item = String>, down: &[usize], 
     logins.into_iter().chain(down).collect::<Vec<_>>().join("; ")
 }
 
+/// Formats a list of servers, as in `server 1` or `nodes 1, 2`.
 fn format_numbered(noun: &str, servers: &[usize]) -> String {
     let numbers: Vec<String> = servers.iter().map(usize::to_string).collect();
     format!("{noun}{} {}", if servers.len() == 1 { "" } else { "s" }, numbers.join(", "))

@@ -1,4 +1,4 @@
-//! The three programs that read commands at a prompt.
+//! The three programs that read commands at a prompt, and how to tell which of them a line or a script is meant for.
 
 use crate::command::{Table, split};
 use crate::console::{IsAnswer, Redact};
@@ -20,10 +20,12 @@ pub enum Tool {
 impl Tool {
     const ALL: [Self; 3] = [Self::Console, Self::Keys, Self::Cli];
 
-    /// Returns the tool that accepts the most lines of a script. The console wins a tie.
+    /// Returns the tool that accepts the most lines of a script. In a tie, [`Tool::Console`] wins.
     #[must_use]
     pub fn of(script: &str) -> Self {
-        let accepted = |tool: &Self| script.lines().take(SAMPLE).filter(|line| tool.accepts(line)).count();
+        let accepted =
+            |tool: &Self| script.lines().take(SAMPLED_LINES).filter(|line| tool.accepts(line)).count();
+        // `max_by_key` returns the last of equal elements, so the order is reversed.
         Self::ALL.into_iter().rev().max_by_key(accepted).unwrap_or(Self::Console)
     }
 
@@ -43,19 +45,28 @@ impl Tool {
         }
     }
 
-    /// Returns the tool that accepts a line, or else the one whose command the line names.
+    /// Returns the tool that a line is meant for, or `None` if no tool has the line's command.
+    ///
+    /// If several tools have the command, the first tool that accepts the line wins. If none accepts it, the style of
+    /// the arguments decides.
     pub(crate) fn intended(line: &str) -> Option<Self> {
         let (word, arguments) = split(line)?;
         let has_command =
             |tool: &Self| tool.command(line).is_some() || *tool == Self::Cli && cli::is_command(word);
         let tools: Vec<Self> = Self::ALL.into_iter().filter(has_command).collect();
-        let style = match arguments.split_whitespace().next().unwrap_or_default() {
+        // All three tools have `login`, so that word points to `cloudhsm-cli` only together with a long option.
+        let by_style = match arguments.split_whitespace().next().unwrap_or_default() {
             _ if cli::is_command(word) && (word != "login" || arguments.contains("--")) => Self::Cli,
             first if first.starts_with('-') => Self::Keys,
             _ => Self::Console,
         };
-        let accepting = || tools.iter().find(|tool| tools.len() == 1 || tool.accepts(line));
-        accepting().or(tools.iter().find(|tool| **tool == style)).or(tools.first()).copied()
+        if let [only] = tools.as_slice() {
+            return Some(*only);
+        }
+        if let Some(tool) = tools.iter().find(|tool| tool.accepts(line)) {
+            return Some(*tool);
+        }
+        if tools.contains(&by_style) { Some(by_style) } else { tools.first().copied() }
     }
 
     /// Returns whether the line is a command of this tool, with valid arguments.
@@ -87,6 +98,7 @@ impl Tool {
         }
     }
 
+    /// Returns the function that replaces the passwords in this tool's lines with stars.
     pub(crate) fn redact(self) -> Redact {
         match self {
             Self::Console => |line| cmu::COMMANDS.redact(line),
@@ -95,6 +107,8 @@ impl Tool {
         }
     }
 
+    /// Returns the function that tells whether a line can only be the answer to a prompt, such as `y`, and not a
+    /// command.
     pub(crate) fn is_answer(self) -> IsAnswer {
         match self {
             Self::Console => cmu::is_answer,
@@ -104,7 +118,7 @@ impl Tool {
 }
 
 /// The number of lines that [`Tool::of`] examines. A script can have a million.
-const SAMPLE: usize = 100;
+const SAMPLED_LINES: usize = 100;
 
 fn validate<A: ?Sized>(table: &Table<A>, line: &str) -> Result<(), CommandError> {
     let (word, arguments) = split(line).unwrap_or_default();
