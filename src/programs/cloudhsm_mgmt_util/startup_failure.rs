@@ -1,5 +1,5 @@
-//! Explains on standard error why a session did not start. Standard output has only the lines of AWS's CMU, which give
-//! no reason.
+//! Explains on standard error why a session did not start. Standard output has only the lines that AWS's own
+//! `cloudhsm_mgmt_util` prints, which give no reason.
 
 use std::path::Path;
 
@@ -22,7 +22,8 @@ pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> 
     lines
 }
 
-/// Describes why the HSM of the client's configuration has not listed its cluster.
+/// Describes why the client could not get the list of the cluster's members. `seeds` are the servers of the client's
+/// configuration. If a server has not responded, advice on starting the HSMs may follow.
 pub(in crate::programs) fn of_discovery(error: &DiscoveryError, seeds: &[ServerConfig]) -> String {
     let dial = seeds.first().and_then(|server| Dial::new(server).ok());
     if let DiscoveryError::Silent { reason, .. } = error
@@ -33,6 +34,7 @@ pub(in crate::programs) fn of_discovery(error: &DiscoveryError, seeds: &[ServerC
     error.to_string()
 }
 
+/// Returns one line for each distinct reason, with the servers that are unreachable for that reason.
 fn reasons(missing: &[&Server]) -> Vec<String> {
     let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
     for server in missing {
@@ -46,6 +48,7 @@ fn reasons(missing: &[&Server]) -> Vec<String> {
     reasons.into_iter().map(line).collect()
 }
 
+/// Returns what to do about the `missing` servers. `reached` is one of the servers that did connect, if any did.
 fn advice(reached: Option<&Server>, missing: &[&Server], config: Option<&Path>) -> Option<String> {
     let Some(reached) = reached else {
         let dial = missing.first()?.dial();
@@ -59,7 +62,8 @@ fn advice(reached: Option<&Server>, missing: &[&Server], config: Option<&Path>) 
     let Some(path) = config else { return Some(skip_advice) };
     let dial = reached.dial();
     let command = update_command(path, &dial.hostname, Some(dial.port));
-    // `configure` writes every member of the cluster, also one that is lost.
+    // The command runs `configure`, which writes every member of the cluster into the file, even a lost HSM. So the
+    // lost HSMs must be removed from the cluster first.
     Some(format!(
         "{skip_advice}; if {are} gone for good, first remove {them} from the cluster (`hsmd cluster remove-member`); then \
          `{command}` replaces the file's servers with the HSMs of that one cluster"

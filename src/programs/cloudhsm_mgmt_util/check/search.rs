@@ -1,4 +1,7 @@
-//! Finds the tests in a directory.
+//! Turns the paths on the command line of `check` into a list of files.
+//!
+//! A directory is searched for tests. These are `*.transcript` files, and pages (Markdown files) that state their
+//! cluster with `#! cluster`.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -10,15 +13,17 @@ use super::verdict::Verdict;
 use crate::programs::cloudhsm_mgmt_util::text_file::is_markdown;
 use crate::transcript::{Finding, FindingKind, Runbook};
 
-/// A file to check or to name.
+/// A file to check, or a path that is only reported as skipped or invalid.
 pub(super) struct Found {
     pub(super) path: PathBuf,
     /// The verdict and its reason, if they are known without playing anything.
     pub(super) verdict: Option<(Verdict, Finding)>,
 }
 
-/// Returns the named files, and those of the named directories. A file that is both named and found is listed once, at
-/// its first position. Only naming it or its directory again repeats it.
+/// Returns the named files, and the files in the named directories.
+///
+/// A file that is both named and found in a directory is listed once, at its first position. A file is repeated if the
+/// same path is given again. So `dir dir/a.md` lists `a.md` once, but `dir/a.md dir/a.md` lists it twice.
 pub(super) fn find(paths: &[PathBuf]) -> Vec<Found> {
     let named = paths.iter().filter(|path| !path.is_dir()).map(|path| location(path)).collect();
     let mut mentions = HashMap::<PathBuf, usize>::new();
@@ -26,6 +31,7 @@ pub(super) fn find(paths: &[PathBuf]) -> Vec<Found> {
     let mut all = Vec::new();
 
     for path in paths {
+        // `mention` becomes 1 when a path is given for the first time, 2 for the second time, and so on.
         let mention = mentions.entry(location(path)).or_default();
         *mention += 1;
 
@@ -44,7 +50,8 @@ pub(super) fn find(paths: &[PathBuf]) -> Vec<Found> {
     all
 }
 
-/// Returns one path for all spellings of a file's directory. A link to a file stays a test of its own.
+/// Returns the path with its directory resolved, so that `a.md` and `./a.md` compare as equal. The file name is not
+/// resolved, so a link to a file stays a test of its own.
 fn location(path: &Path) -> PathBuf {
     match (path.with_file_name(".").canonicalize(), path.file_name()) {
         (Ok(directory), Some(name)) => directory.join(name),
@@ -52,7 +59,8 @@ fn location(path: &Path) -> PathBuf {
     }
 }
 
-/// Returns what a directory has, in the order of the paths. A page that is also `named` is never skipped.
+/// Returns the files below a directory, in the order of their paths. A page that is also `named` on the command line is
+/// never skipped. If there is no test, the directory itself is added as invalid.
 fn in_directory(path: &Path, named: &HashSet<PathBuf>) -> Vec<Found> {
     let mut found = Vec::new();
     search(path, &mut found);
@@ -79,7 +87,8 @@ fn search(directory: &Path, found: &mut Vec<Found>) {
     };
     for entry in entries {
         let path = entry.path();
-        // These are the lock files of Emacs, and the resource forks that macOS writes to other file systems.
+        // Names that begin with `.#` are the lock files of Emacs. Those with `._` are the resource forks that macOS
+        // writes to other file systems.
         let is_side_file = matches!(entry.file_name().as_encoded_bytes(), [b'.', b'#' | b'_', ..]);
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             search(&path, found);
@@ -91,7 +100,8 @@ fn search(directory: &Path, found: &mut Vec<Found>) {
     }
 }
 
-/// Returns a Markdown file if it is a test, or if a reader might take it for one.
+/// Returns the entry for a Markdown file. A test is to be played. A file that is unreadable, or that a reader might
+/// take for a test, is reported as skipped. Any other file is ignored.
 fn page(path: PathBuf) -> Option<Found> {
     let skipped =
         |path, reason: FindingKind| Some(Found { path, verdict: Some((Verdict::Skipped, reason.into())) });
@@ -99,7 +109,8 @@ fn page(path: PathBuf) -> Option<Found> {
         Ok(bytes) => bytes,
         Err(error) => return skipped(path, FindingKind::Unreadable(error.to_string())),
     };
-    // A test with a wrong byte is still a test, and fails when it is read.
+    // A test that is not valid text must not be skipped. So it is recognized from a lossy decoding here, and fails
+    // later, when it is read to be played.
     let (runbook, error) = match Text::decode(&bytes) {
         Ok(text) => (Runbook::of_page(&text), None),
         Err(error) => (Runbook::of_page(&String::from_utf8_lossy(&bytes).replace('\0', "")), Some(error)),

@@ -1,6 +1,7 @@
 //! `--syntax-check`, which checks every script of the command line, and runs nothing.
 //!
-//! The option can be added to a command line that has configuration files, so a name may be either.
+//! The option takes scripts in place of the configuration files. But it can also be added to the command line of a real
+//! run, so each positional argument may be either a script or a configuration.
 
 mod script;
 
@@ -38,7 +39,8 @@ pub(super) fn run(arguments: &Arguments) -> u8 {
         }
     }
 
-    // Without another script, standard input is checked. At a terminal, a name that cannot be read was the script.
+    // If no script was found, standard input is checked. The exception is a terminal together with a file that cannot
+    // be read: that file was presumably the script, so only its error is reported.
     let has_unread_script = !unread.is_empty() && arguments.is_typed();
     let reads_stdin = verdicts.is_empty() && !has_unread_script;
     if reads_stdin {
@@ -90,7 +92,8 @@ fn read_if_script(path: &Path) -> Result<Option<Lines>, AccessError> {
     Ok(Some(Lines::Named { name, lines: Box::new(Cursor::new(content)) }))
 }
 
-/// Returns whether the text begins with `{"`, apart from white space and comments. Later lines need not be valid text.
+/// Returns whether the text begins with `{"`, apart from white space, comments and a byte order mark. Later lines need
+/// not be valid text.
 fn begins_like_config(content: &[u8]) -> Result<bool, AccessError> {
     let mut decoded = Vec::new();
     Utf8Reader::new(content).read_to_end(&mut decoded)?;
@@ -99,7 +102,8 @@ fn begins_like_config(content: &[u8]) -> Result<bool, AccessError> {
     Ok(text.chars().filter(|it| !it.is_whitespace() && *it != '\u{feff}').take(2).eq(['{', '"']))
 }
 
-/// Reports the names that could not be read, and returns their exit code. One that `may_be_config` gets only a warning.
+/// Reports the files that could not be read, and returns the exit code for them. A file for which `may_be_config` is
+/// true gets only a warning.
 fn report_unread(
     arguments: &Arguments,
     unread: &[(&Path, AccessError)],
