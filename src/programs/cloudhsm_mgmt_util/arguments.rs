@@ -11,7 +11,7 @@ use clap::{ArgGroup, Parser, Subcommand};
 use super::check::CheckArguments;
 use super::commands::CommandsArguments;
 use super::record::RecordArguments;
-use super::secrets::{command, secret};
+use super::secrets::{command_value, secret};
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
@@ -64,7 +64,8 @@ pub(super) struct Arguments {
     pub(super) output: Output,
 
     /// With a pipe, -c or -f, print only results and failures; this answers no prompt
-    // No short form: `-qc` would escape the masking of passwords in the process list.
+    // This option has no short form. With `-qc COMMAND`, `secrets` would not find the command, and so would not mask
+    // its password in the process list.
     #[arg(long)]
     quiet: bool,
 
@@ -99,6 +100,7 @@ pub(super) enum Subcommands {
     Translate(TranslateArguments),
 }
 
+/// The headings of `--help`, each with the IDs of the options below it.
 const HEADINGS: &[(&str, &[&str])] = &[
     ("Connection", &["all_members", "allow_unreachable", "timeout"]),
     (
@@ -151,14 +153,15 @@ impl Arguments {
     ///
     /// # Errors
     ///
-    /// If the file cannot be read.
+    /// If the file cannot be read, or if `--output json` is combined with commands that are typed at a terminal.
     pub(super) fn lines(&self) -> Result<Lines, ProgramError> {
         if self.is_typed() && self.output == Output::Json {
             return Err(ProgramError::JsonAtTerminal);
         }
         if !self.commands.is_empty() {
             let mut text = self.commands.join("\n");
-            // An empty last `-c` adds no line. But in a password's place it is an unset variable, and must be seen.
+            // If the last `-c` is empty, the text ends in a line break, which adds no line. But where a password is
+            // due, as in `-c 'loginHSM CO admin -hpswd' -c "$UNSET"`, the session must see the empty line.
             if text.ends_with('\n')
                 && text.lines().rfind(|line| !is_remark(line)).is_some_and(Tool::may_precede_password)
             {
@@ -179,7 +182,8 @@ impl Arguments {
         arguments
     }
 
-    /// Returns who runs the session. A person has seen any failures, whereas a script needs them in the exit code.
+    /// Returns whether a person or a script runs the session. A person has seen any failures, whereas a script needs
+    /// them in the exit code.
     pub(super) fn driver(&self) -> Driver {
         match self.output {
             Output::Text if !self.has_script() && console::is_at_terminal() => Driver::Person,
@@ -188,7 +192,8 @@ impl Arguments {
         }
     }
 
-    /// Returns the effect of `--quiet`. A person who types the commands needs the prompts, and JSON has its own form.
+    /// Returns the verbosity. `--quiet` is ignored if the commands are typed at a terminal, where the prompts are
+    /// needed, and with `--output json`.
     pub(super) fn verbosity(&self) -> Verbosity {
         if self.quiet && self.output == Output::Text && !self.is_typed() {
             Verbosity::Quiet
@@ -197,21 +202,25 @@ impl Arguments {
         }
     }
 
+    /// Returns whether the commands come from a terminal.
     pub(super) fn is_typed(&self) -> bool {
         !self.has_script() && io::stdin().is_terminal()
     }
 
+    /// Returns whether the commands come from `-c` or `-f`. A pipe does not count.
     pub(super) fn has_script(&self) -> bool {
         !self.commands.is_empty() || self.file.is_some()
     }
 
-    /// Returns the name of a missing file as an error may quote it, because it may be a password.
+    /// Returns the name of a missing file as an error may quote it. The name may really be a misplaced password, so
+    /// whatever could be a password is masked.
     pub(super) fn masked(&self, name: &str) -> String {
         usage::shown(Tool::Console, &usage::before(&self.words, name), name)
     }
 }
 
-/// Parses the program's arguments. If they are invalid and contain a command or a script, explains how to run it.
+/// Parses the program's arguments, and exits if they are invalid. If a command or a script is in the wrong place, the
+/// error explains how to run it.
 pub(super) fn parse() -> Arguments {
     let words = with_bare_dev(arguments(secret));
     match usage::parse::<Arguments>(Tool::Console, &words) {
@@ -219,7 +228,7 @@ pub(super) fn parse() -> Arguments {
         Ok(arguments) if arguments.syntax_check => Arguments { words, ..arguments },
         Ok(arguments) => {
             let arguments = Arguments { words, ..arguments };
-            let Some(error) = misplaced(&arguments) else { return arguments };
+            let Some(error) = misplaced_argument_error(&arguments) else { return arguments };
             console::report(&format!("{}: {error}", super::PROGRAM));
             process::exit(code::WRONG.into())
         }
@@ -234,17 +243,21 @@ pub(super) fn parse() -> Arguments {
             // If printing the error fails, there is nowhere to report that.
             let _ = error.print();
 
-            // The subcommands take scripts and the names of commands.
+            // A command or a script that is not the value of a suitable option gets a hint. After a subcommand there is
+            // no hint, because the subcommands do take scripts and the names of commands.
             let is_misplaced = |(previous, word): &(&&str, &&str)| {
-                command(previous, word).is_none() && !["-f", "-yf", "--file", "--setup"].contains(previous)
+                command_value(previous, word).is_none()
+                    && !["-f", "-yf", "--file", "--setup"].contains(previous)
             };
             let mut misplaced = words.iter().zip(words.iter().skip(1)).filter(is_misplaced);
             if !has_subcommand
-                && let Some(hint) = misplaced.find_map(|(_, word)| hint(word).or_else(|| script_hint(word)))
+                && let Some(hint) =
+                    misplaced.find_map(|(_, word)| usage_hint(word).or_else(|| script_hint(word)))
             {
                 console::report(&hint);
             }
 
+            // clap lists the alternatives of the missing group `cluster`, separated by `|`. CONFIG is among them.
             let lacks_cluster =
                 error.kind() == ErrorKind::MissingRequiredArgument && error.to_string().contains("|CONFIG|");
             if lacks_cluster && let Some(advice) = exec_advice(super::PROGRAM) {
@@ -259,7 +272,8 @@ pub(super) fn parse() -> Arguments {
     }
 }
 
-/// Replaces clap's tip for the options that many other programs have.
+/// If the unknown option is one that many other programs have, such as `-v`, replaces clap's tip with this program's
+/// equivalent.
 fn correct_tip(error: &mut clap::Error) {
     let tip = match error.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
         Some("--config") => usage::DROP_CONFIG_OPTION,
@@ -271,7 +285,8 @@ fn correct_tip(error: &mut clap::Error) {
     usage::replace_tip(error, tip);
 }
 
-/// Names the directives that `check` has in place of the console's options.
+/// If `check` was given the console's `--clone` or `--fault`, replaces clap's tip with the `#!` line that does the same
+/// in a transcript.
 fn correct_check_tip(error: &mut clap::Error) {
     match error.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
         Some("--clone") => usage::replace_tip(error, "for a clone, write `#! clone N` in the file"),
@@ -283,10 +298,10 @@ fn correct_check_tip(error: &mut clap::Error) {
 }
 
 /// Returns the error if a command, a password or a script stands in place of a configuration file.
-fn misplaced(arguments: &Arguments) -> Option<String> {
+fn misplaced_argument_error(arguments: &Arguments) -> Option<String> {
     let names = arguments.config.iter().filter_map(|path| path.to_str());
     let (files, missing): (Vec<&str>, Vec<&str>) = names.partition(|name| Path::new(name).exists());
-    if let Some(hint) = missing.iter().find_map(|name| hint(name)) {
+    if let Some(hint) = missing.iter().find_map(|name| usage_hint(name)) {
         let error = if files.is_empty() {
             "the configuration file is missing"
         } else {
@@ -294,6 +309,8 @@ fn misplaced(arguments: &Arguments) -> Option<String> {
         };
         return Some(format!("{error}\n{hint}"));
     }
+    // A missing name that needs masking may be a password that lacks its own `-c`. The usual error for a missing file
+    // would show that password.
     if let Some(name) = missing.iter().find(|name| Path::new(name).extension().is_none_or(|it| it != "cfg"))
         && let shown = arguments.masked(name)
         && shown != *name
@@ -308,7 +325,8 @@ fn misplaced(arguments: &Arguments) -> Option<String> {
         .map(|hint| format!("a script is not a configuration file\n{hint}"))
 }
 
-fn hint(word: &str) -> Option<String> {
+/// Returns the right usage if an argument is `--json`, or begins with the name of a console command.
+fn usage_hint(word: &str) -> Option<String> {
     if word == "--json" {
         return Some("For JSON, use --output json".to_owned());
     }
@@ -316,6 +334,7 @@ fn hint(word: &str) -> Option<String> {
     Some(format!("To run a command: {} <CONFIG> {option}", super::PROGRAM))
 }
 
+/// Returns the advice to use `-f`, if the named file is a script.
 fn script_hint(name: &str) -> Option<String> {
     has_commands(Path::new(name))
         .then(|| format!("To run its commands, put -f before it: -f {}", shell_argument(name)))

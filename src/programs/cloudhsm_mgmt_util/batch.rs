@@ -1,4 +1,7 @@
-//! Plays files on threads, and hands over their results in order. A signal cancels the run without leaving keys behind.
+//! Runs the files of `check` and `record` on worker threads, and reports their results in the order of the files.
+//!
+//! A signal cancels the run. The workers' scratch directories are deleted even then, because commands may have written
+//! keys there.
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write, stderr};
@@ -22,10 +25,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The time that the running commands have to finish after a signal.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
-/// The time after which a signal ends the program in any case. It may be blocked if nobody reads its output.
-const LAST_RESORT: Duration = Duration::from_secs(10);
+/// The time after which a signal ends the program in any case. The main thread may be unable to exit by itself, because
+/// it blocks if nobody reads its output.
+const FORCED_EXIT_DELAY: Duration = Duration::from_secs(10);
 
-/// The stack of a main thread, on which the same sessions run in the tools themselves.
+/// The stack size of a worker. The tools run the same sessions on their main thread, so a worker gets the usual 8 MiB
+/// of a main thread.
 const STACK_SIZE: usize = 8 << 20;
 
 /// What became of one file.
@@ -35,22 +40,27 @@ pub(super) enum Ended<T> {
     NotRun,
 }
 
-/// The resources of one thread, which the main thread can take away.
+/// The state of one worker thread. Through it, the main thread can interrupt the worker and delete its scratch
+/// directory.
 #[derive(Default)]
 pub(super) struct Worker {
     /// Ends the waits of the current command.
     pub(super) interrupt: Interrupt,
     /// Raised for good once the run is cancelled.
     pub(super) cancellation: Interrupt,
+    /// The directory for the files that commands write.
     scratch: Mutex<Option<TempDir>>,
 }
 
+/// The state that the main thread, the workers and the signal thread share.
 #[derive(Default)]
 struct Shared {
     /// The number of files that workers have begun.
     begun: AtomicUsize,
     /// The signal that has cancelled the run, or 0.
     signal: AtomicI32,
+    /// Whether all results are reported and the scratch directories are deleted, so that a signal may end the program
+    /// at once.
     is_over: AtomicBool,
     cancellation: Interrupt,
 }
@@ -86,7 +96,8 @@ pub(super) fn run<T: Send + 'static>(
 }
 
 impl Worker {
-    /// Creates a directory for the files that commands write. It replaces the last one, and ends with the file's run.
+    /// Creates a scratch directory for the files that commands write, and deletes the worker's previous directory. The
+    /// new directory is deleted when the worker has finished its current file.
     pub(super) fn new_scratch(&self) -> io::Result<PathBuf> {
         let scratch = tempfile::Builder::new().prefix("cloudhsm-files-").tempdir()?;
         let path = scratch.path().to_owned();
@@ -98,6 +109,7 @@ impl Worker {
         *self.scratch.lock().unwrap_or_else(PoisonError::into_inner) = scratch;
     }
 
+    /// Takes the next index and calls `work` for it, until no index is left or the run is cancelled.
     fn run<T>(
         &self,
         shared: &Shared,
@@ -119,6 +131,7 @@ impl Worker {
     }
 }
 
+/// Starts the thread that cancels the run at the first signal.
 fn watch_signals(shared: Arc<Shared>) -> io::Result<()> {
     let mut signals = Signals::new(console::not_ignored(&[SIGHUP, SIGINT, SIGTERM]))?;
     let watch = move || {
@@ -126,7 +139,7 @@ fn watch_signals(shared: Arc<Shared>) -> io::Result<()> {
         shared.signal.store(signal, Ordering::SeqCst);
         if !shared.is_over.load(Ordering::SeqCst) {
             shared.cancellation.raise();
-            thread::sleep(LAST_RESORT);
+            thread::sleep(FORCED_EXIT_DELAY);
         }
         console::exit_by_signal(signal);
     };
@@ -141,6 +154,7 @@ fn collect<T>(
     results: &Receiver<(usize, T)>,
     mut report: impl FnMut(usize, Ended<T>),
 ) {
+    // The results that cannot be reported yet, because an earlier file is still running.
     let mut waiting = BTreeMap::new();
     let mut next = 0;
     let mut cancelled_at = None;
@@ -155,6 +169,7 @@ fn collect<T>(
 
         match results.recv_timeout(POLL_INTERVAL) {
             Ok(result) => waiting.extend([result]),
+            // The progress line is already shown, and has not changed.
             Err(RecvTimeoutError::Timeout) if progress.width > 0 => continue,
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
@@ -176,9 +191,11 @@ fn collect<T>(
     }
 }
 
-/// A line on the terminal that each text replaces. It needs no escape sequence.
+/// A progress line on the terminal. Each new text replaces the previous text, which is overwritten with spaces, so no
+/// escape sequence is needed.
 struct Progress {
     is_on: bool,
+    /// The length of the text that is currently shown.
     width: usize,
 }
 

@@ -19,13 +19,19 @@ pub(super) struct ConfigFiles {
     files: Vec<(PathBuf, Config)>,
     /// The servers of all files, in their order.
     merged: Config,
+    /// What is needed to connect to each server of `merged`.
     dials: Vec<Dial>,
 }
 
 impl ConfigFiles {
-    /// Loads the files, or returns `None` if there are none. With the limits of `--all-members`, unlisted members are appended
-    /// to their servers.
-    pub(super) fn load(paths: &[PathBuf], all_members: Option<Limits>) -> Result<Option<Self>, ProgramError> {
+    /// Loads the files, or returns `None` if there are none.
+    ///
+    /// `discovery_limits` is given for `--all-members`. The servers are then asked, within those limits, for the
+    /// members of their clusters, and the members that no file lists are appended to the servers.
+    pub(super) fn load(
+        paths: &[PathBuf],
+        discovery_limits: Option<Limits>,
+    ) -> Result<Option<Self>, ProgramError> {
         if paths.is_empty() {
             return Ok(None);
         }
@@ -38,7 +44,7 @@ impl ConfigFiles {
             files.push((path.clone(), config));
         }
         let mut merged = Config::of(files.iter().flat_map(|(_, config)| config.entries()).cloned());
-        if let Some(limits) = all_members {
+        if let Some(limits) = discovery_limits {
             let runtime = Builder::new_current_thread().enable_all().build()?;
             merged = runtime.block_on(with_all_members(&merged, limits));
         }
@@ -57,7 +63,8 @@ impl ConfigFiles {
         Some(path)
     }
 
-    /// Returns the HSMs. Those of several files are never a test cluster, because one file may be for production.
+    /// Returns the testbed, from which sessions on these HSMs start. With several files, the HSMs never count as a test
+    /// cluster, because one of the files may be for production.
     pub(super) fn testbed(&self) -> Testbed {
         let mut testbed = match self.only_path() {
             Some(path) => Testbed::configured(path, self.dials.clone()),
@@ -67,11 +74,15 @@ impl ConfigFiles {
         testbed
     }
 
-    /// Warns about servers that have the same name, and about unlisted members, which no change would reach.
+    /// Warns about servers that have the same name, and about cluster members that no file lists, because changes would
+    /// not reach those members.
     pub(super) fn warn(&self, session: &mut Session<'_>) {
-        let mut warnings = self.shared_names(session.cluster.servers());
+        let mut warnings = self.duplicate_name_warnings(session.cluster.servers());
         warnings.extend(
-            session.unlisted_at_startup(&self.merged).iter().filter_map(|unlisted| self.lacking(unlisted)),
+            session
+                .unlisted_at_startup(&self.merged)
+                .iter()
+                .filter_map(|unlisted| self.unlisted_warning(unlisted)),
         );
         console::warn(PROGRAM, &warnings);
     }
@@ -82,7 +93,7 @@ impl ConfigFiles {
         paths.join(" and ")
     }
 
-    fn shared_names(&self, servers: &[Server]) -> Vec<String> {
+    fn duplicate_name_warnings(&self, servers: &[Server]) -> Vec<String> {
         let warning = |server: &Server| {
             let first = servers.iter().find(|first| first.name() == server.name())?;
             // Servers without a `name` use their host name, which HSMs on several ports of one host legitimately share.
@@ -100,12 +111,13 @@ impl ConfigFiles {
         servers.iter().filter_map(warning).collect()
     }
 
-    /// Returns the warning for the file that lists the server which has named these members.
-    fn lacking(&self, unlisted: &UnlistedMembers) -> Option<String> {
+    /// Returns the warning that a server has reported members which no file lists. The warning names the file that
+    /// lists that server, or else the first file.
+    fn unlisted_warning(&self, unlisted: &UnlistedMembers) -> Option<String> {
         let Dial { hostname, port, .. } = &*unlisted.asked;
-        let lists_it =
+        let lists_asked_server =
             |(_, config): &&(PathBuf, Config)| config.servers().any(|server| server.is_at(hostname, *port));
-        let (path, _) = self.files.iter().find(lists_it).or(self.files.first())?;
+        let (path, _) = self.files.iter().find(lists_asked_server).or(self.files.first())?;
         let option = if unlisted.clusters == Clusters::Several { ", or pass --all-members" } else { "" };
         Some(format!("{}{option}", advice(path, unlisted)))
     }

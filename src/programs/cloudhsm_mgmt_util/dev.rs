@@ -1,4 +1,4 @@
-//! The console's test cluster, and the banner that says what to type first.
+//! Starts the test cluster of `--dev` and `--dev-dir`, and prints the banner that says what to type first.
 
 use std::io::{self, IsTerminal};
 
@@ -14,11 +14,14 @@ New HSMs are activated by: loginHSM PRECO admin password
 and then:                  changePswd PRECO admin <new password>
 ";
 
-const PROMPTED_ACTIVATION: &str = "New HSMs must be activated: help loginHSM shows the first login.\n";
+/// Replaces `ACTIVATION` where the word "password" must be avoided.
+const ACTIVATION_FOR_SCRIPTS: &str = "New HSMs must be activated: help loginHSM shows the first login.\n";
 
-const PROMPTED_LOGIN: &str = "Log in with: loginHSM CO admin -hpswd  (see help loginHSM)\n";
+/// Replaces the login line where the word "password" must be avoided.
+const LOGIN_FOR_SCRIPTS: &str = "Log in with: loginHSM CO admin -hpswd  (see help loginHSM)\n";
 
-/// Starts or joins the cluster, prepares it, and prints the banner.
+/// Starts the cluster, or joins it if another program already runs it. Then prepares the cluster, and prints the
+/// banner.
 pub(super) fn start(arguments: &Arguments) -> Result<Testbed, ProgramError> {
     let testbed = arguments.dev.start()?.ok_or(ProgramError::DevClusterStopped)?;
     if let Some(dev) = testbed.dev() {
@@ -31,7 +34,7 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
     let size = dev.dials.len();
     let hsms = counted(size, "HSM");
     let program = if dev.is_joined() { "another" } else { "this" };
-    let kept = match &arguments.dev.dev_dir {
+    let lifetime = match &arguments.dev.dev_dir {
         Some(directory) => format!("kept in {}", directory.display()),
         None => "gone when this program ends".to_owned(),
     };
@@ -45,27 +48,30 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
 
     let mode = arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok());
     let login = first_steps(testbed, mode);
-    let terminal = match mode {
-        // If the input or the output is a pipe or a file, as with `| tee log`, the option has no effect.
+    let terminal_tip = match mode {
+        // If the input or the output is a pipe or a file, as with `| tee log`, `--terminal full` has no effect.
         _ if !console::is_at_terminal() => "",
         Some(TerminalMode::Full | TerminalMode::Plain) => "",
         Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
     };
 
     format!(
-        "Development cluster: {hsms} in {program} program, {kept}.\n{clone}{login}help lists the commands.{terminal}\n"
+        "Development cluster: {hsms} in {program} program, {lifetime}.\n{clone}{login}help lists the commands.{terminal_tip}\n"
     )
 }
 
-/// Says how to log in. It avoids the word "password" where a script could take it for a prompt: on a terminal that a
-/// program such as expect has created.
+/// Returns the lines that say how to log in.
+///
+/// A program such as expect may wait for the word "password", and would take the banner for a prompt. So that word is
+/// avoided on a terminal that such a program may have created, which is one where no shell with job control has started
+/// this process.
 fn first_steps(testbed: &Testbed, mode: Option<TerminalMode>) -> String {
     let (steps, for_scripts) = match testbed.default_login() {
-        Some(line) => (format!("Log in with: {line}\n"), PROMPTED_LOGIN),
+        Some(line) => (format!("Log in with: {line}\n"), LOGIN_FOR_SCRIPTS),
         None if testbed.is_activated() => return String::new(),
-        None => (ACTIVATION.to_owned(), PROMPTED_ACTIVATION),
+        None => (ACTIVATION.to_owned(), ACTIVATION_FOR_SCRIPTS),
     };
-    let is_plain =
+    let may_say_password =
         mode == Some(TerminalMode::Full) || !io::stderr().is_terminal() || console::is_job_of_a_shell();
-    if is_plain { steps } else { for_scripts.to_owned() }
+    if may_say_password { steps } else { for_scripts.to_owned() }
 }

@@ -1,4 +1,5 @@
-//! The HSMs on which transcripts are played.
+//! Provides the HSMs on which `check` and `record` play a file, that is, run its commands. These are either the HSMs of
+//! `--config`, or a new test cluster for each file.
 
 use std::path::PathBuf;
 
@@ -48,11 +49,14 @@ pub(super) struct Hsms {
 }
 
 enum Source {
+    /// The HSMs of `--config`, which all files share.
     Configured(ConfigFiles),
+    /// How to start and prepare a new test cluster for each file.
     Development(ClusterPlan, Option<Setup>),
 }
 
-/// Even a random byte is the same in four plays only once in 16 million times.
+/// The most times that a file is played to find out which of its values are random. Even a single random byte is the
+/// same in four plays only once in 16 million times.
 const MAX_PLAYS: usize = 4;
 
 impl HsmArguments {
@@ -70,13 +74,14 @@ impl HsmArguments {
         Ok(Hsms { source, arguments: with_env(PROGRAM, self.session) })
     }
 
-    /// Returns whether the HSMs stay when the program ends, with their users and keys.
+    /// Returns whether the HSMs are those of `--config`, and so keep their users and keys when the program ends.
     pub(super) fn is_configured(&self) -> bool {
         !self.config.is_empty()
     }
 }
 
 impl Hsms {
+    /// Returns whether the HSMs are a test cluster. Configured HSMs are a test cluster only if `hsmd exec` runs them.
     pub(super) fn kind(&self) -> ClusterKind {
         match &self.source {
             Source::Configured(config) if !config.testbed().supports_directives() => ClusterKind::Other,
@@ -84,21 +89,24 @@ impl Hsms {
         }
     }
 
-    /// Returns whether changes last, and the operator has not said to go on whatever happens.
-    pub(super) fn needs_care(&self) -> bool {
+    /// Returns whether a run must stop where going on could do harm. That is so on a cluster that keeps its changes,
+    /// unless the operator has passed `--on-error continue`.
+    pub(super) fn has_safety_stops(&self) -> bool {
         self.kind() == ClusterKind::Other && self.arguments.on_error != Some(OnError::Continue)
     }
 
-    /// Returns the line that states the test cluster of a file with this text.
-    pub(super) fn directive(&self, text: &str) -> Option<String> {
+    /// Returns the `#! cluster` line that describes the test cluster of a file with this text, or `None` for configured
+    /// HSMs.
+    pub(super) fn cluster_directive(&self, text: &str) -> Option<String> {
         let Source::Development(plan, _) = &self.source else { return None };
         plan.clone().as_stated_in(text).directive()
     }
 
     /// Plays a file whose result will be saved, and so must have wildcards for exactly the values that are random.
     ///
-    /// If there are candidates, it is played again on new clusters. Only the first play reports anything, and the last one
-    /// gives the result, because it knows what the others have printed.
+    /// One play cannot prove that a printed value is the same in every run. If such values are unconfirmed, the file is
+    /// played again on new clusters. Only the first play reports anything on standard error. The last play gives the
+    /// result, because it knows what the earlier plays have printed.
     pub(super) fn run_to_save(
         &self,
         file: &TextFile,
@@ -114,10 +122,11 @@ impl Hsms {
             })
         };
 
-        // The directives of `--setup` run before any session.
-        let set_up_files = AccessLog::start();
+        // The directives of `--setup` run before any session, so their file accesses are logged here. If they have used
+        // a pipe or a device, they cannot be run a second time.
+        let setup_accesses = AccessLog::start();
         let (mut played, mut unconfirmed) = run(None)?;
-        if !played.differs() || set_up_files.take().has_stream {
+        if !played.differs() || setup_accesses.take().has_stream {
             return Ok(played);
         }
 
@@ -133,7 +142,8 @@ impl Hsms {
         Ok(played)
     }
 
-    /// Runs `work` on the HSMs for a file. On a throw-away cluster, the files that commands write are thrown away, too.
+    /// Runs `work` on the HSMs for a file. If the cluster is temporary, the files that commands write go into the
+    /// worker's scratch directory, so that the user's own files are not overwritten.
     pub(super) fn run<T>(
         &self,
         file: &TextFile,
@@ -147,25 +157,28 @@ impl Hsms {
         match &self.source {
             Source::Configured(config) => {
                 let testbed = config.testbed();
-                let files = if testbed.is_temporary() { overlay() } else { Ok(Protection::default()) };
-                files.and_then(|files| files.also_reading_from(directory).apply(|| work(testbed)))
+                let protection = if testbed.is_temporary() { overlay() } else { Ok(Protection::default()) };
+                protection
+                    .and_then(|protection| protection.also_reading_from(directory).apply(|| work(testbed)))
             }
-            Source::Development(plan, setup) => overlay().and_then(|files| {
+            Source::Development(plan, setup) => overlay().and_then(|protection| {
                 let plan = plan.clone().as_stated_in(&file.saved.text);
                 plan.nodes.ok_or(FindingKind::NoCluster)?;
                 let start = || {
                     Testbed::start_with(plan, setup.as_ref(), &Preparation::default())
                         .map_err(Finding::unusable)
                 };
-                files.also_reading_from(directory).apply(|| work(start()?))
+                protection.also_reading_from(directory).apply(|| work(start()?))
             }),
         }
     }
 
+    /// Returns the testbed with the options of this run, the worker's interrupts, and the file's directory.
     fn prepared(&self, mut testbed: Testbed, file: &TextFile, worker: &Worker) -> Testbed {
         let environment = &mut testbed.environment;
         environment.arguments = self.arguments;
-        // Transcripts that state no build were recorded in wording A, whatever the environment said.
+        // `key_mgmt_util` can print the wording of two builds of AWS's tool, A and B. A transcript in the wording of A
+        // is played with the default build, A, whatever `--kmu-build` or the environment says.
         if Build::shows_a(&file.saved.text) {
             environment.arguments.kmu_build = None;
         }

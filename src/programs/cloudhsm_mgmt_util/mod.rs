@@ -1,4 +1,7 @@
-//! The management console.
+//! The program `cloudhsm_mgmt_util`, which is also called the console.
+//!
+//! The program runs a session of the commands in `crate::cmu`. Its subcommands, such as `check` and `sign`, run instead
+//! of a session.
 
 mod arguments;
 mod batch;
@@ -40,6 +43,7 @@ pub fn main() -> ExitCode {
     let mut arguments = arguments::parse();
     console::start_log();
 
+    // `error_code` is the exit code in case `result` is an error.
     let (result, error_code) = match (arguments.subcommand.take(), arguments.generate) {
         (Some(Subcommands::Sign(sign)), _) => (sign.run().map(|()| 0), code::FAILED),
         (Some(Subcommands::Check(check)), _) => (check.run(), code::WRONG),
@@ -53,6 +57,7 @@ pub fn main() -> ExitCode {
     exit(PROGRAM, result, error_code)
 }
 
+/// Runs a session on the configured HSMs or on a test cluster, and returns the exit code.
 fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     let lines = arguments.lines()?;
@@ -72,8 +77,8 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     }
     console.expect_pastes(Tool::Console.is_pasted_command());
 
-    let files =
-        ConfigFiles::load(&arguments.config, arguments.all_members.then(|| arguments.session.limits()))?;
+    let discovery_limits = arguments.all_members.then(|| arguments.session.limits());
+    let files = ConfigFiles::load(&arguments.config, discovery_limits)?;
     let testbed = match &files {
         Some(files) => files.testbed(),
         None => dev::start(arguments)?,
@@ -91,6 +96,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         completion,
     };
 
+    // The closure gives the warnings and hints that belong at the start of a session.
     program.run(testbed, |session| {
         if let (ToolSession::Console(session), Some(files)) = (session, &files) {
             files.warn(session);
@@ -101,14 +107,14 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
 }
 
 /// Returns this tool's redaction, completion and hints for the console.
-fn language(known: &CompletionData) -> Language {
-    let known = known.clone();
+fn language(completion: &CompletionData) -> Language {
+    let completion = completion.clone();
     Language {
         redact: |line| COMMANDS.redact(line),
         is_answer,
         recall: |line| COMMANDS.recall(line),
         is_kept: |line| COMMANDS.is_public(line),
-        complete: Rc::new(move |line| COMMANDS.complete(line, &known)),
+        complete: Rc::new(move |line| COMMANDS.complete(line, &completion)),
         hint: |line| COMMANDS.hint(line),
     }
 }
@@ -126,6 +132,6 @@ fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
 
 /// Prints a subcommand's output.
 fn print(text: &str) {
-    // `console::exit` reports output that was lost.
+    // If the write fails, `console::exit` reports that when the program ends.
     let _ = console::write_stdout(text.as_bytes());
 }

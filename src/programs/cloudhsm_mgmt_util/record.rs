@@ -1,4 +1,7 @@
-//! `cloudhsm_mgmt_util record`: makes a transcript of a script.
+//! `cloudhsm_mgmt_util record`: runs a script, and prints a transcript of the session, which `check` can replay.
+//!
+//! The transcript begins with directives. These are lines that start with `#!`, and state what the replay needs, such
+//! as `#! cluster 3`.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -77,12 +80,13 @@ impl RecordArguments {
 
         let hsms = self.hsms.load()?;
         let mut recorded = None;
-        let keep = |_, ended| {
+        let store_result = |_, ended| {
             if let Ended::Done(done) = ended {
                 recorded = Some(done);
             }
         };
-        let signal = batch::run(1, 1, move |_, worker| self.record(&hsms, &file, worker), keep);
+        // A batch of one file on one thread provides the handling of signals, and the scratch directory.
+        let signal = batch::run(1, 1, move |_, worker| self.record(&hsms, &file, worker), store_result);
         if let Some(signal) = signal? {
             console::exit_by_signal(signal);
         }
@@ -105,7 +109,8 @@ impl RecordArguments {
         let clone = self.clone.map(|nodes| format!("clone {nodes}"));
         let directives: Vec<String> =
             clone.into_iter().chain(self.faults.iter().map(ToString::to_string)).collect();
-        // If the output goes into a pipe, the likeliest place for it is beside the script.
+        // The transcript names its setup file relative to its own directory. If standard output is not redirected to a
+        // file, that directory is unknown, and the script's directory is the best guess.
         let output = fs::canonicalize("/dev/stdout").ok().filter(|output| output.is_file());
         let destination = output.as_deref().and_then(Path::parent).unwrap_or(file.directory());
         let setup = self.hsms.setup.as_deref();
@@ -113,7 +118,8 @@ impl RecordArguments {
     }
 }
 
-/// Fails if the transcript would contain a password of a configured cluster, and warns for a test cluster.
+/// Looks for passwords in the script, which the transcript would contain too. Fails for a configured cluster, and only
+/// warns for a new test cluster.
 pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), Vec<Finding>> {
     let passwords = transcript::typed_passwords(&script.saved.text);
     if passwords.is_empty() {
@@ -134,7 +140,8 @@ pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
 }
 
 impl Recording<'_> {
-    /// Plays the script, and returns a transcript that states all that has shaped its output.
+    /// Runs the script, and returns its transcript, with directives for the cluster, setup and options that have shaped
+    /// the output.
     pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
         if hsms.kind() == ClusterKind::Other
@@ -157,18 +164,22 @@ impl Recording<'_> {
         let protection = Protection::default().with_stdout_rule(StdoutRule::Refuse);
         let mut played = protection.apply(|| hsms.run_to_save(self.script, worker, record))?;
 
-        let mut cluster = hsms.directive(script);
+        // First update the directives that the script already has. A line for which the closure returns `None` is
+        // removed.
+        let mut cluster = hsms.cluster_directive(script);
         played.restate(|line| match Directive::in_line(line) {
-            // The options may have added a type.
+            // The script's first `#! cluster` line is replaced, because the options may have added an HSM type.
             Some(Directive::Cluster(..)) => cluster.take().or_else(|| Some(line.to_owned())),
+            // `--setup` overrides the script's setup file, and gets its own directive below.
             Some(Directive::SetupFile(_)) if self.setup.is_some() => None,
             Some(Directive::SetupFile(path)) => {
-                self.name_setup(&self.script.directory().join(path)).or_else(|| Some(line.to_owned()))
+                self.setup_directive(&self.script.directory().join(path)).or_else(|| Some(line.to_owned()))
             }
             Some(_) | None => Some(line.to_owned()),
         });
 
-        let setup = self.setup.and_then(|path| self.name_setup(path));
+        // Then put the remaining directives at the top.
+        let setup = self.setup.and_then(|path| self.setup_directive(path));
         if self.setup.is_some() && setup.is_none() {
             console::report(&format!(
                 "{}: the set-up is not a file, so `check` needs --setup, too",
@@ -181,19 +192,21 @@ impl Recording<'_> {
         Ok(played)
     }
 
-    /// Returns the directive by which the transcript names a setup file, or `None` for a pipe.
-    fn name_setup(&self, path: &Path) -> Option<String> {
+    /// Returns the `#! setup-file` line for a setup file, with a path relative to the transcript. Returns `None` if the
+    /// setup cannot be read again, as with a pipe.
+    fn setup_directive(&self, path: &Path) -> Option<String> {
         // Only the directory is resolved, so that a link to the file keeps its name.
         let resolved = |directory: &Path| fs::canonicalize(Path::new(".").join(directory)).ok();
         let file = resolved(path.parent()?)?.join(path.file_name()?);
-        let is_kept =
+        let can_be_read_again =
             file.is_file() && !file.starts_with("/proc") && !files::is_standard_input(path.to_str()?);
         let relative = relative(&file, &resolved(self.destination)?);
-        is_kept.then(|| format!("#! setup-file {}", relative.display()))
+        can_be_read_again.then(|| format!("#! setup-file {}", relative.display()))
     }
 }
 
-/// Returns the path from a directory to a file. Both are absolute, and have no links.
+/// Returns the path from a directory to a file. For example, from `/a/b` to `/a/c/setup` it is `../c/setup`. Both
+/// arguments must be absolute, and have no links in their directories.
 fn relative(file: &Path, directory: &Path) -> PathBuf {
     let shared =
         file.components().zip(directory.components()).take_while(|(one, other)| one == other).count();

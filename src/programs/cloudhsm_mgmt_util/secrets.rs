@@ -4,20 +4,24 @@ use crate::cmu::is_answer;
 use crate::console::{is_remark, redact_complete_line};
 use crate::shell::{Tool, redact_for_any_tool};
 
-/// Returns the end of an argument from its first password on, given the arguments before it.
+/// Returns the part of the argument `word` that must be masked, which is everything from its first password on.
+/// `before` has the earlier arguments.
 pub(super) fn secret(before: &[String], word: &str) -> Option<String> {
     let previous = before.last().map_or("", String::as_str);
-    variable(previous, word).or_else(|| in_command(before, command(previous, word)?)).map(str::to_owned)
+    variable_value(previous, word)
+        .or_else(|| secret_in_command(before, command_value(previous, word)?))
+        .map(str::to_owned)
 }
 
 /// Returns the value in an argument of `check --var NAME=VALUE`, which may be a password.
-fn variable<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
+fn variable_value<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
     let assignment = word.strip_prefix("--var=").or((previous == "--var").then_some(word))?;
     Some(assignment.split_once('=')?.1)
 }
 
-/// Returns the value of `-c` in an argument, however the option is written.
-pub(super) fn command<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
+/// Returns the value of `-c` that `word` contains, if any. The option may be written as `-c X`, `-cX`, `-c=X`, `-yc X`,
+/// `--command X` or `--command=X`. `previous` is the argument before `word`.
+pub(super) fn command_value<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
     // `-y` is the only flag that can stand before `c` in the same argument.
     fn after_short_option(word: &str) -> Option<&str> {
         word.strip_prefix('-')?.trim_start_matches('y').strip_prefix('c')
@@ -30,9 +34,13 @@ pub(super) fn command<'w>(previous: &str, word: &'w str) -> Option<&'w str> {
 }
 
 /// Returns the value of a `-c`, which may have several lines, from its first password on.
-fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
-    let commands =
-        before.iter().zip(before.get(1..)?).rev().filter_map(|(previous, word)| command(previous, word));
+fn secret_in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
+    // Whether a line is a password depends on the two input lines before it, which may be in earlier `-c` options.
+    let commands = before
+        .iter()
+        .zip(before.get(1..)?)
+        .rev()
+        .filter_map(|(previous, word)| command_value(previous, word));
     let is_input = |line: &str| !line.is_empty() && !is_remark(line);
     let mut earlier = commands.flat_map(|value| value.lines().rev()).filter(|line| is_input(line));
     let mut last = earlier.next();
@@ -41,10 +49,11 @@ fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
     let mut rest = value;
     for piece in value.split_inclusive('\n') {
         let line = piece.trim_end_matches(['\r', '\n']);
-        // A password may look like a command. A new one is given twice.
-        let prompts = Tool::may_precede_password;
+        // A line that answers a password prompt is secret as a whole, even if it looks like a command. A new password
+        // is given twice, so the repetition of that line is secret, too.
+        let may_prompt = Tool::may_precede_password;
         let is_prompted =
-            last.is_some_and(prompts) || (last == Some(line) && last_but_one.is_some_and(prompts));
+            last.is_some_and(may_prompt) || (last == Some(line) && last_but_one.is_some_and(may_prompt));
         if !line.is_empty()
             && let Some(start) = if is_prompted { Some(0) } else { start_of_secret(line) }
         {
@@ -59,15 +68,18 @@ fn in_command<'w>(before: &[String], value: &'w str) -> Option<&'w str> {
     None
 }
 
-/// Returns the position of the first word that may be a password. After `#! tool`, the line is another tool's.
+/// Returns the position of the first word that may be a password. The line may be a command of any tool, because the
+/// directive `#! tool` switches a session to another tool.
 fn start_of_secret(line: &str) -> Option<usize> {
-    let shown = match Tool::intended(line) {
+    let redacted = match Tool::intended(line) {
         _ if is_answer(line) => return None,
         Some(tool) => redact_complete_line(tool.redact(), line),
         None if line.starts_with("#! ") => redact_for_any_tool(line),
-        // What is no command may be the answer to a password prompt.
+        // A line that is not a command may be the answer to a password prompt.
         None => return Some(0),
     };
-    let ((at, _), _) = line.char_indices().zip(shown.chars()).find(|((_, typed), shown)| typed != shown)?;
-    Some(line.get(..at)?.trim_end_matches(|it: char| !it.is_whitespace()).len())
+    let ((first_masked, _), _) =
+        line.char_indices().zip(redacted.chars()).find(|((_, typed), shown)| typed != shown)?;
+    // Go back to the start of the word.
+    Some(line.get(..first_masked)?.trim_end_matches(|it: char| !it.is_whitespace()).len())
 }

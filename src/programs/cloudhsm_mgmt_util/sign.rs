@@ -54,12 +54,12 @@ impl SignArguments {
         };
         // Show what will be signed before prompting, because entering the passphrase is the consent to sign it.
         super::print(&printed(&request.to_string()));
-        super::print(&request.sign(&open(&self.key)?)?);
+        super::print(&request.sign(&load_private_key(&self.key)?)?);
         Ok(())
     }
 }
 
-fn open(path: &str) -> Result<PrivateKey, ProgramError> {
+fn load_private_key(path: &str) -> Result<PrivateKey, ProgramError> {
     let key_error = |cause| ProgramError::PrivateKey { path: path.to_owned(), cause };
     let pem = PrivateKeyPem::load(path).map_err(key_error)?;
     let passphrase = if pem.is_encrypted() { Some(prompt_for_passphrase(path)?) } else { None };

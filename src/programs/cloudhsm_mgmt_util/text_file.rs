@@ -1,4 +1,7 @@
-//! Transcript and script files.
+//! Reads the input files of `check`, `record` and `translate`, and rewrites them for `check --update`.
+//!
+//! A *script* has only commands. A *transcript* is a saved session, with prompts and output. A *page* is a Markdown
+//! file that shows sessions. A *runbook* is a transcript or a page that has been parsed so that `check` can play it.
 
 use std::path::{Path, PathBuf};
 
@@ -12,11 +15,13 @@ use crate::transcript::{Finding, FindingKind, Kind, Runbook, SavedText};
 
 pub(super) struct TextFile {
     path: PathBuf,
+    /// The path as messages show it.
     pub(super) name: String,
     /// The text. For a page, that is only its sessions and directives.
     pub(super) saved: SavedText,
-    /// The steps, if the file was read as a runbook and is a transcript or a page.
+    /// The parsed transcript or page. Only `read_runbook` sets this.
     pub(super) runbook: Option<Runbook>,
+    /// The whole file as it was read, with its encoding.
     original: Text,
 }
 
@@ -29,6 +34,7 @@ impl TextFile {
     /// Reads a file that may be a transcript, a script or a Markdown page.
     pub(super) fn read_runbook(path: &Path) -> Result<Self, Finding> {
         let original = console::read_script(path).map_err(|error| error.reason)?;
+        // The name alone does not decide: a page need not be named `.md`, and a plain transcript may be.
         if is_markdown(path) || original.contains("```") || original.contains("~~~") {
             let runbook = Runbook::of_page(&original);
             if runbook.page.as_ref().is_some_and(|page| page.is_meant(is_markdown(path))) {
@@ -62,14 +68,16 @@ impl TextFile {
 
     /// Returns the reason why this text must not replace the file, if there is one.
     pub(super) fn obstacle_to_update(&self, text: &str) -> Option<Finding> {
-        // Outside code blocks, a page's prose cannot be told from output.
+        // A Markdown file whose session is not in code blocks was read as a plain transcript. Its prose cannot be told
+        // from output, so an update could delete the prose.
         if self.page().is_none() && is_markdown(&self.path) {
             return Some(FindingKind::NoBlocks.into());
         }
         self.runbook.as_ref()?.first_loss(text)
     }
 
-    /// Replaces the file's text, and keeps its encoding and line endings.
+    /// Replaces the file's text, and keeps its encoding and line endings. Fails if the file was changed or deleted
+    /// since it was read.
     pub(super) fn write(&self, text: &str) -> Result<(), Finding> {
         let is_unchanged = |now: Text| *now == *self.original;
         if !self.path.exists()
@@ -78,7 +86,8 @@ impl TextFile {
         {
             return Err(FindingKind::ChangedOnDisk.into());
         }
-        // A page has kept the ending of each line.
+        // The new text of a page still has the original ending of each line. In any other file, the endings must be
+        // restored.
         let text = if self.page().is_some() { text.to_owned() } else { self.saved.with(text) };
         let written = files::replace(&self.path, &self.original.encode(&text), files::Readers::Everybody);
         Ok(written.map_err(AccessError::from)?)
@@ -86,6 +95,7 @@ impl TextFile {
 }
 
 pub(super) fn is_markdown(path: &Path) -> bool {
-    path.extension()
-        .is_some_and(|own| ["md", "markdown", "mdx"].iter().any(|known| own.eq_ignore_ascii_case(known)))
+    path.extension().is_some_and(|extension| {
+        ["md", "markdown", "mdx"].iter().any(|known| extension.eq_ignore_ascii_case(known))
+    })
 }

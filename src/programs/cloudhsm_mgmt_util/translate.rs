@@ -1,4 +1,5 @@
-//! The `translate` subcommand, which converts scripts for the old tools to `cloudhsm-cli`.
+//! The `translate` subcommand, which converts scripts for the old tools, `cloudhsm_mgmt_util` and `key_mgmt_util`, to
+//! `cloudhsm-cli`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -88,8 +89,9 @@ impl TranslateArguments {
     }
 }
 
-fn report_line(scripts: &[TextFile], script: usize, number: usize, reason: &str) {
-    if let Some(script) = scripts.get(script) {
+/// Reports a problem in line `number` of the script at `index`.
+fn report_line(scripts: &[TextFile], index: usize, number: usize, reason: &str) {
+    if let Some(script) = scripts.get(index) {
         console::report(&format!("{}:{number}: {reason}", script.name));
     }
 }
@@ -109,31 +111,34 @@ fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, ProgramErr
     }
     let all = || lists.iter().flatten().map(|user| (user.id, (user.user_type, user.name.to_lowercase())));
     let mut users: BTreeMap<_, _> = all().collect();
+    // The map has kept one user for each ID. Remove the ID if any HSM has a different user there.
     for (id, user) in all() {
-        users.retain(|known, named| *known != id || *named == user);
+        users.retain(|kept_id, kept_user| *kept_id != id || *kept_user == user);
     }
     Ok(users)
 }
 
-/// Prints the result of a check, and returns the exit code.
-fn conclude(report: &Report, scripts: &[TextFile], translated: u8) -> u8 {
+/// Prints the result of `--check`, and returns the exit code. `translation_code` is the exit code of the translation
+/// alone.
+fn conclude(report: &Report, scripts: &[TextFile], translation_code: u8) -> u8 {
     report
         .differences
         .iter()
         .chain(&report.unproven)
         .for_each(|(script, number, reason)| report_line(scripts, *script, *number, reason));
-    let [before, after] = &report.clusters;
-    super::print(&diff(before, after, "after the old script").replacen(
+    let [old_cluster, new_cluster] = &report.clusters;
+    // `diff` calls its second side "after the old script as played". Correct that to "after the new script".
+    super::print(&diff(old_cluster, new_cluster, "after the old script").replacen(
         "old script as played",
         "new script",
         1,
     ));
 
-    let side =
+    let counts =
         |(ran, succeeded): (usize, usize)| format!("{} ran, {succeeded} succeeded", counted(ran, "command"));
-    console::report(&format!("Old script: {}. New script: {}.", side(report.old), side(report.new)));
+    console::report(&format!("Old script: {}. New script: {}.", counts(report.old), counts(report.new)));
 
-    let (code, verdict) = if before != after || !report.differences.is_empty() {
+    let (code, verdict) = if old_cluster != new_cluster || !report.differences.is_empty() {
         (code::FAILED, "The translation does not do the same as the old script.")
     } else if !report.unproven.is_empty() {
         (
@@ -142,8 +147,8 @@ fn conclude(report: &Report, scripts: &[TextFile], translated: u8) -> u8 {
         )
     } else if !report.has_proof {
         (code::PARTIAL, "Not proven: no command other than a login ran.")
-    } else if translated != 0 {
-        (translated, "Not proven: the clusters are equal, but not every line is translated.")
+    } else if translation_code != 0 {
+        (translation_code, "Not proven: the clusters are equal, but not every line is translated.")
     } else {
         (0, "The users, their passwords and their keys are the same on both clusters.")
     };

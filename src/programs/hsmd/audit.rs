@@ -59,18 +59,21 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     }
 }
 
+/// Verifies each exported file or HSM directory, and that no record is missing between one and the next.
 fn verify(paths: &[PathBuf]) -> Result<(), HsmdError> {
-    let mut end: Option<AuditHead> = None;
+    let mut previous_end: Option<AuditHead> = None;
     for path in paths {
-        // A record's hash covers all earlier records, so segments that share a head agree on their overlap.
-        let mut is_contiguous = end.is_none();
-        let on_head = |head: &AuditHead| is_contiguous |= end.as_ref() == Some(head);
+        // A head is a position in the log's hash chain. This segment of the log continues the previous segment if any
+        // of its heads is the one at which that segment ended. The segments may overlap: a record's hash covers all
+        // earlier records, so segments that share a head agree on their overlap.
+        let mut is_contiguous = previous_end.is_none();
+        let on_head = |head: &AuditHead| is_contiguous |= previous_end.as_ref() == Some(head);
         let segment = if path.is_dir() { Segment::of(path, on_head) } else { Segment::read(path, on_head) }?;
         if !is_contiguous {
             return Err(HsmdError::AuditGap(path.clone()));
         }
         print(&format!("{}: {}\n", path.display(), describe_range(&segment)))?;
-        end = Some(segment.to);
+        previous_end = Some(segment.to);
     }
     Ok(())
 }

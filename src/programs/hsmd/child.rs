@@ -48,13 +48,16 @@ impl Supervisor {
 
     fn forward(&mut self, pid: Pid) {
         for info in self.0.forever() {
-            // A terminal sends these to the whole process group, and test runners skip their cleanup on a
-            // second one.
+            // A terminal sends Ctrl-C and `Ctrl-\` to the whole process group, so a child in this group already has the
+            // signal. It must not get a second one, because test runners then skip their cleanup.
             let is_from_terminal = info.si_code == FROM_KERNEL && [SIGINT, SIGQUIT].contains(&info.si_signo);
-            // A group outside a container has the ID 0 there, for which rustix has no value.
-            let group = getpgid(Some(unistd::Pid::from_raw(pid.as_raw_pid())));
-            let is_already_delivered = is_from_terminal && group == Ok(getpgrp());
-            if let Some(signal) = Signal::from_named_raw(info.si_signo).filter(|_| !is_already_delivered) {
+            // This uses nix, not rustix. Inside a container, a process group from outside has the ID 0, which rustix
+            // cannot represent.
+            let child_group = getpgid(Some(unistd::Pid::from_raw(pid.as_raw_pid())));
+            let is_already_delivered = is_from_terminal && child_group == Ok(getpgrp());
+            if let Some(signal) = Signal::from_named_raw(info.si_signo)
+                && !is_already_delivered
+            {
                 // This fails only if the child now runs as another user, as under sudo.
                 let _ = kill_process(pid, signal);
             }
@@ -62,6 +65,7 @@ impl Supervisor {
     }
 }
 
+/// Returns the exit code that a shell reports for a process which this signal has killed.
 fn killed_by(signal: i32) -> i32 {
     signal.saturating_add(128)
 }

@@ -34,7 +34,7 @@ pub(super) enum Command {
         #[arg(long, default_value_t = Ipv4Addr::new(127, 0, 1, 0))]
         net: Ipv4Addr,
         /// Put all HSMs on this host, on consecutive ports; they listen on all interfaces unless it is the loopback
-        #[arg(long, conflicts_with = "net", value_parser = host)]
+        #[arg(long, conflicts_with = "net", value_parser = parse_host)]
         host: Option<String>,
         #[command(flatten)]
         kind: TypeArguments,
@@ -87,7 +87,7 @@ pub(super) enum Command {
         #[arg(long)]
         dir: PathBuf,
         /// Host name or address of the new HSM [default: the next address, or the host that the HSMs share]
-        #[arg(long, value_parser = host)]
+        #[arg(long, value_parser = parse_host)]
         host: Option<String>,
         /// Port of the new HSM [default: that of the others, or the next one on a shared host]
         #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
@@ -133,8 +133,8 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             }
         }
         Command::Bundle { dir, out, force } => {
-            let other = if force { OtherBundle::Replace } else { OtherBundle::Keep };
-            bundle(&dir, &out, other)
+            let policy = if force { OtherBundle::Replace } else { OtherBundle::Keep };
+            bundle(&dir, &out, policy)
         }
         Command::Initialize { dir, signed_cert, trust_anchor, member } => {
             let signed = match (signed_cert, trust_anchor, member) {
@@ -143,6 +143,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
                     trust_anchor: PemInput::file(trust_anchor),
                     from: Source::Owner,
                 },
+                // clap requires `--member` if the certificates are not given.
                 (_, _, member) => SignedCertificates::by_member(&member.unwrap_or_default()),
             };
             initialize(&dir, &signed)?;
@@ -160,14 +161,17 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     }
 }
 
-fn bundle(dir: &Path, out: &Path, other: OtherBundle) -> Result<(), HsmdError> {
+/// Writes the files that clients need to `out`. If another cluster's bundle is there, it is always replaced, but with
+/// `OtherBundle::Keep` a warning says so.
+fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> {
+    // Only a cluster of `hsmd exec` has these sockets. Its own files have just the HSMs' names, not where they listen.
     let sockets = temporary_sockets(dir);
-    let write = |other| write_bundle_with_sockets(dir, out, other, sockets.as_deref().unwrap_or_default());
-    match write(other) {
-        Err(other @ BundleError::OtherCluster(_)) => {
+    let write = |policy| write_bundle_with_sockets(dir, out, policy, sockets.as_deref().unwrap_or_default());
+    match write(policy) {
+        Err(conflict @ BundleError::OtherCluster(_)) => {
             write(OtherBundle::Replace)?;
             report(&format!(
-                "hsmd: warning: {other}; it was replaced, so its clients no longer reach that cluster"
+                "hsmd: warning: {conflict}; it was replaced, so its clients no longer reach that cluster"
             ));
         }
         written => written?,
@@ -178,7 +182,8 @@ fn bundle(dir: &Path, out: &Path, other: OtherBundle) -> Result<(), HsmdError> {
     print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
 }
 
-fn host(word: &str) -> Result<String, &'static str> {
+/// Accepts a host name or an IP address that clients can connect to, which excludes `0.0.0.0` and `::`.
+fn parse_host(word: &str) -> Result<String, &'static str> {
     let is_name =
         !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
     let is_usable = word.parse::<IpAddr>().map_or(is_name, |address| !address.is_unspecified());

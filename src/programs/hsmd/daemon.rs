@@ -17,7 +17,8 @@ use hsmd::storage::directory::{self, DirectoryError};
 use monitoring::metrics::MetricsServer;
 use monitoring::notify;
 
-/// The source that log lines name. Users filter by it, so it does not follow the module's path.
+/// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
+/// module's path.
 const LOG_TARGET: &str = "hsmd::daemon";
 
 /// The options of `hsmd run`.
@@ -37,7 +38,7 @@ pub(super) struct Options {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DaemonError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error("{dir}: --listen is for one HSM, this is a cluster of {1}", dir = .0.display())]
     OneHsmOnly(PathBuf, usize),
     #[error("{directory}: {1}", directory = .0.display())]
@@ -101,8 +102,8 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     Ok(())
 }
 
-/// Raises the limit on open files. Returns each HSM's connection limit, if that has to be lower than its
-/// setting.
+/// Raises the limit on open files. If the system allows too few files for the HSMs' `max_connections` settings, returns
+/// a lower connection limit that applies to each HSM.
 fn allow_files(directories: &[PathBuf]) -> Result<Option<u32>, DaemonError> {
     let settings = directories.iter().map(|directory| directory::read_settings(directory));
     let connections = settings.map(|settings| Ok(settings?.max_connections));
@@ -115,6 +116,7 @@ async fn listen_for_metrics(address: Option<SocketAddr>) -> Result<Option<Metric
     endpoint.map(Some).map_err(|error| DaemonError::Metrics(address, error))
 }
 
+/// Starts the HSMs, and injects the faults of `--fault`. If anything fails, stops the HSMs that have already started.
 async fn start_all(
     directories: &[PathBuf],
     options: &Options,
@@ -151,6 +153,7 @@ fn inject_all(running: &[RunningHsm], faults: &[FaultSpec]) -> Result<(), Daemon
     Ok(())
 }
 
+/// Returns the error for an HSM that has not started, with advice for the common reasons why it cannot listen.
 fn start_error(directory: &Path, error: RunError) -> DaemonError {
     match error {
         RunError::Folder(error) => error.into(),
@@ -168,7 +171,7 @@ fn start_error(directory: &Path, error: RunError) -> DaemonError {
     }
 }
 
-/// Starts the metrics endpoint and the watchdog, which monitor the HSMs until `stop`.
+/// Starts the metrics endpoint and the task that feeds systemd's watchdog. Both monitor the HSMs until `stop`.
 fn start_monitoring(metrics: Option<MetricsServer>, running: &[RunningHsm], stop: &CancellationToken) {
     let hsms: Vec<Probe> = running.iter().map(Probe::of).collect();
     if let Some(endpoint) = metrics {
@@ -182,7 +185,7 @@ fn start_monitoring(metrics: Option<MetricsServer>, running: &[RunningHsm], stop
 async fn stop_all(running: Vec<RunningHsm>) {
     let stopping: Vec<_> = running.into_iter().map(|hsm| tokio::spawn(hsm.stop())).collect();
     for stopped in stopping {
-        // A panic has already been reported.
+        // The task fails only if it has panicked, which the panic hook has already reported.
         let _ = stopped.await;
     }
 }

@@ -65,6 +65,7 @@ pub(super) fn exec(
     let setup = preparation.read_setup()?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
     let mut supervisor = Supervisor::start()?;
 
+    // The HSMs count here the requests that AWS CloudHSM would have rejected.
     let violations = Arc::default();
     let plan =
         ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
@@ -72,8 +73,9 @@ pub(super) fn exec(
     warn_if_exposed(&testbed);
 
     let mut child = Command::new(program);
-    let environment @ [.., (_, directory)] = &testbed.environment()?;
-    let client_report = ClientReport::create(directory)?;
+    // The last variable is `CLOUDHSM_CLUSTER_DIR`.
+    let environment @ [.., (_, cluster_directory)] = &testbed.environment()?;
+    let client_report = ClientReport::create(cluster_directory)?;
     child.args(arguments).envs(environment.clone()).env("CLOUDHSM_ROLE", "crypto-user");
     match testbed.pin() {
         Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
@@ -81,7 +83,7 @@ pub(super) fn exec(
     };
     child.envs(find_library_or_warn().map(|library| ("PKCS11_MODULE_PATH", library)));
     child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
-    match openssl_directory(directory)? {
+    match openssl_directory(cluster_directory)? {
         Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
         None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
     };
@@ -89,10 +91,14 @@ pub(super) fn exec(
     let exit_code =
         supervisor.run(&mut child).map_err(|cause| HsmdError::Spawn { program: program.clone(), cause });
 
+    // Warn about each key handle or user ID that a `#! next` directive has chosen, but that no new key or user has
+    // taken.
     for choice in testbed.untaken() {
         report(&format!("hsmd: warning: never taken: {choice}"));
     }
+    // `process::exit` runs no destructors, so the cluster must be stopped and deleted first.
     drop(testbed);
+    // With `--hsm-type`, the cluster has itself rejected what AWS would reject, so no report is needed.
     if matches!(kind.chosen(), Ok(None)) {
         client_report.print(&violations, scope);
     }
@@ -130,7 +136,7 @@ fn openssl_directory(cluster_directory: &Path) -> io::Result<Option<PathBuf>> {
     Ok(Some(directory))
 }
 
-/// Returns the paths of a file in directories that are relative to this program's.
+/// Returns the path that a file would have in each of `directories`, which are relative to this program's directory.
 fn candidates<const N: usize>(name: &str, directories: [&str; N]) -> [PathBuf; N] {
     let program = env::current_exe().unwrap_or_default();
     directories.map(|directory| program.with_file_name(directory).join(name))
@@ -142,11 +148,11 @@ fn find_library_or_warn() -> Option<PathBuf> {
     let places = candidates(&name, LIBRARY_DIRECTORIES);
     let library = places.iter().find(|path| path.exists()).cloned();
     if library.is_none() {
-        let [beside, installed, _] = places.each_ref().map(|path| path.display());
+        let [beside_program, installed, _] = places.each_ref().map(|path| path.display());
         let effect = env::var("PKCS11_MODULE_PATH")
             .map_or_else(|_| "is not set".to_owned(), |other| format!("still names {other}"));
         report(&format!(
-            "hsmd: warning: no PKCS #11 library at {beside} or {installed}, so PKCS11_MODULE_PATH {effect}\n\
+            "hsmd: warning: no PKCS #11 library at {beside_program} or {installed}, so PKCS11_MODULE_PATH {effect}\n\
              `cargo install` omits it: run `cargo build --release`, and copy target/release/{name} there"
         ));
     }

@@ -26,11 +26,11 @@ pub(super) struct FaultArguments {
 /// Injects a fault, and returns once it is in effect; or checks that it has fired.
 pub(super) fn run(arguments: FaultArguments) -> Result<(), HsmdError> {
     let fault: FaultSpec = arguments.words.join(" ").parse().map_err(|_| arguments.parse_error())?;
-    let FaultArguments { dir, fired, .. } = arguments;
+    let FaultArguments { dir, fired: only_check, .. } = arguments;
     let dir = dir.or_else(|| env::var_os(CLUSTER_VARIABLE).map(PathBuf::from));
     let dir = dir.ok_or(HsmdError::NoCluster)?;
     let servers = Injector::all_in(&dir)?;
-    if !fired {
+    if !only_check {
         return Ok(faults::inject(&servers, &fault, None).map(drop)?);
     }
     if !fault.what.counts_requests() {
@@ -44,7 +44,10 @@ pub(super) fn run(arguments: FaultArguments) -> Result<(), HsmdError> {
 }
 
 impl FaultArguments {
-    /// Explains why the words are no fault. One may be the directory, which `hsmd run` takes without an option.
+    /// Returns the error for words that are not a fault.
+    ///
+    /// `hsmd run` takes its directory without an option, so a user may try `hsmd fault DIR server 1 is down`. If the
+    /// first or last word is a directory and the rest is a fault, the error shows the command with `--dir`.
     fn parse_error(&self) -> HsmdError {
         for (word, rest) in self.words.split_first().into_iter().chain(self.words.split_last()) {
             if let Ok(fault) = rest.join(" ").parse::<FaultSpec>()

@@ -45,7 +45,8 @@ use crate::console::{self, Stream};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::plural::counted;
 
-/// The source that log lines name. Users filter by it, so it does not follow the module's path.
+/// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
+/// module's path.
 const LOG_TARGET: &str = "hsmd";
 
 /// A software HSM for the CloudHSM tools and PKCS #11 applications
@@ -174,13 +175,16 @@ enum Command {
     },
 }
 
-/// Runs the program. `explanation` precedes a usage error.
+/// Runs the program.
+///
+/// The executable holds several programs, and runs as `hsmd` if its file name matches none of them. `explanation` then
+/// says so, and is printed before any usage error.
 pub(super) fn main(explanation: Option<&str>) -> ExitCode {
     let usage_error =
         |kind, reason: &str| exit_with_usage(&Arguments::command().error(kind, reason), explanation);
     let arguments =
         Arguments::try_parse().unwrap_or_else(|usage| exit_with_usage(&with_correct_tip(usage), explanation));
-    // `exec` leaves the output to its child process.
+    // `exec` logs only warnings and errors, so that the output is mostly that of its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
     start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
     let result = match (arguments.generate, arguments.command) {
@@ -220,6 +224,8 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
     }
 }
 
+/// Corrects the tip in clap's usage error. `clone` and `restore` are not subcommands, so the tip names the command that
+/// does their job.
 fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
     // A clone runs beside its source, and so needs other addresses than the default ones. A restored cluster takes the
     // addresses of the lost one.
@@ -236,7 +242,12 @@ fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
 }
 
 fn exit_with_usage(usage: &clap::Error, explanation: Option<&str>) -> ! {
-    explanation.filter(|_| usage.use_stderr()).into_iter().for_each(console::report);
+    // clap also returns `--help` and `--version` as errors, but prints them on standard output.
+    if let Some(explanation) = explanation
+        && usage.use_stderr()
+    {
+        console::report(explanation);
+    }
     console::exit_with_usage("hsmd", usage)
 }
 
@@ -247,15 +258,15 @@ fn print_generated(artifact: Artifact) -> Result<(), HsmdError> {
 
 /// Starts the log. If standard error is closed, the HSMs keep running without a log.
 fn start_log(format: LogFormat, level: LevelFilter) {
-    let logged = console::log_filter(level);
+    let filter = console::log_filter(level);
     let log = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         .with_writer(|| Stream::Error)
         .log_internal_errors(false);
     match format {
-        LogFormat::Text => log.finish().with(logged).init(),
+        LogFormat::Text => log.finish().with(filter).init(),
         LogFormat::Json => {
-            log.json().flatten_event(true).finish().with(logged).init();
+            log.json().flatten_event(true).finish().with(filter).init();
             panic::set_hook(Box::new(|panic| report_as_json(panic)));
         }
     }
@@ -309,10 +320,13 @@ fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), HsmdError> {
     ))
 }
 
+/// Reads a backup. If the backup exists but its key is not in the default place, the error suggests `--key-file`.
 fn read_backup(file: &Path, key_file: Option<&Path>) -> Result<Backup, HsmdError> {
-    let default = backup::key_file(file);
-    Backup::read(file, key_file.unwrap_or(&default)).map_err(|error| match error {
-        backup::BackupError::Unreadable(key) if key.path == default && key.is_missing() && file.exists() => {
+    let default_key_file = backup::key_file(file);
+    Backup::read(file, key_file.unwrap_or(&default_key_file)).map_err(|error| match error {
+        backup::BackupError::Unreadable(key)
+            if key.path == default_key_file && key.is_missing() && file.exists() =>
+        {
             HsmdError::NoBackupKey(key)
         }
         error => error.into(),
@@ -354,6 +368,6 @@ fn zeroize(dir: &Path) -> Result<(), HsmdError> {
     print(&format!("Zeroized {hsm_id}\n"))
 }
 
-fn print(written: &str) -> Result<(), HsmdError> {
-    Ok(console::write_stdout(written.as_bytes())?)
+fn print(text: &str) -> Result<(), HsmdError> {
+    Ok(console::write_stdout(text.as_bytes())?)
 }

@@ -1,4 +1,4 @@
-//! Prints the next steps after a command, as most commands are one step of several.
+//! Prints what to do next after an `hsmd` command, because most commands are one step of several.
 
 use std::path::Path;
 
@@ -27,6 +27,7 @@ impl Users {
     /// Returns the users that the HSMs in a directory have after their initialization.
     pub(super) fn of(dir: &Path) -> Self {
         let first = hsm_directories(dir).unwrap_or_default().into_iter().next();
+        // A backup in memory serves only to read the state of the first HSM.
         let is_activated =
             first.and_then(|hsm| Backup::of(&hsm).ok()).is_some_and(|backup| backup.hsm.is_activated());
         if is_activated { Self::OfCluster } else { Self::New }
@@ -36,7 +37,7 @@ impl Users {
 /// Prints how to run a cluster and log in. `action` is what was done to the directory, such as `Created`.
 pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), HsmdError> {
     let config = dir.join(CONFIG);
-    let applications = dir.join(PKCS11_CONFIG);
+    let pkcs11_config = dir.join(PKCS11_CONFIG);
     let mut steps = format!("{action} {}\nNext: hsmd run {}\n", dir.display(), shell_argument(dir));
     if config.exists() {
         steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", shell_argument(config)));
@@ -49,10 +50,11 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
         Users::OfBackup => "Users and passwords are those of the backup.\n",
         Users::OfCluster => "Users, passwords and keys are those of the cluster.\n",
     });
-    if applications.exists() {
-        let applications = shell_argument(std::path::absolute(&applications).unwrap_or(applications));
-        steps
-            .push_str(&format!("Applications need:        export CLOUDHSM_CONFIG_FILENAME={applications}\n"));
+    if pkcs11_config.exists() {
+        let pkcs11_config = shell_argument(std::path::absolute(&pkcs11_config).unwrap_or(pkcs11_config));
+        steps.push_str(&format!(
+            "Applications need:        export CLOUDHSM_CONFIG_FILENAME={pkcs11_config}\n"
+        ));
     }
     print(&steps)
 }
@@ -105,8 +107,9 @@ pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), HsmdError> {
     ))
 }
 
-/// Warns if a clone shares addresses with its source. Both have the same certificate, so a client cannot tell
-/// them apart. That is allowed, because a restored cluster takes the addresses of the lost one.
+/// Warns if a cluster that was created from a backup, the clone, shares addresses with its source. Both clusters have
+/// the same certificate, so a client cannot tell them apart. This is not an error, because a restored cluster takes the
+/// addresses of the lost cluster.
 pub(super) fn warn_of_shared_addresses(clone: &Path, source: &[Member], host: Option<&str>) {
     let address = |member: &Member| format!("{}:{}", member.hostname, member.port);
     let members = read_settings(&clone.join("hsm0")).map(|settings| settings.members).unwrap_or_default();
@@ -124,11 +127,12 @@ pub(super) fn warn_of_shared_addresses(clone: &Path, source: &[Member], host: Op
     }
 }
 
-/// Returns an option of `cluster init` that avoids the source's addresses. With `--host`, that cannot be `--net`.
+/// Returns an option of `cluster init` that avoids the source's addresses, such as `--net 127.0.2.0`. `--net` conflicts
+/// with `--host`, so with a `host` the option is `--port`, well above the source's ports.
 fn other_address_option(source: &[Member], host: Option<&str>) -> String {
     if host.is_some() {
-        let last = source.iter().map(|member| member.port).max().unwrap_or_default();
-        return format!("--port {}", last.saturating_add(100));
+        let highest_port = source.iter().map(|member| member.port).max().unwrap_or_default();
+        return format!("--port {}", highest_port.saturating_add(100));
     }
 
     let is_free = |net: &String| !source.iter().any(|member| member.hostname.starts_with(net));

@@ -1,4 +1,7 @@
 //! The report of `hsmd exec` on what AWS CloudHSM would have rejected.
+//!
+//! A test cluster without `--hsm-type` accepts requests that break the rules of AWS's HSM types. Such a request is
+//! called a violation, and is counted for this report.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -23,7 +26,8 @@ pub(super) enum Scope {
 pub(super) struct ClientReport(File);
 
 impl ClientReport {
-    /// Creates the file in a cluster's directory. It stays readable after the directory is deleted.
+    /// Creates the file in a cluster's directory. The file is kept open, so that it stays readable after the directory
+    /// is deleted.
     pub(super) fn create(directory: &Path) -> io::Result<Self> {
         File::create_new(directory.join(REPORT_FILE)).map(Self)
     }
@@ -36,21 +40,21 @@ impl ClientReport {
         }
         violations.count_reported(&lines);
         let mut counts = violations.counts();
-        counts.retain(|(row, _)| scope == Scope::All || !row.is_hsm1_only());
+        counts.retain(|(restriction, _)| scope == Scope::All || !restriction.is_hsm1_only());
         if counts.is_empty() {
             return;
         }
         report(
             "hsmd: AWS CloudHSM would have rejected these requests (--hsm-type and --mode reject them here too):",
         );
-        for (row, count) in counts {
-            let types: Vec<_> = row.types.iter().map(ToString::to_string).collect();
+        for (restriction, count) in counts {
+            let types: Vec<_> = restriction.types.iter().map(ToString::to_string).collect();
             let requests = counted(usize::try_from(count).unwrap_or(usize::MAX), "request");
             report(&format!(
                 "  {}: {requests}\n    rejected by: {}\n    instead: {}",
-                row.operation,
+                restriction.operation,
                 types.join(", "),
-                row.remedy
+                restriction.remedy
             ));
         }
     }

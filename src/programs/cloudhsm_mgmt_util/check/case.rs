@@ -22,11 +22,12 @@ pub(super) struct Case {
     pub(super) is_updatable: bool,
 }
 
-/// Each verdict in the order of the summary, with its word. A skipped file is no transcript.
+/// Each verdict in the order of the summary, with its word. `Skipped` is missing, because the summary counts
+/// transcripts, and a skipped file is not a transcript.
 const WORDS: [(Verdict, &str); 7] = [
     (Verdict::Passed, "passed"),
     (Verdict::Updated, "updated"),
-    (Verdict::Kept, "not updated"),
+    (Verdict::NotUpdated, "not updated"),
     (Verdict::Differs, "differs"),
     (Verdict::Invalid, "invalid"),
     (Verdict::Interrupted, "interrupted"),
@@ -54,12 +55,13 @@ impl Case {
         matches!(self.verdict, Verdict::Passed | Verdict::Updated | Verdict::Skipped)
     }
 
-    /// Returns whether the file has ended the whole check.
+    /// Returns whether the file's run was stopped to protect the cluster, in which case no later file may run.
     pub(super) fn has_stopped(&self) -> bool {
         self.findings.iter().any(|finding| finding.kind == FindingKind::Stopped)
     }
 
-    /// Returns the lines for standard error. The diff has already said what differs.
+    /// Returns the lines for standard error. They omit the finding that the output differs, because the diff already
+    /// shows that.
     pub(super) fn messages(&self) -> String {
         let findings =
             self.findings.iter().filter(|finding| !matches!(finding.kind, FindingKind::Differs(_)));
@@ -80,11 +82,12 @@ impl Case {
         finding.in_file(&self.name).lines().next().unwrap_or_default().to_owned()
     }
 
-    /// Returns the first line that has a problem.
+    /// Returns the line number of the first problem.
     pub(super) fn line(&self) -> Option<usize> {
         self.first_problem()?.line
     }
 
+    /// Returns the first finding of a failed file that is more than a warning, a note or other advice.
     fn first_problem(&self) -> Option<&Finding> {
         let is_advice = |it: &&Finding| {
             matches!(
@@ -100,7 +103,7 @@ impl Case {
     }
 }
 
-/// Returns a file's name as reports show it, which cannot control a terminal.
+/// Returns a file's name as reports show it, without characters that could control a terminal.
 pub(crate) fn name_of(path: &Path) -> String {
     shown(&path.to_string_lossy()).into_owned()
 }
@@ -110,13 +113,14 @@ pub(crate) fn lines<'f>(name: &str, findings: impl IntoIterator<Item = &'f Findi
     findings.into_iter().map(|finding| finding.in_file(name) + "\n").collect()
 }
 
-/// Names the files that have failed, above a last line such as `2 transcripts passed, 1 differs`. If no file could be
-/// played, the errors have said it all.
+/// Returns the summary, which names the files that have failed, above a last line such as
+/// `2 transcripts passed, 1 differs`. If every file is invalid or skipped, the summary is empty, because the errors
+/// have said it all.
 pub(super) fn summary(cases: &[Case]) -> String {
     if cases.iter().all(|case| matches!(case.verdict, Verdict::Invalid | Verdict::Skipped)) {
         return String::new();
     }
-    let name = |case: &Case| {
+    let failure_line = |case: &Case| {
         let line = case.line().map(|line| format!(":{line}")).unwrap_or_default();
         format!("{}: {}{line}\n", case.word(), case.name)
     };
@@ -135,7 +139,7 @@ pub(super) fn summary(cases: &[Case]) -> String {
         0 => String::new(),
         count => format!("If the new output is right, --update rewrites {}.\n", counted(count, "file")),
     };
-    format!("{hint}{}{}\n", failed.map(name).collect::<String>(), parts.join(", "))
+    format!("{hint}{}{}\n", failed.map(failure_line).collect::<String>(), parts.join(", "))
 }
 
 pub(super) fn exit_code(cases: &[Case]) -> u8 {

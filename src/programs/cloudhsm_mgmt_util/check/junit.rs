@@ -30,21 +30,22 @@ pub(super) fn is_standard_output(path: &Path) -> bool {
     path == Path::new("-")
 }
 
-/// Replaces the report of an earlier run, if there is one.
+/// Replaces the report of an earlier run, if there is one, with a preliminary report on `cases`. If this run is killed,
+/// CI then does not show the old results.
 pub(super) fn supersede(path: &Path, cases: &[Case]) {
-    let is_output =
+    let is_output_stream =
         ["/dev/stdout", "/dev/stderr"].iter().any(|it| files::is_same(&path.to_string_lossy(), it));
-    if path.is_file() && !is_output && !is_standard_output(path) {
-        // The final report has the same error, and names it.
+    if path.is_file() && !is_output_stream && !is_standard_output(path) {
+        // If this write fails, so will the write of the final report, which reports the error.
         let _ = write(path, cases, Duration::ZERO);
     }
 }
 
 /// Returns the name of the element that explains a verdict.
-fn problem(case: &Case) -> Option<&'static str> {
+fn problem_element(case: &Case) -> Option<&'static str> {
     match case.verdict {
         Verdict::Passed | Verdict::Updated => None,
-        Verdict::Kept | Verdict::Differs => Some("failure"),
+        Verdict::NotUpdated | Verdict::Differs => Some("failure"),
         Verdict::Skipped => Some("skipped"),
         // Not `skipped`, which CI services show as green.
         Verdict::Invalid | Verdict::Interrupted | Verdict::NotRun => Some("error"),
@@ -52,7 +53,7 @@ fn problem(case: &Case) -> Option<&'static str> {
 }
 
 fn report(cases: &[Case], time: Duration) -> io::Result<Vec<u8>> {
-    let count = |kind| cases.iter().filter(|case| problem(case) == Some(kind)).count();
+    let count = |kind| cases.iter().filter(|case| problem_element(case) == Some(kind)).count();
     let counts =
         [cases.len(), count("failure"), count("error"), count("skipped")].map(|count| count.to_string());
     let counts =
@@ -63,12 +64,12 @@ fn report(cases: &[Case], time: Duration) -> io::Result<Vec<u8>> {
         .with_attribute(("name", SUITE))
         .with_attributes(counts)
         .with_attribute(("time", seconds(time).as_str()))
-        .write_inner_content(|xml| cases.iter().try_for_each(|it| case(xml, it)))?;
+        .write_inner_content(|xml| cases.iter().try_for_each(|case| write_case(xml, case)))?;
     Ok([xml.into_inner().as_slice(), b"\n"].concat())
 }
 
-fn case(xml: &mut Writer<Vec<u8>>, case: &Case) -> io::Result<()> {
-    let name = allowed(&case.name);
+fn write_case(xml: &mut Writer<Vec<u8>>, case: &Case) -> io::Result<()> {
+    let name = valid_in_xml(&case.name);
     let line = case.line().unwrap_or(1).to_string();
     let time = seconds(case.time);
     let element = xml.create_element("testcase").with_attributes([
@@ -78,10 +79,11 @@ fn case(xml: &mut Writer<Vec<u8>>, case: &Case) -> io::Result<()> {
         ("line", &line),
         ("time", &time),
     ]);
-    let Some(kind) = problem(case) else { return element.write_empty().map(drop) };
+    let Some(kind) = problem_element(case) else { return element.write_empty().map(drop) };
     let inner = |xml: &mut Writer<_>| {
-        let element = xml.create_element(kind).with_attribute(("message", allowed(&case.message()).as_str()));
-        element.write_text_content(BytesText::new(&allowed(&case.report()))).map(drop)
+        let element =
+            xml.create_element(kind).with_attribute(("message", valid_in_xml(&case.message()).as_str()));
+        element.write_text_content(BytesText::new(&valid_in_xml(&case.report()))).map(drop)
     };
     element.write_inner_content(inner).map(drop)
 }
@@ -90,8 +92,9 @@ fn seconds(time: Duration) -> String {
     format!("{:.3}", time.as_secs_f64())
 }
 
-/// XML 1.0 cannot represent most control characters, not even escaped.
-fn allowed(text: &str) -> String {
+/// Returns the text with U+FFFD in place of characters that XML 1.0 cannot represent, not even escaped. These include
+/// most control characters.
+fn valid_in_xml(text: &str) -> String {
     let is_illegal =
         |it: char| (it.is_control() && !matches!(it, '\n' | '\t')) || matches!(it, '\u{fffe}' | '\u{ffff}');
     text.replace(is_illegal, "\u{fffd}")

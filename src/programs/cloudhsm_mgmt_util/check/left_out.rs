@@ -1,11 +1,14 @@
-//! The line that says how much of a page has run.
+//! Builds the line that says how much of a Markdown page `check` has run, as in
+//! `guide.md: ran 5 commands; left out 2 shell commands`.
 
 use crate::plural::counted;
 use crate::transcript::markdown::{LeftOut, Page};
 use crate::transcript::{FindingKind, Playback};
 
-/// Says how many commands have run, and counts what was left out by kind. If `is_verbose`, a line for each follows.
-pub(super) fn account(name: &str, page: &Page, played: &Playback, is_verbose: bool) -> String {
+/// Says how many commands have run, and counts what was left out by kind. If `is_verbose`, a line follows for each
+/// thing that was left out.
+pub(super) fn describe(name: &str, page: &Page, played: &Playback, is_verbose: bool) -> String {
+    // Each kind has its count, the noun that takes the plural, and the words after that noun.
     let mut counts = [
         (0, "block", " without a prompt"),
         (0, "shell command", ""),
@@ -14,13 +17,15 @@ pub(super) fn account(name: &str, page: &Page, played: &Playback, is_verbose: bo
     ];
     let mut list = String::new();
 
-    // A command without its prompt may stand in the output of `help`. Only the run tells it from the help's text.
-    let lost = played
+    // Most of what is left out is known from reading the page. But a command without its prompt may also stand in the
+    // output of `help`, where only the run can tell it from the help text.
+    let found_by_run = played
         .findings
         .iter()
         .filter(|it| matches!(it.kind, FindingKind::LostStep(_)))
         .filter_map(|it| it.line);
-    for (number, left_out) in page.left_out.iter().cloned().chain(lost.map(|number| (number, LeftOut::Step)))
+    for (number, left_out) in
+        page.left_out.iter().cloned().chain(found_by_run.map(|number| (number, LeftOut::Step)))
     {
         let [blocks, shell, steps, skipped] = &mut counts;
         let ((count, ..), what) = match left_out {

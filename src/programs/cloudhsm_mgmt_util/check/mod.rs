@@ -1,4 +1,9 @@
-//! `cloudhsm_mgmt_util check`: plays transcripts and prints where the console differs from them.
+//! `cloudhsm_mgmt_util check`: plays transcripts and prints where the tools' output differs from them.
+//!
+//! A *transcript* is a saved session, and a *page* is a Markdown file that shows sessions. Once parsed, either is
+//! called a *runbook*. To *play* a file is to run its commands. Worker threads play the files and collect *findings*,
+//! such as differences and warnings, from which each file's verdict follows. The main thread prints the results, and
+//! updates the files.
 
 pub(super) mod case;
 mod junit;
@@ -103,8 +108,8 @@ With --strict, a warning gives 2 if it is known before the file runs, and otherw
 /// The result of one file, before anything is printed or written.
 struct Checked {
     case: Case,
-    /// The line that says what a page has run.
-    account: String,
+    /// For a page, the line that says how many commands have run, and what was left out.
+    coverage: String,
     /// What the sessions have reported on standard error.
     reports: String,
     /// The file, and the text that is to replace it.
@@ -114,12 +119,12 @@ struct Checked {
 impl CheckArguments {
     /// Plays all transcripts; returns the exit code.
     pub(super) fn run(self) -> Result<u8, ProgramError> {
-        // Not left to clap, whose error would show the argument.
+        // This is not left to clap, because its error would show the argument, which may be a password.
         if !self.values.iter().all(|argument| argument.contains('=')) {
             return Err(ProgramError::MalformedVariable);
         }
 
-        // Each job has a cluster, with both ends of its connections.
+        // Each job runs its own cluster in this process, so both ends of every connection count as open files here.
         hsmd::process::allow_all_files();
         let found: Arc<[Found]> = search::find(&self.transcripts).into();
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
@@ -150,8 +155,9 @@ impl CheckArguments {
         let jobs = if self.hsms.is_configured() { 1 } else { jobs };
         let count = found.len();
         let stopped_by = OnceLock::new();
-        let work =
-            move |index, worker: &Worker| Some(self.checked(&hsms, found.get(index)?, worker, &stopped_by));
+        let work = move |index, worker: &Worker| {
+            Some(self.check_file(&hsms, found.get(index)?, worker, &stopped_by))
+        };
         let signal = batch::run(count, jobs, work, |index, ended| match (cases.get_mut(index), ended) {
             (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(print),
             (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
@@ -172,12 +178,21 @@ impl CheckArguments {
         self.junit.as_deref().is_some_and(junit::is_standard_output)
     }
 
-    /// Checks a file, and keeps what it has to say until those before it have had their turn. `stopped_by` gets the name of
-    /// the file after which no other may run.
-    fn checked(&self, hsms: &Hsms, found: &Found, worker: &Worker, stopped_by: &OnceLock<String>) -> Checked {
+    /// Checks a file on a worker thread. The messages are returned instead of printed, so that they can appear in the
+    /// order of the files.
+    ///
+    /// If no later file may run after this file, `stopped_by` is set to its name. If `stopped_by` is already set, the
+    /// file is not played.
+    fn check_file(
+        &self,
+        hsms: &Hsms,
+        found: &Found,
+        worker: &Worker,
+        stopped_by: &OnceLock<String>,
+    ) -> Checked {
         let start = Instant::now();
         let case = Case::new(&found.path, Verdict::NotRun);
-        let mut checked = Checked { case, account: String::new(), reports: String::new(), update: None };
+        let mut checked = Checked { case, coverage: String::new(), reports: String::new(), update: None };
 
         if let Some((verdict, finding)) = &found.verdict {
             checked.case.conclude(*verdict, vec![finding.clone()]);
@@ -198,13 +213,16 @@ impl CheckArguments {
             checked.case.time = start.elapsed();
         }
 
-        // Later files may rely on what an invalid one would have done.
-        if checked.case.has_stopped() || (checked.case.verdict == Verdict::Invalid && hsms.needs_care()) {
+        // On a cluster that keeps its changes, an invalid file also ends the run, because later files may rely on what
+        // it would have done.
+        if checked.case.has_stopped() || (checked.case.verdict == Verdict::Invalid && hsms.has_safety_stops())
+        {
             stopped_by.get_or_init(|| checked.case.name.clone());
         }
         checked
     }
 
+    /// Works out the verdict on a file that was played, and stores it in `checked` with the diff and any update.
     fn judge(&self, hsms: &Hsms, file: TextFile, played: Playback, checked: &mut Checked) {
         let mut findings = verdict::findings(&played);
         if self.strict {
@@ -212,12 +230,12 @@ impl CheckArguments {
         }
         findings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(hsms.kind())));
         if let Some(page) = file.page() {
-            checked.account = left_out::account(&file.name, page, &played, self.verbose);
+            checked.coverage = left_out::describe(&file.name, page, &played, self.verbose);
         }
         if played.differs() {
             findings.extend(file.obstacle_to_update(&played.text));
-            checked.case.is_updatable =
-                !self.update && verdict::judge(findings.clone(), Mode::Update).0 == Verdict::Updated;
+            checked.case.is_updatable = !self.update
+                && matches!(verdict::judge(findings.clone(), Mode::Update), (Verdict::Updated, _));
         }
         let (verdict, findings) = verdict::judge(findings, self.mode());
         checked.case.diff = played.diff(&file.name);
@@ -235,7 +253,7 @@ impl CheckArguments {
         }
     }
 
-    /// Under `--strict`, fails if reading has found a warning.
+    /// Under `--strict`, fails if the file has a warning that is known before it runs.
     fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
         if !self.strict {
             return Ok(());
@@ -247,11 +265,12 @@ impl CheckArguments {
         if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
     }
 
+    /// Replays a transcript or a page. With `--update`, also records a script, which turns it into a transcript.
     fn play(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, Vec<Finding>> {
         let played = match (&file.runbook, file.saved.kind()) {
             (Some(runbook), _) => {
                 let prepared = runbook.prepare(&self.values, hsms.kind())?;
-                if hsms.needs_care()
+                if hsms.has_safety_stops()
                     && let Some(error) = runbook.deletion_below_lost_step()
                 {
                     return Err(vec![error]);
@@ -261,9 +280,11 @@ impl CheckArguments {
                     return Ok(Playback::default());
                 }
 
-                let may_be_copied = !runbook.is_recording() && !self.hsms.is_configured();
-                if may_be_copied {
-                    self.replay_as_either(hsms, file, &prepared, worker)
+                // A file that `record` has not written may be copied from a person's terminal. Testing that takes a
+                // second play, and so a new cluster.
+                let may_replay_as_person = !runbook.is_recording() && !self.hsms.is_configured();
+                if may_replay_as_person {
+                    self.replay_as_program_or_person(hsms, file, &prepared, worker)
                 } else {
                     self.replay(hsms, file, &prepared, PlayedAs::Program, worker)
                 }
@@ -281,18 +302,22 @@ impl CheckArguments {
         };
 
         played.map_err(|error| {
-            // The commands above the directive have run, and later files may rely on those below it.
+            // If a directive has failed, the file has run only up to that line. Later files may rely on the rest, so on
+            // a cluster that keeps its changes, the whole run stops.
             let stops = matches!(error.kind, FindingKind::Directive { .. })
-                && hsms.needs_care()
+                && hsms.has_safety_stops()
                 && !self.accept_failures;
             let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
             [error].into_iter().chain(stop).collect()
         })
     }
 
-    /// Plays a file as a program's session. If it shows lines that a program does not get, it may be a person's, and is
-    /// played again as such on a new cluster. The play that bears out more lines counts.
-    fn replay_as_either(
+    /// Plays a file whose session may have been driven by a program or typed by a person. The tools print different
+    /// prompts and hints for each.
+    ///
+    /// The first play is as a program. If it does not confirm all of the file's lines, the file is played again as a
+    /// person, on a new cluster. The play that confirms more lines is returned, or the first play if they are equal.
+    fn replay_as_program_or_person(
         &self,
         hsms: &Hsms,
         file: &TextFile,
@@ -324,22 +349,24 @@ impl CheckArguments {
             Mode::Update => StopRule::AtNewFailure,
             Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
         };
-        let on_warning = if self.strict && hsms.needs_care() { OnWarning::Stop } else { OnWarning::Continue };
+        let on_warning =
+            if self.strict && hsms.has_safety_stops() { OnWarning::Stop } else { OnWarning::Continue };
         let play = |testbed: &Testbed| prepared.replay(testbed, played_as, stop_rule, on_warning);
         if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 }
 
 impl Checked {
-    /// Updates the file, and prints the result. Only the main thread does so, which a signal does not cut off.
+    /// Updates the file, and prints the result. Only the main thread calls this, because after a signal the program may
+    /// exit while a worker is still running.
     fn publish(mut self, print: fn(&str)) -> Case {
         print(&printed(&self.case.diff));
-        print(&printed(&self.account));
+        print(&printed(&self.coverage));
         if let Some((file, text)) = self.update
             && let Err(error) = file.write(&text)
         {
             let is_refusal = error.kind == FindingKind::ChangedOnDisk;
-            self.case.conclude(if is_refusal { Verdict::Kept } else { Verdict::Invalid }, vec![error]);
+            self.case.conclude(if is_refusal { Verdict::NotUpdated } else { Verdict::Invalid }, vec![error]);
         }
         report_lines(&self.reports);
         report_lines(&self.case.messages());

@@ -1,8 +1,10 @@
-//! The verdict on a file, which follows from the findings alone.
+//! Decides the verdict of `check` on a file. The verdict follows from the findings alone, which are the differences,
+//! errors and warnings that reading and playing the file have produced.
 
 use crate::transcript::{FailureKind, Finding, FindingKind, Playback, Severity};
 
-/// The maximum number of unplayed lines that a report names. After the first, the others are usually its consequence.
+/// The maximum number of unplayed lines that a report names. An unplayed line should have had an effect, but had none.
+/// After the first such line, the others are usually its consequence.
 const MAX_UNPLAYED: usize = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -10,13 +12,13 @@ pub(super) enum Verdict {
     Passed,
     Updated,
     /// The file was not updated, because a line would be lost or a new failure accepted.
-    Kept,
+    NotUpdated,
     Differs,
     /// The file could not be played.
     Invalid,
     Interrupted,
     NotRun,
-    /// A Markdown file in a directory is no test.
+    /// The file is a Markdown file that was found in a directory, but is unreadable or not a test.
     Skipped,
 }
 
@@ -50,6 +52,7 @@ pub(super) fn findings(played: &Playback) -> Vec<Finding> {
     }
     findings.extend(played.findings.iter().cloned());
 
+    // A file that has checked nothing must not pass.
     if !played.has_run && played.unplayed.is_empty() {
         let kind = match played.commands {
             0 => FindingKind::NoCommand,
@@ -70,7 +73,8 @@ pub(crate) fn unplayed(played: &Playback) -> Vec<Finding> {
     findings
 }
 
-/// Adds the finding by which `--strict` fails a file, at its first warning. Returns whether there is one.
+/// Implements `--strict`: if the findings include a warning, adds `failure` at the line of the first warning. Returns
+/// whether there is a warning.
 pub(super) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> bool {
     findings.sort_by_key(|finding| finding.line);
     let first = findings.iter().find(|finding| finding.is_warning());
@@ -83,7 +87,9 @@ pub(super) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> boo
 pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Finding>) {
     let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
     let has_severity = |severity| has(&|kind| kind.severity() == severity);
-    let needs_consent = mode == Mode::Update
+    // A command that newly fails blocks an update until the user passes `--accept-failures`. That option is not
+    // suggested if the page has no place to show the failure, because the update is then refused anyway.
+    let needs_accept_failures = mode == Mode::Update
         && has(&|kind| matches!(kind, FindingKind::Failed(_)))
         && !has(&|kind| *kind == FindingKind::NoPlaceForFailure);
 
@@ -93,26 +99,33 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         Verdict::Passed
     } else if mode == Mode::Check {
         Verdict::Differs
-    } else if needs_consent || has_severity(Severity::Failure) || has_severity(Severity::Refusal) {
-        Verdict::Kept
+    } else if needs_accept_failures || has_severity(Severity::Failure) || has_severity(Severity::Refusal) {
+        Verdict::NotUpdated
     } else {
         Verdict::Updated
     };
 
-    let has_failure = has(&|kind| matches!(kind, FindingKind::Failed(_) | FindingKind::RecordedFailure(_)));
-    let has_warned = has(&|kind| *kind == FindingKind::WarnedAtRun);
+    let has_failed_command =
+        has(&|kind| matches!(kind, FindingKind::Failed(_) | FindingKind::RecordedFailure(_)));
+    let fails_strict = has(&|kind| *kind == FindingKind::WarnedAtRun);
     findings.retain(|finding| match finding.kind.severity() {
-        Severity::Caveat if has_warned => true,
-        // An update may have rewritten correct lines.
+        // A caveat says that an update may hide a regression. It may also be the warning for which `--strict` has
+        // failed the file.
+        Severity::Caveat if fails_strict => true,
+        // This hint is kept even after a successful update, because the update may have rewritten correct lines.
         Severity::Explanation if finding.kind == FindingKind::TooLongToAlign => true,
         Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning | Severity::Note => {
             true
         }
-        Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::Kept | Verdict::Updated),
-        Severity::Explanation => verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failure),
+        // These matter only if an update was attempted.
+        Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::NotUpdated | Verdict::Updated),
+        // An explanation gives the likely cause of a failure, so it needs a failed file or a failed command.
+        Severity::Explanation => {
+            verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failed_command)
+        }
     });
 
-    if needs_consent {
+    if needs_accept_failures {
         findings.push(FindingKind::NewlyFails.into());
     }
     findings.sort_by_key(|finding| finding.line.unwrap_or(usize::MAX));
@@ -133,15 +146,15 @@ mod tests {
             (vec![], [Verdict::Passed; 3], [0; 3]),
             (vec![hint(), FindingKind::UncomparedOutput.at(9)], [Verdict::Passed; 3], [1; 3]),
             (vec![differs(), hint()], [Verdict::Differs, Verdict::Updated, Verdict::Updated], [2, 1, 1]),
-            (vec![differs(), failed()], [Verdict::Differs, Verdict::Kept, Verdict::Updated], [2, 3, 2]),
+            (vec![differs(), failed()], [Verdict::Differs, Verdict::NotUpdated, Verdict::Updated], [2, 3, 2]),
             (
                 vec![differs(), FindingKind::WouldLose.at(5)],
-                [Verdict::Differs, Verdict::Kept, Verdict::Kept],
+                [Verdict::Differs, Verdict::NotUpdated, Verdict::NotUpdated],
                 [1, 2, 2],
             ),
             (
                 vec![failed(), FindingKind::NoPlaceForFailure.at(2)],
-                [Verdict::Differs, Verdict::Kept, Verdict::Kept],
+                [Verdict::Differs, Verdict::NotUpdated, Verdict::NotUpdated],
                 [1, 2, 2],
             ),
             (
@@ -149,7 +162,11 @@ mod tests {
                 [Verdict::Differs, Verdict::Updated, Verdict::Updated],
                 [1, 2, 2],
             ),
-            (vec![FindingKind::NoCommand.into()], [Verdict::Differs, Verdict::Kept, Verdict::Kept], [1; 3]),
+            (
+                vec![FindingKind::NoCommand.into()],
+                [Verdict::Differs, Verdict::NotUpdated, Verdict::NotUpdated],
+                [1; 3],
+            ),
             (vec![FindingKind::NoPassword.at(3)], [Verdict::Invalid; 3], [1; 3]),
         ] {
             let judged =

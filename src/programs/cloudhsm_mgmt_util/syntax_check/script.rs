@@ -17,10 +17,13 @@ pub(super) struct Verdict {
     pub(super) has_command: bool,
 }
 
-/// What the script's commands and its directives share.
+/// The state of the session that the script would run. Both commands and directives (the lines that begin with `#!`)
+/// change it.
 struct SessionState {
+    /// The script's name in messages.
     name: String,
     options: Cell<SessionArguments>,
+    /// Whether commands would go to all servers, or to a single server.
     mode: Cell<Mode>,
     has_command: Cell<bool>,
 }
@@ -41,7 +44,7 @@ pub(super) fn check(lines: Lines, options: SessionArguments) -> Verdict {
     let listener = Rc::clone(&state);
     let mut script = lines.into_script(&language(&CompletionData::default()));
     script.expect_commands(Rc::new(Tool::Console), MissingPassword::IsAssumed);
-    script.on_comment(Box::new(move |line| listener.follow(line)));
+    script.on_comment(Box::new(move |line| listener.apply_directive(line)));
 
     let mut check = SyntaxCheck::new(script);
     let mut exit_code = 0;
@@ -49,7 +52,7 @@ pub(super) fn check(lines: Lines, options: SessionArguments) -> Verdict {
         let outcome = match check.script.line("") {
             Input::Given(line) if line.trim().is_empty() => continue,
             Input::Given(line) => state.check_line(&mut check, &line),
-            // The script has reported a line that is not text.
+            // The line is not valid text, which the script's reader has already reported.
             Input::Interrupted => Outcome::Failed,
             Input::Ended => break,
         };
@@ -63,6 +66,7 @@ pub(super) fn check(lines: Lines, options: SessionArguments) -> Verdict {
         }
     }
 
+    // If reading has failed, the rest of the script was not checked.
     let exit_code = if check.script.is_lost() { code::WRONG } else { exit_code };
     Verdict { exit_code, has_command: state.has_command.get() }
 }
@@ -76,8 +80,9 @@ impl SessionState {
         outcome
     }
 
-    /// Notes what a directive means for the commands below it, and returns whether those are the console's.
-    fn follow(&self, line: &str) -> bool {
+    /// Notes what a directive means for the commands below it. Returns `false`, which ends the check, if those commands
+    /// are for another tool than the console.
+    fn apply_directive(&self, line: &str) -> bool {
         let options = self.options.get();
         match Directive::in_line(line) {
             Some(Directive::Tool(tool, _)) if tool != Tool::Console => {
@@ -89,10 +94,12 @@ impl SessionState {
                 self.has_command.set(true);
                 return false;
             }
+            // Changed options start a new session, which begins in global mode.
             Some(Directive::Options(stated)) if stated.or(options) != options => {
                 self.options.set(stated.or(options));
                 self.mode.set(Mode::Global);
             }
+            // Whether this directive really starts a new session, and so leaves server mode, depends on the cluster.
             Some(other) if other.begins_session() && self.mode.get() == Mode::Server => {
                 self.mode.set(Mode::Either);
             }
