@@ -1,12 +1,17 @@
-//! The hint that comes before a failure, for a command that would prompt without the login that it needs.
+//! Warns of a missing login before a command's first prompt.
+//!
+//! Some commands prompt for a password or a confirmation before they send a request. Without this hint, the operator
+//! would answer the prompts, and only then learn that the command needs another login.
 
 use super::steps::current_user;
 use crate::cmu::Session;
 use protocol::Access;
 use protocol::user::UserType;
 
-/// With line editing, says before a command's first prompt that the answers would be in vain. This sends no request.
+/// Shows a hint if a person reads the output, and the running command lacks the login that it needs. Call this before
+/// a prompt. It sends no request.
 pub(in crate::cmu) fn hint_at_missing_login(session: &mut Session<'_>) {
+    // Taking the value ensures that only the command's first prompt gets the hint.
     let Some(access) = session.running.as_mut().and_then(|running| running.unchecked_access.take()) else {
         return;
     };
@@ -17,6 +22,7 @@ pub(in crate::cmu) fn hint_at_missing_login(session: &mut Session<'_>) {
     let mut logins = Vec::new();
     for number in session.scope() {
         logins.extend(current_user(session, number).map(|user| user.user_type));
+        // The console can repeat a kept login after a lost connection, so that login counts too.
         logins.extend(session.cluster.kept_login(number).map(|user| user.user_type));
     }
 
@@ -31,7 +37,8 @@ pub(in crate::cmu) fn hint_at_missing_login(session: &mut Session<'_>) {
     }
 }
 
-/// Returns the roles for a command that is for either COs or CUs whatever its arguments, and otherwise none.
+/// Returns the types of user who may run a command that is only for COs or only for CUs, whatever its arguments. The
+/// hint names the first type. For any other command, the list is empty.
 fn permitted_roles(access: Access) -> &'static [UserType] {
     match access {
         Access::Officer => &[UserType::Co],

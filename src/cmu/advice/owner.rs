@@ -1,5 +1,8 @@
-//! Advice for leaving limited commands mode, which needs the cluster to have an owner and the console to have the
-//! owner's certificate.
+//! Advice for leaving limited commands mode.
+//!
+//! A server is *limited* until it has proved that it belongs to the cluster, and the console then sends it only public
+//! requests. For that proof, the cluster must have been initialized by its owner, and the console must have the owner's
+//! CA certificate.
 
 use crate::cmu::Session;
 use crate::common::{TrustAdvice, trust_advice};
@@ -7,7 +10,8 @@ use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::certificate::{CertificateKind, GetCertificate};
 
-/// Returns advice for the first limited server in scope, after a command that sent no request, such as `enable_e2e`.
+/// Returns advice for the first limited server among those that commands go to. This serves at startup, and after a
+/// command that has failed without an error from a server, such as `enable_e2e`.
 pub(in crate::cmu) fn for_limited_server(session: &mut Session<'_>) -> Option<String> {
     let is_limited = |number: &usize| {
         session.server(*number).is_some_and(|server| server.is_connected() && server.limitation().is_some())
@@ -16,7 +20,7 @@ pub(in crate::cmu) fn for_limited_server(session: &mut Session<'_>) -> Option<St
     for_untrusted_server(session, limited)
 }
 
-/// Returns the step after which the console can trust a server.
+/// Returns what the operator has to do so that a limited server can prove that it belongs to the cluster.
 pub(super) fn for_untrusted_server(session: &mut Session<'_>, server: usize) -> Option<String> {
     // An uninitialized cluster has no CA certificate to copy.
     let operation = GetCertificate { kind: CertificateKind::CustomerRoot };

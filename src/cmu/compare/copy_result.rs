@@ -8,7 +8,8 @@ use protocol::key::KeyHandle;
 use protocol::masked::InsertOutcome;
 use protocol::user::{UserId, UserType};
 
-/// Warns of the attributes and the M value in which a key's copy differs from the original.
+/// Warns if a key's copy differs from the original in its attributes or its M value, the number of approvals that its
+/// use requires.
 pub(in crate::cmu) fn warn_if_key_differs(
     session: &mut Session<'_>,
     source: usize,
@@ -17,7 +18,8 @@ pub(in crate::cmu) fn warn_if_key_differs(
     inserted: &InsertOutcome<KeyHandle>,
 ) {
     let Some(copier) = session.login_type(destination) else { return };
-    // A CO's copy of a new or identical key equals the original, so a series of such copies saves this round trip.
+    // The destination may keep some of its own values if a CU makes the copy, or if the copy replaces another version.
+    // Any other copy equals the original, so the round trip that inspects both keys is skipped.
     let may_differ = copier == UserType::Cu || matches!(inserted, InsertOutcome::Replaced(_));
     if !may_differ || !session.wants_diagnostics() {
         return;
@@ -37,7 +39,8 @@ pub(in crate::cmu) fn warn_if_key_differs(
     session.console.warn(&lines.join("\n"));
 }
 
-/// Warns if the destination has called a user identical who is locked only there. `id` is the user's ID on the source.
+/// Warns if a user is locked out on the destination but not on the source, and the copy has left that so. This happens
+/// if the credentials are identical, because the destination then changes nothing. `id` is the user's ID on the source.
 pub(in crate::cmu) fn warn_if_user_stays_locked(
     session: &mut Session<'_>,
     source: usize,

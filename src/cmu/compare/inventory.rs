@@ -1,4 +1,7 @@
-//! The contents of one server. Users are identified by name, because their IDs differ between servers.
+//! The users and keys of one server, in a form that can be compared with another server's.
+//!
+//! Values such as passwords are represented by fingerprints, which are keyed hashes. Users are identified by name,
+//! because their IDs may differ between servers.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
@@ -22,7 +25,7 @@ impl Name {
         Self { user_type, folded: name.to_ascii_lowercase() }
     }
 
-    /// Returns the name without the type.
+    /// Returns the name without the type, as a word for a message or a command line: `alice` for `alice(CU)`.
     pub(in crate::cmu) fn word(&self) -> String {
         shown(&self.folded).into_owned()
     }
@@ -70,14 +73,16 @@ impl KeyPages {
 
 /// The users and keys of a server.
 pub(in crate::cmu) struct Inventory {
+    /// The server's number.
     pub(in crate::cmu) number: usize,
+    /// The ID that a cluster shares with its clones. Fingerprints can be compared only within such a clone family.
     pub(in crate::cmu) family: [u8; 16],
-    /// All users except the AU, which is specific to each HSM.
+    /// All users except the built-in appliance user (AU), which is specific to each HSM.
     pub(in crate::cmu) users: BTreeMap<Name, UserFingerprint>,
     pub(in crate::cmu) keys: KeyPages,
-    /// The keys that replication cannot reconcile with another HSM of this cluster.
+    /// The keys that replication cannot merge with their version on another HSM of this cluster.
     pub(super) unordered: BTreeSet<KeyHandle>,
-    /// An index by ID, because each key needs several lookups.
+    /// The name of each user, including the AU. Keys refer to their users by ID, so each key needs several lookups.
     names: HashMap<UserId, Name>,
 }
 
@@ -126,7 +131,7 @@ impl Inventory {
         shared_with
     }
 
-    /// Drops the keys of all other users.
+    /// Drops the keys that `owner` does not own.
     pub(super) fn keep_keys_of(&mut self, owner: &Name) {
         let names = &self.names;
         self.keys.0.iter_mut().for_each(|page| page.retain(|key| names.get(&key.owner) == Some(owner)));

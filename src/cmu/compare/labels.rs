@@ -1,4 +1,6 @@
-//! The labels of keys, by which an operator knows them. The fingerprints that are compared have none.
+//! Adds the labels of keys to the output of a comparison.
+//!
+//! An operator knows keys by their labels. The data that is compared has no labels, so they are fetched separately.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,10 +11,10 @@ use crate::sanitize::shown;
 use protocol::key::KeyHandle;
 use protocol::key_summary::{KeySummaries, SummarizeKeys};
 
-/// The number of keys up to which a line of advice has their labels.
+/// The maximum number of keys whose labels [`Labels::compact`] and [`Labels::legend`] show.
 const MAX_LABELLED: usize = 12;
 
-/// The labels of some keys, by handle and server.
+/// The labels of some keys, by handle and then by server number. A key may have another label on each server.
 #[derive(Default)]
 pub(in crate::cmu) struct Labels(BTreeMap<KeyHandle, BTreeMap<usize, String>>);
 
@@ -29,6 +31,7 @@ impl Labels {
         }
         let Some(first) = handles.first() else { return labels };
         let scope: Vec<_> = inventories.compared.iter().map(|inventory| inventory.number).collect();
+        // Read only the pages from the first of the handles to the last.
         let start = SummarizeKeys { after: first.0.checked_sub(1).map(KeyHandle) };
         let next = |page: &KeySummaries| page.next().filter(|next| next.after.as_ref() < handles.last());
         let responses = session.uncounted(async |cluster| cluster.read_pages(&scope, start, next).await);
@@ -59,12 +62,13 @@ impl Labels {
         }
     }
 
-    /// Like [`text`](Self::text), but names many keys by ranges of handles.
+    /// Like [`text`](Self::text), but more than [`MAX_LABELLED`] keys get no labels, as in `Keys 6-30`.
     pub(in crate::cmu) fn compact(&self, items: &Items) -> String {
         if items.len() > MAX_LABELLED { items.text() } else { self.text(items) }
     }
 
-    /// Returns a line with the labels, for output whose own lines must not change. `None` if no key has a label.
+    /// Returns a separate line such as `Labels: Key 6 "payments"`, or `None` if no key has a label. This is for
+    /// scripts, which rely on the other lines having no labels.
     pub(in crate::cmu) fn legend(&self) -> Option<String> {
         let mut labelled = self.0.keys().copied().filter(|handle| !self.quoted(*handle).is_empty());
         let first: Vec<_> = labelled.by_ref().take(MAX_LABELLED).collect();
@@ -72,7 +76,8 @@ impl Labels {
         (!first.is_empty()).then(|| format!("Labels: {}{rest}", self.text(&Items::Keys(first))))
     }
 
-    /// Returns each distinct label of a key, with a space before the first.
+    /// Returns the text to put after a key's handle: a space and then each distinct label, as in `"old" or "new"`. The
+    /// text is empty if the key has no label.
     fn quoted(&self, handle: KeyHandle) -> String {
         let labels = self.0.get(&handle).into_iter().flat_map(BTreeMap::values);
         let labels: BTreeSet<_> =

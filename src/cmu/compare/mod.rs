@@ -1,5 +1,8 @@
-//! Compares servers: their contents (`inventory`), their differences (`difference`, `brief`), and the copies that would
-//! make them equal (`plan`, `preview`).
+//! Compares the users and keys of servers, for `compareHSM`, `syncHSM`, and the warnings of `syncKey` and `syncUser`.
+//!
+//! `gather` fetches each server's contents as an [`Inventory`]. `difference` finds how the inventories differ, and
+//! `brief` condenses that for a screen. `plan` lists the copies that would make one server match another, and `preview`
+//! describes those copies to the operator.
 
 mod brief;
 mod consistency;

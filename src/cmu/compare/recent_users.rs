@@ -1,7 +1,9 @@
-//! The users of the servers, kept for a few seconds, so that a run of `syncKey` lines does not fetch them for each key.
+//! Caches the servers' users for a few seconds.
 //!
-//! Any other command or directive makes the next `syncKey` fetch them again. While the credentials of any CU differ,
-//! each line also takes a third round trip, which finds the key's users.
+//! After `syncKey` has copied a key, it compares the credentials of the users on both servers, in order to warn of
+//! differences. A script may have many `syncKey` lines in a row, and the cache saves fetching the users for
+//! each line. Any other command clears the cache. So does a directive, which is a line such as `#! server 1 is down`
+//! that instructs a test cluster.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -19,7 +21,8 @@ const MAX_AGE: Duration = Duration::from_secs(5);
 /// The users that a session has fetched lately.
 #[derive(Default)]
 pub(crate) struct RecentUsers {
-    /// The number of directives that have run. They change HSMs without the session's knowledge.
+    /// The number of directives that have run, which the test cluster counts. A directive can change HSMs without the
+    /// session's knowledge.
     pub(crate) directives: Arc<AtomicU64>,
     by_server: BTreeMap<usize, Fetched>,
 }
@@ -27,6 +30,7 @@ pub(crate) struct RecentUsers {
 struct Fetched {
     users: Rc<Inventory>,
     requested_at: Instant,
+    /// The number of directives that had run when the users were requested.
     directives: u64,
 }
 
@@ -43,8 +47,8 @@ pub(super) fn users_of_both(session: &mut Session<'_>, servers: [usize; 2]) -> O
     Some([first?, second?])
 }
 
-/// Returns the users of each of these servers that responds, by the server's number. The servers whose users have not been
-/// fetched lately get their requests concurrently.
+/// Returns the users of each of these servers that responds, by the server's number. Users that are not in the
+/// cache are requested from their servers concurrently.
 pub(in crate::cmu) fn users_of_each(
     session: &mut Session<'_>,
     servers: &[usize],

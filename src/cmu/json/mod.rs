@@ -1,4 +1,5 @@
-//! What `--output json` prints: [`record`] builds the object for a command, and [`data`] its part for each response.
+//! What `--output json` prints. [`record`] builds one JSON object for each command, with an entry for each server.
+//! [`data`] converts a server's response to the `data` field of that entry.
 
 mod data;
 pub(super) mod record;
