@@ -1,4 +1,8 @@
-//! Advice about the user whom a command names.
+//! Advice about the user whom a failed command names: the user's type is missing, the user does not exist, or the user
+//! is logged in.
+//!
+//! This file also explains *activation*. A new HSM has a precrypto officer (PRECO) and no CO. Changing the PRECO's
+//! password turns the PRECO into a CO, which activates the HSM.
 
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
@@ -11,8 +15,8 @@ use crate::common::did_you_mean;
 use crate::sanitize::shown;
 use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
 
-/// Returns advice if the command starts with a user type, and its first word is something else. The word is not repeated,
-/// because it may be a password.
+/// Returns advice if the command's first argument has to be a user type, but the operator has typed something else, as
+/// in `loginHSM alice secret`. The advice does not repeat the typed word, because that may be a password.
 pub(in crate::cmu) fn missing_type(command: &Command, arguments: &str) -> Option<String> {
     command.arguments.first().filter(|first| first.kind == Kind::UserType)?;
     let word = arguments.split_ascii_whitespace().next()?;
@@ -21,58 +25,64 @@ pub(in crate::cmu) fn missing_type(command: &Command, arguments: &str) -> Option
         .then(|| format!("The user type is missing; it comes before the name, as in {name} CU or {name} CO"))
 }
 
-/// Returns advice for a user whom these servers do not have.
+/// Returns advice for a command that names a user whom the servers `lacking` do not have.
 pub(super) fn for_missing_user(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
     lacking: &[usize],
 ) -> String {
     let Some((user_type, name)) = failed.user else {
-        // An ID may belong to a different user on another server, so only names can be followed up.
+        // The command takes users by ID or by name alone, as `shareKey` does. An ID may belong to a different user on
+        // another server, so only the names are looked for there.
         let names: Vec<_> =
             failed.users.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
         return copy_users(session, failed, &names, lacking)
             .unwrap_or_else(|| "listUsers shows the IDs".to_owned());
     };
 
+    // These are the users of the first of the servers that responds.
     let users =
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
-    if let Some(first) = unactivated_user(&users) {
-        return activation_advice(session, lacking, &first);
+    if let Some(preco) = unactivated_user(&users) {
+        return activation_advice(session, lacking, &preco);
     }
 
+    // For `deleteUser`, what matters is whether the command's other servers still have the user. For any other command,
+    // `others` is empty.
     let is_deletion = failed.command.permission == Some(Permission::of::<DeleteUser>());
     let others: Vec<_> =
         session.scope().into_iter().filter(|number| is_deletion && !lacking.contains(number)).collect();
     let user = UserRef::exactly(user_type, name);
     let command = [failed.line_for_user(user_type, name)];
     let lists = UserLists::read(session, &others);
-    let left = not_deleted_on(session, &user, &others, &lists);
-    if !lists.0.is_empty() {
-        if left.is_empty() {
+    let remaining = not_deleted_on(session, &user, &others, &lists);
+    let has_other_responded = !lists.0.is_empty();
+    if has_other_responded {
+        if remaining.is_empty() {
             return "The deletion is complete: no server has the user".to_owned();
         }
-        let steps = on_each(session, &left, &command);
-        return format!("Only {} can have the user: {steps}", format_servers(&left));
+        let steps = on_each(session, &remaining, &command);
+        return format!("Only {} can have the user: {steps}", format_servers(&remaining));
     }
 
-    // Once the right user is gone, another one with such a name must not be offered for deletion.
-    let is_typo = !session.tally.is_repetition();
+    // If a server reports that an identical command has deleted the user already, the name and type were right. A user
+    // with the same name and another type must then not be offered for deletion.
+    let may_be_typo = !session.tally.is_repetition();
     if let Some(other) = users.iter().find(|user| user.name.eq_ignore_ascii_case(name)) {
         let name = shown(&other.name);
         let steps = on_each(session, lacking, &[failed.line_for_user(other.user_type, &name)]);
-        return if is_typo {
+        return if may_be_typo {
             format!("There is a {} {name}: {steps}", other.user_type)
         } else {
             deleted_on(lacking)
         };
     }
 
-    if !left.is_empty() {
-        let steps = on_each(session, &left, &command);
+    if !remaining.is_empty() {
+        let steps = on_each(session, &remaining, &command);
         return format!(
             "No server that responds has the user. If the name is right, start {}; then: {steps}",
-            format_servers(&left)
+            format_servers(&remaining)
         );
     }
 
@@ -80,18 +90,21 @@ pub(super) fn for_missing_user(
         true => still_elsewhere(session, &user, lacking),
         false => copy_users(session, failed, &[user], lacking),
     };
-    elsewhere.unwrap_or_else(|| match is_typo {
+    elsewhere.unwrap_or_else(|| match may_be_typo {
         // A similar name is often that of another real user, who must not be deleted by mistake.
         true if is_deletion => "listUsers shows the users".to_owned(),
-        true => format!(
-            "{}listUsers shows the users",
-            did_you_mean(&users, name).map(|text| text + " ").unwrap_or_default()
-        ),
+        true => {
+            let suggestion = did_you_mean(&users, name).map(|text| text + " ").unwrap_or_default();
+            format!("{suggestion}listUsers shows the users")
+        }
         false => deleted_on(lacking),
     })
 }
 
+/// Returns the steps that activate these servers. `name` is the PRECO's name.
 fn activation_advice(session: &Session<'_>, servers: &[usize], name: &str) -> String {
+    // The PRECO's initial password is the word "password". A script at a terminal may take that word for a prompt, so
+    // the advice there has `-hpswd` instead.
     let (note, password) = match session.console.may_name_password() {
         true => ("", "password"),
         false => (" (see help loginHSM)", PROMPTED),
@@ -100,7 +113,8 @@ fn activation_advice(session: &Session<'_>, servers: &[usize], name: &str) -> St
     format!("The HSM is not activated yet{note}: {}", on_each(session, servers, &lines))
 }
 
-/// Returns the servers that may still have a user after a deletion. `lists` are from those that respond.
+/// Returns those of `servers` that may still have a user after `deleteUser`. `lists` has the users of the servers that
+/// respond. Any other server may still have the user, unless the deletion counts as a success there.
 fn not_deleted_on(session: &Session<'_>, user: &UserRef, servers: &[usize], lists: &UserLists) -> Vec<usize> {
     let may_have = |number: &usize| match lists.0.iter().find(|(other, _)| other == number) {
         Some((_, users)) => user.find(users).is_some(),
@@ -113,8 +127,8 @@ fn deleted_on(numbers: &[usize]) -> String {
     format!("The user has been deleted already on {}", format_servers(numbers))
 }
 
-/// Names the servers outside the scope of a deletion that have the user. They may be another cluster, whose users are
-/// meant to differ, so no command is suggested.
+/// Returns advice that names the servers that have the user, after `deleteUser` has found the user on none of its own
+/// servers. Those may belong to another cluster, whose users are meant to differ, so no command is suggested.
 fn still_elsewhere(session: &mut Session<'_>, user: &UserRef, lacking: &[usize]) -> Option<String> {
     let all_servers = session.cluster.server_numbers();
     let lists = UserLists::read(session, &all_servers).0;
@@ -132,12 +146,11 @@ fn still_elsewhere(session: &mut Session<'_>, user: &UserRef, lacking: &[usize])
 /// Returns the PRECO's name if the HSM has not been activated.
 fn unactivated_user(users: &[UserRow]) -> Option<String> {
     let first = |user_type| users.iter().find(|user| user.user_type == user_type);
-    first(UserType::PreCo)
-        .filter(|_| first(UserType::Co).is_none())
-        .map(|user| shown(&user.name).into_owned())
+    let preco = first(UserType::PreCo)?;
+    first(UserType::Co).is_none().then(|| shown(&preco.name).into_owned())
 }
 
-/// Returns advice for a change that failed because the user is logged in on these servers.
+/// Returns advice for a change that failed because the user whom it affects is logged in on the servers `rejecting`.
 pub(super) fn close_sessions(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
@@ -145,16 +158,18 @@ pub(super) fn close_sessions(
 ) -> Option<String> {
     let (user_type, name) = match failed.user {
         Some((user_type, name)) => (user_type, name.to_owned()),
+        // `syncUser` takes an ID or a name on its source, which is the selected server.
         None => {
             let users = session.reply(session.pinned?, ListUsers)?;
             let user = failed.users.first()?.find(&users)?;
             (user.user_type, shown(&user.name).into_owned())
         }
     };
-    let own = current_user(session, *rejecting.first()?)?;
-    let is_own = own.user_type == user_type && own.name.eq_ignore_ascii_case(&name);
-    // Only a change of one's own password is allowed while one's own session is open.
-    if is_own && failed.command.permission != Some(Permission::of::<ChangePassword>()) {
+    let operator = current_user(session, *rejecting.first()?)?;
+    let is_own_account = operator.user_type == user_type && operator.name.eq_ignore_ascii_case(&name);
+    // The operator's own session is no obstacle to a change of their own password. Any other change to their own
+    // account has to be made by another CO.
+    if is_own_account && failed.command.permission != Some(Permission::of::<ChangePassword>()) {
         let users = session.uncounted_reply(*rejecting.first()?, ListUsers)?;
         if users.iter().filter(|user| user.user_type == UserType::Co).count() < 2 {
             return Some("The only CO cannot be deleted or replaced".to_owned());
@@ -174,10 +189,12 @@ pub(super) fn for_new_cluster(session: &mut Session<'_>, servers: &[usize]) -> O
         name = Some(unactivated_user(&session.uncounted_reply(*number, ListUsers)?)?);
     }
 
-    // A server that is down must not be left out silently, or the HSMs would differ.
+    // If all of the command's servers are either new or down, the steps address them all. Steps for only the new
+    // servers would silently leave out a server that is down, and the HSMs would then differ.
     let is_down = |number: usize| session.server(number).is_some_and(|server| !server.is_connected());
     let scope = session.scope();
-    let is_all_new = scope.iter().all(|number| servers.contains(number) || is_down(*number));
+    let are_all_new_or_down = scope.iter().all(|number| servers.contains(number) || is_down(*number));
     let is_in_scope = servers.iter().all(|number| scope.contains(number));
-    Some(activation_advice(session, if is_all_new && is_in_scope { &scope } else { servers }, &name?))
+    let to_activate = if are_all_new_or_down && is_in_scope { &scope } else { servers };
+    Some(activation_advice(session, to_activate, &name?))
 }

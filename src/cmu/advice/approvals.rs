@@ -1,4 +1,7 @@
 //! Advice for an operation that lacks quorum approvals.
+//!
+//! Operations that can need approvals are grouped into *services*, such as user management. The operator gets a token
+//! for the service with `getToken`, has M users sign it, and submits their signatures with `approveToken`.
 
 use super::failed_command::FailedCommand;
 use super::steps::Steps;
@@ -7,6 +10,9 @@ use crate::common::ApprovalStatus;
 use crate::sanitize::shown;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{GetMValue, ListTokens, Service};
+
+/// The key handle in a token that is not for a key.
+const NO_KEY: KeyHandle = KeyHandle(0);
 
 /// Returns how many approvals the server requires, how many it has, and the next command.
 pub(super) fn for_missing_approvals(
@@ -17,19 +23,19 @@ pub(super) fn for_missing_approvals(
     // A command without a service of its own, such as syncHSM, needs approvals when it copies users.
     let service = failed.command.permission.and_then(|permission| permission.service);
     let service = service.unwrap_or(Service::UserManagement);
+    // For the services that use or manage a key, the token and the number of approvals belong to that key.
     let key = failed.key.filter(|_| service.is_of_key());
     let tokens = session.reply(server, ListTokens)?;
-    let m = match key {
+    let required = match key {
         Some(handle) => session.reply(server, DescribeKey { handle })?.m_value,
         None => session.reply(server, GetMValue { service })?,
     };
-    let approvals =
-        ApprovalStatus::of_token(&tokens, &session.tokens, (service, key.unwrap_or(KeyHandle(0))));
+    let approvals = ApprovalStatus::of_token(&tokens, &session.tokens, (service, key.unwrap_or(NO_KEY)));
     let name = shown(&session.server(server)?.login()?.name).into_owned();
-    let key = key.map(|key| format!(" {key}")).unwrap_or_default();
-    let get_token = format!("getToken {} {name} <token-file>{key}", service.number());
-    let approvals = approvals.unwrap_or(ApprovalStatus::none_of(m));
-    // The destination of a copy needs its own token.
+    let key_argument = key.map(|key| format!(" {key}")).unwrap_or_default();
+    let get_token = format!("getToken {} {name} <token-file>{key_argument}", service.number());
+    let approvals = approvals.unwrap_or(ApprovalStatus::none_of(required));
+    // After a failed copy, the server that needs the token may be the destination, and not the selected server.
     let on_server = |line: &str| Steps::new(session).reaching(&[server], line).text();
     Some(approvals.advice(&on_server(&get_token), &on_server("approveToken <approval-file>")))
 }

@@ -1,7 +1,10 @@
-//! Advice after `compareHSM`. No step changes the source, whose state is the one to survive.
+//! Advice after `compareHSM`, on how to make the other servers match the *source*: the server whose users and keys the
+//! operator has declared to be right. No suggested step changes the source.
 //!
-//! Removals are only ever advice: jobs run the plan unattended. Those in the source's own cluster need more care, because
-//! its HSMs replicate deleted keys and revoked shares; see [`own_cluster`](super::own_cluster).
+//! `compareHSM` itself prints a plan, which is a list of copy commands. Jobs run that plan unattended, so it removes
+//! nothing, and removals appear only in this advice. This file suggests the removals from other clusters. Removals in
+//! the source's own cluster need more care, because its HSMs replicate the deletion of a key, or the end of its
+//! sharing, to the source; see [`own_cluster`](super::own_cluster).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,32 +15,37 @@ use crate::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name,
 use crate::plural::counted;
 use protocol::key::KeyHandle;
 
-/// The advice without a source. The servers cannot tell what one has missed from what another has revoked.
+/// The advice if the operator has named no source. If only some servers have a user or key, the console cannot tell
+/// whether those servers have missed its deletion, or the others have missed its creation.
 pub(in crate::cmu) const NO_SOURCE: &str =
     "You must choose the source, the server whose users and keys are right: compareHSM <source-server>";
 
-/// The advice for users who cannot be deleted yet.
+/// The advice for users who cannot be deleted yet, because they own keys.
 pub(super) const KEYS_FIRST: &str = "Keys must go before their owner. List them first, with listKeys, since others may use them. If \
     the owner has left, a CO can take over the account on those servers with changePswd.";
 
-/// The number of users and keys whose removal is spelled out on a screen.
+/// The maximum number of users and keys whose removal is spelled out if the advice has to fit a screen.
 const MAX_ON_SCREEN: usize = 8;
 
 /// The result of a comparison with a source.
 pub(in crate::cmu) struct Comparison<'a> {
     pub(in crate::cmu) source: usize,
     pub(in crate::cmu) inventories: &'a Inventories,
+    /// The copies that each of the other servers needs.
     pub(in crate::cmu) plans: &'a [CopyPlan],
+    /// The differences in stored certificates and mutual TLS.
     pub(in crate::cmu) others: &'a [OtherDifference],
     pub(in crate::cmu) labels: &'a Labels,
     /// Whether the advice has to fit a screen.
     pub(in crate::cmu) is_brief: bool,
-    /// Whether the plan on the screen is `syncHSM all` already.
+    /// Whether the plan was too long for the screen, so that `compareHSM` has suggested `syncHSM all` already.
     pub(in crate::cmu) is_plan_condensed: bool,
 }
 
-/// The users and keys that some servers have, and the source or its whole cluster lacks. A different key under one of the
-/// source's handles is left out: with the wrong configuration file, its removal would delete the source's key.
+/// The users and keys that some servers have, and the source or its whole cluster lacks.
+///
+/// A key is no surplus if the source has a different key with the same handle. If the operator removed that key with
+/// the wrong configuration file, the command would delete the source's key.
 #[derive(Default)]
 pub(super) struct Surplus<'a> {
     /// The servers that have each user.
@@ -47,6 +55,7 @@ pub(super) struct Surplus<'a> {
 }
 
 impl Surplus<'_> {
+    /// Returns whether a surplus user owns a surplus key.
     pub(super) fn has_user_with_keys(&self) -> bool {
         self.keys.keys().any(|owner| self.users.contains_key(owner))
     }
@@ -57,8 +66,9 @@ impl Surplus<'_> {
 }
 
 impl Comparison<'_> {
-    /// Returns the hints, in the order in which to follow them. A copy can give a key its owner back, and a user can be
-    /// deleted only after the user's keys.
+    /// Returns the hints, in the order in which to follow them. Copies come before removals, because a copy can give a
+    /// key back to its owner on the source. Keys are removed before users, because a user who owns keys cannot be
+    /// deleted.
     pub(in crate::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
         let mut hints = Vec::new();
@@ -69,16 +79,17 @@ impl Comparison<'_> {
         }
         hints.extend(self.unlock_hints(session));
 
-        let (own, foreign): (Vec<_>, Vec<_>) =
+        let (with_source, other_clusters): (Vec<_>, Vec<_>) =
             session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
-        let own = own.concat();
-        hints.extend(self.within_cluster(session, &own));
+        let source_cluster = with_source.concat();
+        hints.extend(self.within_cluster(session, &source_cluster));
 
-        let surpluses: Vec<_> = foreign.iter().map(|cluster| self.surplus(&own, cluster)).collect();
+        let surpluses: Vec<_> =
+            other_clusters.iter().map(|cluster| self.surplus(&source_cluster, cluster)).collect();
         let mut removals = Vec::new();
-        for (cluster, surplus) in foreign.iter().zip(&surpluses) {
+        for (cluster, surplus) in other_clusters.iter().zip(&surpluses) {
             removals.extend(self.removal_hints(session, surplus, cluster));
-            removals.extend(self.others.iter().filter_map(|other| other.removal(&own, cluster)));
+            removals.extend(self.others.iter().filter_map(|other| other.removal(&source_cluster, cluster)));
         }
 
         if !removals.is_empty() {
@@ -93,7 +104,8 @@ impl Comparison<'_> {
         hints
     }
 
-    /// Unlocks users in server mode, because `changePswd` in global mode would reach the source.
+    /// Returns a hint for each user who would stay locked out on some servers. The hint unlocks the user in server
+    /// mode, because `changePswd` in global mode would reach the source too.
     fn unlock_hints(&self, session: &Session<'_>) -> Vec<String> {
         let mut locked = BTreeMap::<&Name, Vec<usize>>::new();
         for plan in self.plans {
@@ -113,7 +125,8 @@ impl Comparison<'_> {
         locked.into_iter().map(unlock).collect()
     }
 
-    /// Returns the users who are locked on the plan's destination but not on the source, and whom it does not replace.
+    /// Returns the users who are locked on the plan's destination but not on the source, and whom the plan does
+    /// not replace. A replacement would unlock them.
     fn still_locked(&self, plan: &CopyPlan) -> Vec<&Name> {
         let Some((from, to)) = self.inventories.of(self.source).zip(self.inventories.of(plan.destination))
         else {
@@ -122,7 +135,7 @@ impl Comparison<'_> {
         let stays_locked = |name: &&Name| {
             from.details(name)
                 .zip(to.details(name))
-                .is_some_and(|(ours, theirs)| theirs.locked && !ours.locked)
+                .is_some_and(|(on_source, on_destination)| on_destination.locked && !on_source.locked)
                 && !plan.users.iter().any(|(_, copied, _)| copied == *name)
         };
         to.users.keys().filter(stays_locked).collect()
@@ -133,6 +146,7 @@ impl Comparison<'_> {
         !self.is_brief || surplus.users.len().saturating_add(surplus.key_count()) <= MAX_ON_SCREEN
     }
 
+    /// Returns the hints that remove a surplus from the servers of another cluster than the source's.
     fn removal_hints(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
         if !self.fits(surplus) {
             return vec![format!(
@@ -144,27 +158,31 @@ impl Comparison<'_> {
             )];
         }
         let mut hints = Vec::new();
-        let mut copied = BTreeMap::new();
+        // Owners who are copied only in order to delete their keys. Those copies are removed again at the end.
+        let mut temporary_owners = BTreeMap::new();
         for owner in surplus.keys.keys() {
             if let Some((hint, destinations)) = self.owner_copy(session, owner, cluster) {
                 hints.push(hint);
-                copied.insert(*owner, destinations);
+                temporary_owners.insert(*owner, destinations);
             }
         }
         hints.extend(self.key_removals(session, surplus, cluster));
         hints.extend(user_removals(session, &surplus.users));
-        hints.extend(user_removals(session, &copied));
+        hints.extend(user_removals(session, &temporary_owners));
         hints
     }
 
-    /// Returns the hint that copies a key's owner to the servers of a cluster that lack the user, and those servers.
-    /// `key_mgmt_util` has to log in on all of them. An owner whom the source has is copied by the plan.
+    /// To delete keys, their owner has to log in with `key_mgmt_util`, which logs in on all servers of the cluster. If
+    /// some of those servers lack the owner, this returns the hint that copies the owner there, and those servers.
+    ///
+    /// If the source has the owner, no hint is needed, because the plan makes the copy.
     fn owner_copy(
         &self,
         session: &Session<'_>,
         owner: &Name,
         cluster: &[usize],
     ) -> Option<(String, Vec<usize>)> {
+        // This is `None` for a server that was not compared.
         let has_owner = |number: usize| Some(self.inventories.of(number)?.users.contains_key(owner));
         let donor = cluster.iter().copied().find(|number| has_owner(*number) == Some(true))?;
         let lacking: Vec<_> =
@@ -183,21 +201,22 @@ impl Comparison<'_> {
         ))
     }
 
-    /// Returns what the servers `cluster` have, and the servers `own` do not.
-    pub(super) fn surplus(&self, own: &[usize], cluster: &[usize]) -> Surplus<'_> {
-        let own: Vec<&Inventory> = own.iter().filter_map(|number| self.inventories.of(*number)).collect();
-        let handles: BTreeSet<_> =
-            own.iter().flat_map(|inventory| inventory.keys.iter()).map(|key| key.handle).collect();
-        let is_surplus = |name: &&Name| !own.iter().any(|inventory| inventory.users.contains_key(*name));
+    /// Returns the users and keys that a server of `cluster` has, and no server of `baseline` has.
+    pub(super) fn surplus(&self, baseline: &[usize], cluster: &[usize]) -> Surplus<'_> {
+        let baseline: Vec<&Inventory> =
+            baseline.iter().filter_map(|number| self.inventories.of(*number)).collect();
+        let baseline_handles: BTreeSet<_> =
+            baseline.iter().flat_map(|inventory| inventory.keys.iter()).map(|key| key.handle).collect();
+        let is_surplus = |name: &&Name| !baseline.iter().any(|inventory| inventory.users.contains_key(*name));
         let mut surplus = Surplus::default();
         for inventory in cluster.iter().filter_map(|number| self.inventories.of(*number)) {
-            // A CU compares only keys.
+            // `only` is set if a CU is logged in, and a CU compares no users.
             if self.inventories.only.is_none() {
                 for name in inventory.users.keys().filter(is_surplus) {
                     surplus.users.entry(name).or_default().push(inventory.number);
                 }
             }
-            for key in inventory.keys.iter().filter(|key| !handles.contains(&key.handle)) {
+            for key in inventory.keys.iter().filter(|key| !baseline_handles.contains(&key.handle)) {
                 let Some(owner) = inventory.owner(key) else { continue };
                 surplus.keys.entry(owner).or_default().insert(key.handle);
             }
@@ -211,7 +230,8 @@ impl Comparison<'_> {
             let name = owner.word();
             let keys = self.labels.compact(&Items::Keys(handles.iter().copied().collect()));
             let how = if session.console.screen().is_some() {
-                // On a screen, every command that is spelled out can be pasted at this prompt.
+                // A person may paste any command that the advice spells out into this console, so the command lines of
+                // another tool are not spelled out.
                 "uses deleteKey in key_mgmt_util, on that cluster.".to_owned()
             } else {
                 let deletions: String =
@@ -224,7 +244,7 @@ impl Comparison<'_> {
     }
 }
 
-/// Deletes users in server mode, with one hint for those that are on the same servers.
+/// Returns the hints that delete each user from the given servers. Users who are on the same servers share one hint.
 fn user_removals(session: &Session<'_>, users: &BTreeMap<&Name, Vec<usize>>) -> Vec<String> {
     let mut groups = BTreeMap::<&[usize], Vec<Name>>::new();
     for (name, numbers) in users {

@@ -6,12 +6,14 @@ use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::compare::format_servers;
 use crate::cmu::{Row, Session};
 
-/// The line before a copy whose direction the operator has not chosen. A server cannot tell what it has missed from
-/// what was revoked.
+/// The caveat before a suggested copy, if the operator has not chosen a source. The console cannot tell whether a
+/// server lacks a user or key because it has missed the creation, or because the user or key was deleted on purpose.
 const MAY_UNDO: &str = "Make sure that no deletion was intended, because a copy would undo it\n";
 
-/// Returns the steps that copy users to the candidates that lack them, except to the command's source. Returns `None` if
-/// none does, or if no server has the users.
+/// Returns the steps that copy `users` to those of the servers `candidates` that lack them. If the failed command has a
+/// source, the users are copied from that server and never to it.
+///
+/// Returns `None` if no candidate lacks a user, or if there is no server to copy from that has all of the users.
 pub(super) fn copy_users(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
@@ -25,9 +27,11 @@ pub(super) fn copy_users(
     let lacking: Vec<usize> =
         lacking.map(|(number, _)| *number).filter(|number| Some(*number) != failed.source).collect();
 
-    let donors = failed
-        .source
-        .map_or_else(|| session.pinned.into_iter().chain(all_servers).collect(), |source| vec![source]);
+    let donors = match failed.source {
+        Some(source) => vec![source],
+        // In server mode, the selected server is the first choice.
+        None => session.pinned.into_iter().chain(all_servers).collect(),
+    };
     let source = donors.into_iter().find(|number| has_all(lists.of(*number)))?;
     let rows = lists.of(source);
 
@@ -56,6 +60,7 @@ pub(super) fn copy_users(
 
 /// Returns advice for a key that these servers do not have.
 pub(super) fn missing_key(session: &Session<'_>, failed: &FailedCommand<'_>, lacking: &[usize]) -> String {
+    // A server has the key if the command has succeeded there, or has passed its dry run (`NotAttempted`).
     let has_key =
         |number: &usize| matches!(session.tally.row(*number), Some(Row::Done(_) | Row::NotAttempted));
     let Some((source, handle)) = session.scope().into_iter().find(has_key).zip(failed.key) else {

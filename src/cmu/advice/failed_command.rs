@@ -1,4 +1,4 @@
-//! The users, key and server that a failed command line refers to.
+//! Finds the users, the key and the servers that a failed command line refers to, so that advice can name them.
 
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{KEY_HANDLE, SERVER, SOURCE_SERVER, USER_NAME, USER_TYPE};
@@ -23,34 +23,41 @@ pub(super) struct FailedCommand<'l> {
 }
 
 impl<'l> FailedCommand<'l> {
-    /// Parses arguments that the command has already accepted. `selected` is the server of server mode.
+    /// Parses arguments that the command has already accepted. `selected` is the selected server in server mode.
     pub(super) fn read(command: &'l Command, arguments: &'l str, selected: Option<usize>) -> Self {
         let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok();
+        // Returns what was typed for an argument, or `None` if the command takes no such argument.
         let word = |argument: &Argument| {
             let args = args.as_ref().filter(|args| args.takes(argument))?;
             args.word(argument).ok()
         };
         let user = word(&USER_TYPE).map(UserType::parse).zip(word(&USER_NAME));
         let key = word(&KEY_HANDLE).and_then(|word| word.parse().ok()).map(KeyHandle);
-        let ids =
+        let users_argument =
             command.arguments.iter().find(|argument| matches!(argument.kind, Kind::UserId | Kind::UserIds));
-        let users = args.as_ref().zip(ids).and_then(|(args, ids)| UserRef::parse_list(args, ids).ok());
+        let users = args
+            .as_ref()
+            .zip(users_argument)
+            .and_then(|(args, argument)| UserRef::parse_list(args, argument).ok());
         let destination = word(&SERVER).and_then(|word| word.parse().ok());
+        // `compareHSM` names its source. The commands that copy name their destination, and copy from the selected
+        // server.
         let is_copy = command.arguments.iter().any(|argument| argument.kind == Kind::Server);
         let source = word(&SOURCE_SERVER).and_then(|word| word.parse().ok()).or(selected.filter(|_| is_copy));
         Self { command, user, key, users: users.unwrap_or_default(), destination, source }
     }
 
-    /// Returns the command line for a different user, with a prompt in place of the password.
+    /// Returns the command line for a different user, with `-hpswd`, which prompts, in place of any password.
     pub(super) fn line_for_user(&self, user_type: UserType, name: &str) -> String {
         let takes_password = self.command.arguments.iter().any(|argument| argument.kind == Kind::Password);
         let password = if takes_password { " -hpswd" } else { "" };
         format!("{} {user_type} {name}{password}", self.command.name)
     }
 
-    /// Returns the type of user that may run the command, if there is only one.
+    /// Returns the type of user who has to log in for the command, or `None` if the command is not tied to one type.
     pub(super) fn user_type(&self) -> Option<UserType> {
         match self.command.permission?.access {
+            // `Overseer` also admits the appliance user, but nobody can log in as that user.
             Access::Officer | Access::Overseer => Some(UserType::Co),
             Access::CryptoUser => Some(UserType::Cu),
             Access::Public

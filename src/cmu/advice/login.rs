@@ -16,30 +16,34 @@ use protocol::Access;
 use protocol::session::Login;
 use protocol::user::{ListUsers, UserType};
 
-/// Returns advice for a command that needs a login on these servers.
+/// Returns advice for a command that the servers `rejecting` have refused because nobody is logged in there.
 pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, rejecting: &[usize]) -> String {
     if let Some(advice) = for_new_cluster(session, rejecting) {
         return advice;
     }
 
-    // A copy fails at the source first, so check the destination's login as well.
+    // A copy needs a login on both servers. If it has failed at the source, the destination was never asked, so check
+    // the destination's login as well.
     let destination = failed.destination.filter(|number| current_user(session, *number).is_none());
-    let mut needing: Vec<usize> = rejecting.iter().copied().chain(destination).collect();
-    needing.sort_unstable();
-    needing.dedup();
+    let mut needing_login: Vec<usize> = rejecting.iter().copied().chain(destination).collect();
+    needing_login.sort_unstable();
+    needing_login.dedup();
+
+    // Suggest a user who is or was logged in on some server. A CU may have to be copied to the other servers first.
     let user = suitable_user(session, failed.user_type());
     if let Some(LoggedInUser { user_type: UserType::Cu, name }) = &user
         && let Some(advice) =
-            for_missing_user(session, failed, &UserRef::exactly(UserType::Cu, name), &needing)
+            for_missing_user(session, failed, &UserRef::exactly(UserType::Cu, name), &needing_login)
     {
         return advice;
     }
-    let steps =
-        Steps::new(session).reaching(&needing, login_line(session, user.as_ref(), failed.user_type())).text();
-    if needing == session.scope() {
+    let steps = Steps::new(session)
+        .reaching(&needing_login, login_line(session, user.as_ref(), failed.user_type()))
+        .text();
+    if needing_login == session.scope() {
         format!("Log in first: {steps}")
     } else {
-        format!("Nobody is logged in on {}: {steps}", format_servers(&needing))
+        format!("Nobody is logged in on {}: {steps}", format_servers(&needing_login))
     }
 }
 
@@ -48,10 +52,11 @@ fn for_missing_user(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
     user: &UserRef,
-    needing: &[usize],
+    needing_login: &[usize],
 ) -> Option<String> {
-    copy_users(session, failed, std::slice::from_ref(user), needing).or_else(|| {
-        let source = failed.source.filter(|source| needing.contains(source))?;
+    copy_users(session, failed, std::slice::from_ref(user), needing_login).or_else(|| {
+        // Advice must not change the command's source, so a user who is missing there is not copied to it.
+        let source = failed.source.filter(|source| needing_login.contains(source))?;
         let is_missing = user.find(&session.uncounted_reply(source, ListUsers)?).is_none();
         let steps = Steps::new(session).in_mode(None, login_line(session, None, Some(UserType::Co))).text();
         is_missing.then(|| format!("Server {source} has no {user}, so a CO has to do this: {steps}"))
@@ -76,28 +81,30 @@ pub(super) fn log_in_as_another(
     let is_for_officer =
         failed.command.permission.is_some_and(|permission| permission.access == Access::OfficerOrSelf);
     let wanted = failed.user_type().or(is_for_officer.then_some(UserType::Co));
-    // The permission depends on the service, the attribute or the file.
+    // If the command is not tied to one type of user, or the user has that type already, then the permission depends
+    // on the arguments, such as a quorum service, an attribute or a file.
     let Some(wanted) = wanted.filter(|wanted| *wanted != user.user_type) else {
         return Some(format!("help {name} shows who may do this"));
     };
 
-    let mut needing = rejecting.to_vec();
-    needing.extend(
+    let mut needing_login = rejecting.to_vec();
+    needing_login.extend(
         failed
             .destination
             .filter(|number| !rejecting.contains(number) && !has_login(session, *number, wanted)),
     );
     let other = suitable_user(session, Some(wanted));
-    let steps =
-        Steps::new(session).reaching(&needing, login_line(session, other.as_ref(), Some(wanted))).text();
+    let steps = Steps::new(session)
+        .reaching(&needing_login, login_line(session, other.as_ref(), Some(wanted)))
+        .text();
 
     let location = if rejecting == session.scope() {
         String::new()
     } else {
         format!(" on {}", format_servers(rejecting))
     };
-    let is_own_listing = name == "findAllKeys" && user.user_type == UserType::Cu;
-    let alternative = if is_own_listing { "A CU can see their own keys with listKeys.\n" } else { "" };
+    let can_use_list_keys = name == "findAllKeys" && user.user_type == UserType::Cu;
+    let alternative = if can_use_list_keys { "A CU can see their own keys with listKeys.\n" } else { "" };
     Some(format!(
         "{alternative}{name} is for {}, and {user} is logged in{location}: {steps}",
         permitted_users(failed.command.permission)
@@ -105,11 +112,12 @@ pub(super) fn log_in_as_another(
 }
 
 /// Returns advice for a rejected password or signature.
-pub(super) fn after_login(
+pub(super) fn for_rejected_credentials(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
     servers: &[usize],
 ) -> Option<String> {
+    // Any other command than a login has had a signature rejected.
     if failed.command.permission != Some(Permission::of::<Login>()) {
         return Some("Sign the current file, with the registered key: cloudhsm_mgmt_util sign".to_owned());
     }
@@ -121,7 +129,10 @@ pub(super) fn after_login(
         ));
     }
     let lists: Vec<_> = UserLists::read(session, servers).0.into_iter().map(|(_, users)| users).collect();
-    let tries = common::after_login(&lists, user_type, name, "", session.secret_word())?;
+    // A CO unlocks a user in this console, so the advice need not name another tool.
+    let unlock_tool = "";
+    let lockout_advice = common::after_login(&lists, user_type, name, unlock_tool, session.secret_word())?;
     let user = LoggedInUser { user_type, name: name.to_owned() };
-    Some(password_mismatch_note(session, &user, servers).map(|text| text + "\n").unwrap_or_default() + &tries)
+    let note = password_mismatch_note(session, &user, servers).map(|text| text + "\n").unwrap_or_default();
+    Some(note + &lockout_advice)
 }

@@ -1,11 +1,13 @@
-//! Advice after a failure, which AWS's CMU leaves to its user guide.
+//! Tells the operator what to do after a command has failed. AWS's CMU prints no such advice, and leaves that to its
+//! user guide.
 //!
-//! The advice depends on the error, the servers that returned it, and the mode. [`remedy`] maps each HSM
-//! error to a remedy, and [`Steps`](steps::Steps) adds the mode changes that the suggested lines need. [`repair`]
-//! builds the lines for a server that has missed a change.
+//! The advice depends on the error, on the servers that returned it, and on whether the console is in global mode or
+//! in server mode. [`remedy`] maps each HSM error to a remedy. [`Steps`](steps::Steps) surrounds the suggested command
+//! lines with the `server` and `exit` lines that switch the mode. [`repair`] builds the lines for a server that has
+//! missed a change.
 //!
-//! Some advice depends on the HSMs' contents. It is gathered with read-only requests that the same user could send with
-//! a command. It never involves a login, so it cannot use up a login attempt.
+//! Some advice depends on the HSMs' contents. Those are read with requests that the same user could send with a
+//! command. Finding advice never involves a login, so it cannot use up a login attempt.
 
 mod account;
 mod approvals;
@@ -32,7 +34,8 @@ use self::remedy::{Remedy, remedy_for};
 use super::{COMMANDS, Row, Session};
 use client::cluster::ServerError;
 
-/// Shows the advice and the remark for the failure that has just been printed. Returns whether there was any.
+/// Shows the advice for the failure that has just been printed, and then any note that the command has left in
+/// `session.remark`. Returns whether anything was shown.
 pub(super) fn show_advice(session: &mut Session<'_>) -> bool {
     let advice =
         for_running_command(session).map(|advice| refused_login::without_refused_login(session, advice));
@@ -49,6 +52,7 @@ fn for_running_command(session: &mut Session<'_>) -> Option<String> {
     let running = session.running.clone()?;
     let failed =
         FailedCommand::read(COMMANDS.find(running.name).ok()?, running.arguments.expose(), session.pinned);
+    // If no server has failed, the cause may still be a server that has not proved that it belongs to the cluster.
     let Some((failure, servers)) = first_failure(session) else { return for_limited_server(session) };
     match failure {
         ServerError::Refused(refusal) => for_remedy(session, &failed, remedy_for(refusal), &servers),
@@ -66,12 +70,13 @@ fn first_failure(session: &Session<'_>) -> Option<(ServerError, Vec<usize>)> {
         | None => None,
     };
     let failures: Vec<_> = session.cluster.server_numbers().into_iter().filter_map(failure).collect();
-    let (_, first) =
-        failures.iter().min_by_key(|(_, failure)| !matches!(failure, ServerError::Refused(_)))?;
+    let first_refusal = failures.iter().find(|(_, failure)| matches!(failure, ServerError::Refused(_)));
+    let (_, first) = first_refusal.or_else(|| failures.first())?;
     let same = failures.iter().filter(|(_, failure)| failure == first).map(|(number, _)| *number).collect();
     Some(((*first).clone(), same))
 }
 
+/// Returns the text of a remedy. `servers` are those that returned the error.
 fn for_remedy(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
@@ -86,12 +91,12 @@ fn for_remedy(
         Remedy::LogIn if failed.command.name == "logoutHSM" => None,
         Remedy::LogIn => Some(login::log_in(session, failed, servers)),
         Remedy::LogInAsAnother => login::log_in_as_another(session, failed, servers),
-        Remedy::Account => login::after_login(session, failed, servers),
-        Remedy::User => Some(account::for_missing_user(session, failed, servers)),
-        Remedy::Sessions => account::close_sessions(session, failed, servers),
-        Remedy::Key => Some(copying::missing_key(session, failed, servers)),
-        Remedy::OtherKey => Some(copying::handle_taken(session)),
-        Remedy::Owner => owner::for_untrusted_server(session, *servers.first()?),
+        Remedy::Credentials => login::for_rejected_credentials(session, failed, servers),
+        Remedy::MissingUser => Some(account::for_missing_user(session, failed, servers)),
+        Remedy::CloseSessions => account::close_sessions(session, failed, servers),
+        Remedy::MissingKey => Some(copying::missing_key(session, failed, servers)),
+        Remedy::HandleTaken => Some(copying::handle_taken(session)),
+        Remedy::Initialize => owner::for_untrusted_server(session, *servers.first()?),
         Remedy::Approvals => approvals::for_missing_approvals(session, failed, *servers.first()?),
     }
 }

@@ -1,5 +1,8 @@
-//! Advice about users and keys that the source lacks, but other HSMs of its own cluster have. One side has missed a change,
-//! and only the operator knows which.
+//! Advice after `compareHSM`, about users and keys that the source lacks but other HSMs of its own cluster have.
+//!
+//! The source is the server that the operator has declared to be right. What it lacks is the [`Surplus`], and the
+//! servers that have a surplus user or key are its *holders*. Either the source has missed a creation, or the holders
+//! have missed a deletion. Only the operator knows which, so the advice covers both cases.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,19 +12,20 @@ use crate::cmu::Session;
 use crate::cmu::compare::{Items, Name, format_servers};
 
 impl Comparison<'_> {
-    /// Returns the hints for the surplus in the source's cluster. The way out that destroys nothing comes first.
-    pub(super) fn within_cluster(&self, session: &Session<'_>, own: &[usize]) -> Vec<String> {
+    /// Returns the hints for the surplus in `cluster`, the servers of the source's cluster. The hint for a missed
+    /// creation comes first, because it destroys nothing.
+    pub(super) fn within_cluster(&self, session: &Session<'_>, cluster: &[usize]) -> Vec<String> {
         let source = self.source;
-        let surplus = self.surplus(&[source], own);
-        let parts = self.by_holders(&surplus, own);
+        let surplus = self.surplus(&[source], cluster);
+        let parts = self.by_holders(&surplus, cluster);
         if !self.fits(&surplus) {
             let holders =
                 Vec::from_iter(parts.into_iter().flat_map(|(holders, _)| holders).collect::<BTreeSet<_>>());
-            let rest = format!(
+            let deletion_hint = format!(
                 "If {} missed a deletion, list the commands: compareHSM full {source}",
                 format_servers(&holders)
             );
-            return vec![self.missed_creation_hint(&surplus, &holders, Items::brief), rest];
+            return vec![self.missed_creation_hint(&surplus, &holders, Items::brief), deletion_hint];
         }
         let mut hints = Vec::new();
         for (holders, part) in &parts {
@@ -34,9 +38,9 @@ impl Comparison<'_> {
         hints
     }
 
-    /// Divides a surplus by the servers that have each user and key. Parts on fewer servers come first, so that no user
-    /// comes before their keys.
-    fn by_holders<'s>(&self, surplus: &Surplus<'s>, own: &[usize]) -> Vec<(Vec<usize>, Surplus<'s>)> {
+    /// Divides a surplus into parts whose users and keys have the same holders. A user must be deleted after the user's
+    /// keys. A key's holders all have its owner too, so it is enough to put the parts with fewer holders first.
+    fn by_holders<'s>(&self, surplus: &Surplus<'s>, cluster: &[usize]) -> Vec<(Vec<usize>, Surplus<'s>)> {
         let mut parts = BTreeMap::<Vec<usize>, Surplus<'s>>::new();
         for (name, holders) in &surplus.users {
             parts.entry(holders.clone()).or_default().users.insert(name, holders.clone());
@@ -44,9 +48,11 @@ impl Comparison<'_> {
         for (owner, handles) in &surplus.keys {
             for handle in handles {
                 let holds = |number: &usize| {
-                    self.inventories.of(*number).is_some_and(|it| it.keys.get(*handle).is_some())
+                    self.inventories
+                        .of(*number)
+                        .is_some_and(|inventory| inventory.keys.get(*handle).is_some())
                 };
-                let part = parts.entry(own.iter().copied().filter(holds).collect()).or_default();
+                let part = parts.entry(cluster.iter().copied().filter(holds).collect()).or_default();
                 part.keys.entry(owner).or_default().insert(*handle);
             }
         }
@@ -55,12 +61,13 @@ impl Comparison<'_> {
         parts
     }
 
-    /// Names a surplus, and the comparison that keeps it.
+    /// Returns the hint that lists a surplus, and suggests a comparison with a holder as the source, which keeps the
+    /// surplus.
     fn missed_creation_hint(
         &self,
         surplus: &Surplus<'_>,
         holders: &[usize],
-        name: impl Fn(&Items) -> String,
+        format_items: impl Fn(&Items) -> String,
     ) -> String {
         let source = self.source;
         let handles: BTreeSet<_> = surplus.keys.values().flatten().copied().collect();
@@ -68,7 +75,7 @@ impl Comparison<'_> {
             Items::Users(surplus.users.keys().copied().cloned().collect()),
             Items::Keys(Vec::from_iter(handles)),
         ];
-        let names: Vec<_> = items.iter().filter(|items| items.len() > 0).map(name).collect();
+        let names: Vec<_> = items.iter().filter(|items| items.len() > 0).map(format_items).collect();
         format!(
             "Unlike server {source}, {} {} {}.\nIf server {source} missed a creation, choose another source: compareHSM {}",
             format_servers(holders),
@@ -78,6 +85,7 @@ impl Comparison<'_> {
         )
     }
 
+    /// Returns the hints that delete a surplus from its holders.
     fn missed_deletion_hints(
         &self,
         session: &Session<'_>,
@@ -89,8 +97,9 @@ impl Comparison<'_> {
         let mut hints = Vec::new();
         for (owner, handles) in &surplus.keys {
             let keys = self.labels.compact(&Items::Keys(handles.iter().copied().collect()));
-            // That tool logs in on all of its servers, and the source must not get the owner back for that.
-            let scope = if self.source_admits(owner) {
+            // `key_mgmt_util` logs in on all servers of its configuration. If the owner cannot log in on the source,
+            // the advice must not change the source to allow that. The configuration has to omit the source instead.
+            let scope = if self.can_log_in_on_source(owner) {
                 "on that cluster".to_owned()
             } else {
                 format!("with a configuration that lists only {place}")
@@ -106,18 +115,20 @@ impl Comparison<'_> {
         hints
     }
 
-    /// Returns whether the user can log in on the source.
-    fn source_admits(&self, name: &Name) -> bool {
+    fn can_log_in_on_source(&self, name: &Name) -> bool {
         self.inventories.of(self.source).is_some_and(|source| {
             source.users.contains_key(name) && source.details(name).is_none_or(|details| !details.locked)
         })
     }
 
-    /// Returns the steps that delete the surplus users. That revokes their shares, and replication would merge a key that is
-    /// changed in this way into the source's version. So a server with such a key first gets that version.
+    /// Returns the steps that delete the surplus users.
+    ///
+    /// Deleting a user also changes each key that is shared with the user. If the source has that key too, replication
+    /// would merge the holder's changed version into the source's version. So a holder with such a key first gets the
+    /// source's version, through `syncHSM`.
     fn user_deletions(&self, session: &Session<'_>, surplus: &Surplus<'_>, holders: &[usize]) -> String {
         let mut steps = Steps::new(session);
-        for number in holders.iter().filter(|number| self.has_shares(**number, surplus)) {
+        for number in holders.iter().filter(|number| self.shares_key_with_surplus_user(**number, surplus)) {
             steps = steps.in_mode(Some(self.source), format!("syncHSM {number}"));
         }
         for number in holders {
@@ -129,7 +140,7 @@ impl Comparison<'_> {
     }
 
     /// Returns whether a server shares one of the source's keys with a surplus user.
-    fn has_shares(&self, number: usize, surplus: &Surplus<'_>) -> bool {
+    fn shares_key_with_surplus_user(&self, number: usize, surplus: &Surplus<'_>) -> bool {
         let Some((source, holder)) = self.inventories.of(self.source).zip(self.inventories.of(number)) else {
             return false;
         };

@@ -1,5 +1,7 @@
-//! Advice if some servers have refused a password that others have accepted. To offer that login again would lock the
-//! user out there.
+//! Remembers the servers that have refused a password that other servers have accepted.
+//!
+//! Advice often suggests a login. On a server where the user has a different password, each suggested login would fail
+//! again, until the user is locked out. So such advice is replaced by a note that the passwords differ.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
@@ -13,22 +15,24 @@ use protocol::{Refusal, Secret};
 /// What this session's logins have shown about passwords that differ.
 #[derive(Default)]
 pub(in crate::cmu) struct RefusedLogins {
-    /// The user whose password differs on each server.
+    /// For each server that has refused a password that another server has accepted, the user of that login.
     users: BTreeMap<usize, LoggedInUser>,
-    /// The hash of the password that was accepted last. In server mode, it tells a difference from a typo.
-    accepted: Option<u64>,
+    /// The hash of the password that a server has accepted last. In server mode a login goes to only one server, so a
+    /// refusal alone may mean a typo. If the refused password has this hash, it was no typo.
+    last_accepted_hash: Option<u64>,
     hasher: RandomState,
 }
 
 impl RefusedLogins {
-    /// Records that a server has this password for a user.
+    /// Records that a server has this password for a user, and forgets an earlier refusal of that user by the server.
     pub(in crate::cmu) fn accept(&mut self, number: usize, user: &LoggedInUser, password: &Secret) {
-        self.accepted = Some(self.hasher.hash_one(password.expose()));
+        self.last_accepted_hash = Some(self.hasher.hash_one(password.expose()));
         self.users.retain(|server, other| *server != number || !is_user(other, user.user_type, &user.name));
     }
 }
 
-/// Records the responses to a login.
+/// Records the responses to a login. A refusal is remembered only if the user is logged in on another server, and the
+/// password is the one that was accepted last.
 pub(in crate::cmu) fn note_login(
     session: &mut Session<'_>,
     user: &LoggedInUser,
@@ -42,23 +46,27 @@ pub(in crate::cmu) fn note_login(
         |number: &usize| responses.contains(&(*number, Err(ServerError::Refused(Refusal::LoginFailure))));
     let (refusing, others): (Vec<_>, Vec<_>) =
         session.cluster.server_numbers().into_iter().partition(has_refused);
-    let has_user =
-        |number| current_user(session, number).is_some_and(|it| is_user(it, user.user_type, &user.name));
-    let is_elsewhere = others.into_iter().any(has_user);
+    let has_user = |number| {
+        current_user(session, number).is_some_and(|other| is_user(other, user.user_type, &user.name))
+    };
+    let is_logged_in_elsewhere = others.into_iter().any(has_user);
     let logins = &mut session.refused_logins;
-    if is_elsewhere && logins.accepted == Some(logins.hasher.hash_one(password.expose())) {
+    if is_logged_in_elsewhere && logins.last_accepted_hash == Some(logins.hasher.hash_one(password.expose()))
+    {
         logins.users.extend(refusing.into_iter().map(|number| (number, user.clone())));
     }
 }
 
-/// Says on which of these servers a user's password differs, if on any.
+/// Returns a note that names those of the servers `among` on which a user's password differs, or `None` if there is no
+/// such server.
 pub(in crate::cmu) fn password_mismatch_note(
     session: &Session<'_>,
     user: &LoggedInUser,
     among: &[usize],
 ) -> Option<String> {
+    let refused_users = &session.refused_logins.users;
     let differs = |number: &usize| {
-        session.refused_logins.users.get(number).is_some_and(|it| is_user(it, user.user_type, &user.name))
+        refused_users.get(number).is_some_and(|other| is_user(other, user.user_type, &user.name))
     };
     let numbers: Vec<_> = among.iter().copied().filter(differs).collect();
     let secret = session.secret_word();
@@ -72,9 +80,11 @@ pub(in crate::cmu) fn password_mismatch_note(
     })
 }
 
-/// Returns the advice, or the [`password_mismatch_note`] if it offers a login that a server would refuse again.
+/// Returns `advice` unchanged, unless it suggests a login that a server would refuse again. In that case, returns the
+/// [`password_mismatch_note`] instead.
 pub(super) fn without_refused_login(session: &Session<'_>, advice: String) -> String {
-    // Advice is text by now. This finds a login only if `login_line` has worded it, as all advice must.
+    // The advice is plain text, so a suggested login is found by searching for the line that `login_line` builds. All
+    // advice that suggests a known user's login must therefore use that function.
     let is_offered = |user: &&LoggedInUser| advice.contains(&login_line(session, Some(user), None));
     let offered = session.refused_logins.users.values().find(is_offered);
     offered

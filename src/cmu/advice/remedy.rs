@@ -16,17 +16,17 @@ pub(super) enum Remedy {
     /// A different user has to log in.
     LogInAsAnother,
     /// The password or the second factor was wrong. Either some attempts remain, or the user has to be unlocked.
-    Account,
+    Credentials,
     /// The user is misspelled or has to be copied, or the HSM is not activated.
-    User,
-    /// The user has to log out, or to be logged out.
-    Sessions,
+    MissingUser,
+    /// The user whom the command would change is logged in, and has to log out or be logged out.
+    CloseSessions,
     /// The handle is wrong, or the key has to be copied.
-    Key,
-    /// The handle belongs to another key.
-    OtherKey,
+    MissingKey,
+    /// On the destination of a copy, the key's handle belongs to another key.
+    HandleTaken,
     /// The cluster has to be initialized.
-    Owner,
+    Initialize,
     /// The operation needs quorum approvals.
     Approvals,
 }
@@ -35,19 +35,19 @@ pub(super) enum Remedy {
 #[expect(clippy::too_many_lines, reason = "a table with a line for each refusal")]
 pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
     use Refusal as R;
-    use Remedy::{Account, Approvals, Help, Line, LogIn, LogInAsAnother, NoAdvice, Owner, Sessions, User};
+    use Remedy::{Approvals, Help, Line, LogIn, LogInAsAnother, NoAdvice};
     match refusal {
-        R::LoginFailure | R::UserLockedOut | R::SignatureInvalid => Account,
-        R::NoSuchUser => User,
+        R::LoginFailure | R::UserLockedOut | R::SignatureInvalid => Remedy::Credentials,
+        R::NoSuchUser => Remedy::MissingUser,
         R::InvalidUserType => Line("The type must be CO, CU or PRECO"),
         R::InvalidInput => Help,
         R::NotLoggedIn => LogIn,
         R::NotAuthorized => LogInAsAnother,
-        R::UserIsLoggedIn => Sessions,
-        R::NotInitialized => Owner,
+        R::UserIsLoggedIn => Remedy::CloseSessions,
+        R::NotInitialized => Remedy::Initialize,
         R::MxnAuthFailed => Approvals,
 
-        R::InvalidHandle => Remedy::Key,
+        R::InvalidHandle => Remedy::MissingKey,
         R::KeyAccessDenied => Line("Another CU owns this key. Only the owner can change it, or share it with you: shareKey"),
         R::UserOwnsKeys => Line(
             "List the keys first, with listKeys, since others may use them. Their owner deletes them with deleteKey in \
@@ -56,9 +56,9 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         R::MaskedObjectForeign => {
             Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")
         }
-        // `syncKey` prints the `syncUser` lines itself.
+        // The destination lacks a user of the key. `syncKey` itself prints the `syncUser` lines that copy the user.
         R::MaskedOwnerMissing => NoAdvice,
-        R::HandleTaken => Remedy::OtherKey,
+        R::HandleTaken => Remedy::HandleTaken,
 
         R::PublicKeyInvalid => Line("cloudhsm_mgmt_util sign --public-key writes the right file"),
         R::PublicKeyTaken => Line("Each user needs a key of their own: openssl genrsa -out <file> 2048"),
@@ -103,7 +103,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         | R::DeletedAlready
         | R::CreatedWithSecondFactor => NoAdvice,
 
-        // No command of the console uses keys.
+        // These errors come from creating, using or deleting keys and certificates, which no console command does.
         R::KeyNotDestroyable
         | R::KeyUnfit
         | R::Busy
@@ -139,6 +139,7 @@ mod tests {
         for refusal in Refusal::ALL {
             let Remedy::Line(line) = remedy_for(*refusal) else { continue };
             let (before, after) = line.split_once(" in key_mgmt_util").unwrap_or((line, ""));
+            // Commands are the words in camel case, such as `listKeys`.
             let is_command =
                 |word: &&str| word.starts_with(char::is_lowercase) && word.contains(char::is_uppercase);
             let words = |text: &'static str| text.split(|at: char| !at.is_alphanumeric()).filter(is_command);

@@ -5,24 +5,25 @@ use crate::cmu::{Row, Session};
 use client::cluster::ServerError;
 use protocol::quorum::Service;
 
-/// Returns the lines, ready to paste, that make a change on the server `lacking`. `command` runs in the server mode of
-/// `entered`, which for a copy is the source.
+/// Returns the lines, ready to paste, that make a change on the server `lacking`. They run `command` in server mode,
+/// with the server `selected`. For a copy, that is the source; for any other change, it is `lacking` itself.
 pub(in crate::cmu) fn repair_instructions(
     session: &Session<'_>,
     lacking: usize,
-    entered: usize,
+    selected: usize,
     command: &str,
 ) -> String {
     let mut steps = Steps::new(session);
-    if let Some(login) = login_before_repair(session, [lacking, entered], command) {
-        // A copy needs a login on both servers.
-        steps = steps.in_mode((lacking == entered).then_some(entered), login);
+    if let Some(login) = login_before_repair(session, [lacking, selected], command) {
+        // A copy needs a login on both servers, so its login runs in global mode, which is `None`.
+        let login_mode = (lacking == selected).then_some(selected);
+        steps = steps.in_mode(login_mode, login);
     }
-    let lines = steps.in_mode(Some(entered), command).lines();
+    let lines = steps.in_mode(Some(selected), command).lines();
     format!("To repair server {lacking}, enter these lines, one at a time:\n{}\n", lines.join("\n"))
 }
 
-/// Says that the lines of a repair have to wait, if the server did not respond to the command.
+/// If a server did not respond to the command, shows a hint that its repair has to wait until the server is back.
 pub(in crate::cmu) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
     let Some(Row::Failed(failure)) = session.tally.row(number) else { return };
     let outage = match failure {
@@ -34,13 +35,15 @@ pub(in crate::cmu) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
     session.console.hint(&format!("{outage} its lines are for when it is back."));
 }
 
-/// Returns a reminder that the repair may need approvals. Only the HSM knows whether it does, except that activation
-/// never does.
+/// Returns a reminder that the repair may need quorum approvals. `name` is the command's name, and `command` is its
+/// whole line. Only the HSM knows whether approvals are needed, so the reminder is empty only for the activation of an
+/// HSM, which never needs them.
 pub(in crate::cmu) fn approvals_reminder(service: Service, name: &str, command: &str) -> String {
     if activated_user(command).is_some() {
         return String::new();
     }
-    // A token is valid for one login, and the repair starts a new one.
+    // The approvals of the original command cannot be relied on: a quorum token is valid only during the login that got
+    // it, and the repair may begin with a new login.
     format!(
         "If approvals are needed, run getToken {} and approveToken again before {name}\n",
         service.number()
@@ -65,8 +68,9 @@ fn login_before_repair(session: &Session<'_>, servers: [usize; 2], command: &str
     Some(login_line(session, suitable_user(session, None).as_ref(), None))
 }
 
-/// Returns the PRECO's name if the line activates an HSM.
+/// Returns the user's name if the line activates an HSM, by changing the password of its precrypto officer (PRECO).
 fn activated_user(line: &str) -> Option<&str> {
-    // This reads the `repeat_line` of `changePswd`. A field for it would have to pass through every change and copy.
+    // This relies on the wording of the `repeat_line` that `changePswd` builds. Passing the name separately would add a
+    // field to every other change and copy as well.
     line.strip_prefix("changePswd PRECO ")?.split(' ').next()
 }

@@ -1,4 +1,4 @@
-//! Condenses hundreds of differences to fit one screen.
+//! Condenses the differences that `compareHSM` has found, of which there may be hundreds, to fit one screen.
 
 use std::cmp::Reverse;
 
@@ -7,11 +7,15 @@ use super::labels::Labels;
 use super::plan::Items;
 use crate::console::{Screen, rows};
 
-/// The maximum length of a list of names. A longer one is replaced by a count.
+/// The maximum number of characters in a list of users or keys. A longer list is replaced by a count.
 const MAX_NAMES_LENGTH: usize = 48;
 
-/// Formats the differences as [`format_differences`] does if they fit the screen. Otherwise it counts the users and keys for each
-/// kind of difference, with the most common kind first.
+/// The screen rows to leave for the closing lines: the count of what was omitted, and the mention of `compareHSM full`.
+const CLOSING_ROWS: usize = 2;
+
+/// Formats the differences as [`format_differences`] does if they fit the screen. Otherwise, long lists of users and
+/// keys are replaced by counts, the most common kind of difference comes first, and the kinds that still do not fit
+/// are omitted.
 pub(in crate::cmu) fn format_for_screen(
     differences: &[Difference],
     labels: &Labels,
@@ -24,20 +28,19 @@ pub(in crate::cmu) fn format_for_screen(
     let mut kinds = group_by_kind(differences);
     kinds.sort_by_key(|kind| Reverse(kind.items.len()));
     let mut brief = String::new();
-    let mut rest = 0_usize;
+    let mut omitted_items = 0_usize;
     for DifferenceKind { items, groups } in kinds {
         let names = Some(labels.text(&items)).filter(|names| names.chars().count() <= MAX_NAMES_LENGTH);
         let line = format!("{}: {groups}\n", names.unwrap_or_else(|| items.brief()));
-        // Reserve the last two rows for the note about omitted lines.
-        let taken = rows(&format!("{brief}{line}"), screen.columns).saturating_add(2);
-        if rest == 0 && taken <= screen.rows {
+        let rows_needed = rows(&format!("{brief}{line}"), screen.columns).saturating_add(CLOSING_ROWS);
+        if omitted_items == 0 && rows_needed <= screen.rows {
             brief.push_str(&line);
         } else {
-            rest = rest.saturating_add(items.len());
+            omitted_items = omitted_items.saturating_add(items.len());
         }
     }
-    if rest > 0 {
-        brief.push_str(&format!("{rest} more users and keys: in other ways\n"));
+    if omitted_items > 0 {
+        brief.push_str(&format!("{omitted_items} more users and keys: in other ways\n"));
     }
     format!("{brief}compareHSM full names them all.\n")
 }

@@ -1,7 +1,8 @@
 //! Warns when a key is copied to a server on which its users have other credentials.
 //!
-//! AWS's guide requires consistent credentials for `syncKey`. A CO's copy succeeds regardless, and the key can then be used
-//! with a password that the source has retired.
+//! A key's users are its owner and those it is shared with. AWS's guide requires them to have the same credentials on
+//! both servers before `syncKey`. If a CO makes the copy, it succeeds even if they do not. The key can then be used on
+//! the destination with a password that is no longer valid on the source.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,7 @@ use protocol::compare::{KeyFingerprint, PrintKeys};
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
-/// Warns about the users of the keys that a plan copies, unless it copies those users too.
+/// Warns about each user of the plan's keys whose credentials differ, unless the plan copies that user too.
 pub(in crate::cmu) fn warn_before_plan(
     session: &mut Session<'_>,
     from: &Inventory,
@@ -33,7 +34,8 @@ pub(in crate::cmu) fn warn_before_plan(
     warn_of_other_credentials(session, from, to, users, "a key to copy");
 }
 
-/// Warns about the users of a key that has been copied. Only a CO can compare credentials.
+/// Warns about each user of a copied key whose credentials differ. This needs a CO's login on both servers, because
+/// only a CO can compare credentials.
 pub(in crate::cmu) fn warn_after_key_copy(
     session: &mut Session<'_>,
     source: usize,
@@ -45,15 +47,17 @@ pub(in crate::cmu) fn warn_after_key_copy(
         return;
     }
     let Some([from, to]) = users_of_both(session, [source, destination]) else { return };
-    // A CO can find a key's users only in a whole page of keys, which most copies can do without.
-    if from
-        .users
-        .keys()
-        .all(|name| name.user_type != UserType::Cu || mismatch_verb(&from, &to, name).is_none())
-    {
+
+    // The key's users are found by fetching a whole page of up to 4,096 keys. That request is unnecessary in the usual
+    // case, in which no CU's credentials differ.
+    let is_differing_cu =
+        |name: &Name| name.user_type == UserType::Cu && mismatch_verb(&from, &to, name).is_some();
+    if !from.users.keys().any(is_differing_cu) {
         return;
     }
-    let page = session.uncounted_reply(source, PrintKeys { after: handle.0.checked_sub(1).map(KeyHandle) });
+
+    let previous_handle = handle.0.checked_sub(1).map(KeyHandle);
+    let page = session.uncounted_reply(source, PrintKeys { after: previous_handle });
     if let Some(key) = page.iter().flat_map(|page| &page.keys).find(|key| key.handle == handle) {
         warn_of_other_credentials(session, &from, &to, users_of(&from, key), &format!("key {handle}"));
     }
@@ -68,20 +72,21 @@ fn warn_of_other_credentials<'a>(
     from: &Inventory,
     to: &Inventory,
     users: impl IntoIterator<Item = &'a Name>,
-    key: &str,
+    key_description: &str,
 ) {
     let source = from.number;
     let destination = to.number;
     for name in users {
         let Some(verb) = mismatch_verb(from, to, name) else { continue };
         session.console.warn(&format!(
-            "{name}, who can use {key}, {verb} different credentials on server {destination}; if those on server {source} \
+            "{name}, who can use {key_description}, {verb} different credentials on server {destination}; if those on server {source} \
              are right: syncUser {name} {destination}"
         ));
     }
 }
 
-/// Returns "has" or "may have" for a user whose passwords differ, and `None` for any other user.
+/// Returns the verb of the warning about a user: "has" if the passwords differ, and "may have" if their hashes cannot
+/// be compared. Returns `None` if no warning is due.
 fn mismatch_verb(from: &Inventory, to: &Inventory, name: &Name) -> Option<&'static str> {
     Passwords::compare(from.details(name)?, to.details(name)?).mismatch_verb()
 }

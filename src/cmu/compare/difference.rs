@@ -1,4 +1,8 @@
 //! Finds the differences between servers, and groups the servers that agree.
+//!
+//! Each user and each key has a [`State`] on each server, which is a list of properties. If the states are not all the
+//! same, the result is a line such as `Key 7: servers 0,1: owner alice; server 2: owner bob`. For values such as
+//! passwords, the HSMs reveal only fingerprints, which are keyed hashes. The output has [`Letters`] in their place.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,8 +20,8 @@ pub(in crate::cmu) struct Difference {
     subject: Subject,
     /// Each distinct state with the servers that have it, ordered by the first server of each group.
     groups: Vec<(Vec<usize>, State)>,
-    /// The remark on a key that replication cannot reconcile, so that it needs manual repair.
-    unordered: Option<&'static str>,
+    /// The remark for a key whose versions the HSMs' replication cannot merge, so that it needs manual repair.
+    repair_remark: Option<&'static str>,
 }
 
 enum Subject {
@@ -28,17 +32,22 @@ enum Subject {
 /// One property in which servers can differ, as JSON and as text.
 #[derive(Clone, PartialEq)]
 struct Aspect {
+    /// The name of the JSON field.
     name: &'static str,
     value: Value,
+    /// The words for the text output, such as `owner alice`. Empty if only JSON shows the aspect.
     text: String,
 }
 
+/// The remark for versions of one key that replication cannot merge.
 const UNORDERED: &str = "changed on both sides of a network partition: repair it with syncKey or syncHSM";
 
-/// This names no command: `syncKey` overwrites neither key, and `deleteKey` would delete both.
+/// The remark for two different keys that have the same handle. It suggests no command, because `syncKey` overwrites
+/// neither key, and `deleteKey` would delete both.
 const COLLISION: &str = "different keys with one handle: the manual's recovery.md has the repair";
 
-/// The properties of a user or key on one server, reduced to those that differ between servers.
+/// The properties of a user or key on one server. At first, a state begins with the aspect `present` and has all
+/// properties. [`group_by_state`] then reduces it to those that differ between servers.
 type State = Vec<Aspect>;
 
 /// Returns all differences: users first, then keys, each in order.
@@ -48,8 +57,10 @@ pub(in crate::cmu) fn find_differences(all: &[&Inventory]) -> Vec<Difference> {
         let names: BTreeSet<&Name> = all.iter().flat_map(|inventory| inventory.users.keys()).collect();
         differences.extend(names.into_iter().filter_map(|name| user_difference(all, name)));
     }
+
     let mut cursors: Vec<_> = all.iter().map(|inventory| inventory.keys.iter().peekable()).collect();
     let user_ids: Vec<UserIds> = all.iter().map(|inventory| UserIds::of(inventory, all)).collect();
+    // Each server's version of the key with the current handle, or `None` where the key is missing.
     let mut keys = Vec::new();
     // Each server's keys are sorted by handle, so merge the lists instead of building a map of all keys.
     while let Some(handle) = cursors.iter_mut().filter_map(|keys| keys.peek()).map(|key| key.handle).min() {
@@ -74,12 +85,14 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
     }
 
     let mut letters = Letters::default();
-    let methods = users.iter().flatten().filter_map(|user| Some(user.details.as_ref()?.method));
-    let is_comparable = methods.collect::<BTreeSet<_>>().len() < 2;
+    // If the servers have hashed the password with different parameters, even equal passwords look different.
+    let hash_parameters = users.iter().flatten().filter_map(|user| Some(user.details.as_ref()?.method));
+    let is_comparable = hash_parameters.collect::<BTreeSet<_>>().len() < 2;
 
     let states = all.iter().zip(&users).map(|(inventory, user)| {
         let Some(user) = user else {
-            return vec![missing_aspect(inventory.users.keys().find(|other| name.has_same_name(other)))];
+            let namesake = inventory.users.keys().find(|other| name.has_same_name(other));
+            return vec![missing_aspect(namesake)];
         };
         let mut state = vec![present_aspect()];
         if let Some(details) = &user.details {
@@ -108,28 +121,30 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
     group_by_state(Subject::User(name.clone()), all, states)
 }
 
-/// Returns whether a key is identical on all servers. This is the fast path for most keys.
+/// Returns whether a key is identical on all servers. This is the fast path for most keys. The three slices
+/// have one element for each server.
 fn is_same_everywhere(all: &[&Inventory], user_ids: &[UserIds], keys: &[Option<&KeyFingerprint>]) -> bool {
-    let (Some(first), Some(Some(reference))) = (all.first(), keys.first()) else { return false };
+    let (Some(first), Some(Some(first_key))) = (all.first(), keys.first()) else { return false };
     all.iter().zip(user_ids).zip(keys).skip(1).all(|((inventory, user_ids), key)| {
         key.is_some_and(|key| {
             let is_equal = (key.value, key.attributes, key.m_value, key.approved)
-                == (reference.value, reference.attributes, reference.m_value, reference.approved);
+                == (first_key.value, first_key.attributes, first_key.m_value, first_key.approved);
             is_equal
                 && match user_ids {
                     UserIds::SameAsFirst => {
-                        (key.owner, &key.shared_with) == (reference.owner, &reference.shared_with)
+                        (key.owner, &key.shared_with) == (first_key.owner, &first_key.shared_with)
                     }
                     UserIds::Different => {
-                        inventory.owner(key) == first.owner(reference)
-                            && inventory.shared_with(key) == first.shared_with(reference)
+                        inventory.owner(key) == first.owner(first_key)
+                            && inventory.shared_with(key) == first.shared_with(first_key)
                     }
                 }
         })
     })
 }
 
-/// Whether a server has the same user IDs as the first. If so, owners can be compared without looking up their names.
+/// Whether a server has the same user IDs as the first server. If so, a key's users can be compared by ID, without
+/// looking up their names.
 enum UserIds {
     SameAsFirst,
     Different,
@@ -157,22 +172,25 @@ fn key_difference(
     });
     let mut states: Vec<State> = states.collect();
 
-    // Comparing the attributes of two different keys would be meaningless.
+    // In a collision, the handle belongs to different keys on different servers. Comparing their attributes would be
+    // meaningless.
     let is_collision = letters.count("key") > 1;
     if is_collision {
         states.iter_mut().for_each(|state| state.retain(|aspect| aspect.name != "attributes"));
     }
 
     let is_unordered = all.iter().any(|inventory| inventory.unordered.contains(&handle));
-    let unordered = is_unordered.then_some(if is_collision { COLLISION } else { UNORDERED });
-    group_by_state(Subject::Key(handle), all, states).map(|difference| Difference { unordered, ..difference })
+    let repair_remark = is_unordered.then_some(if is_collision { COLLISION } else { UNORDERED });
+    group_by_state(Subject::Key(handle), all, states)
+        .map(|difference| Difference { repair_remark, ..difference })
 }
 
 fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters) -> State {
     let value = letters.of("key", &key.value);
-    // To users, a key's marks are part of its attributes.
-    let marked = (u128::from_be_bytes(key.attributes) ^ u128::from(key.marks())).to_be_bytes();
-    let attributes = letters.of("attributes", &marked);
+    // A key's marks are flags with which the HSM records that the key may protect other keys. A difference in the marks
+    // is shown as a difference in the attributes, so the marks are mixed into the attributes' fingerprint.
+    let attributes_with_marks = (u128::from_be_bytes(key.attributes) ^ u128::from(key.marks())).to_be_bytes();
+    let attributes = letters.of("attributes", &attributes_with_marks);
     let approved = key.approved_changes();
     let owner = inventory.owner(key).map_or(format!("user {}", key.owner), Name::word);
     let shared_with: Vec<String> = inventory.shared_with(key).into_iter().map(Name::word).collect();
@@ -200,30 +218,35 @@ fn present_aspect() -> Aspect {
     aspect("present", json!(true), "present".to_owned())
 }
 
+/// `namesake` is a user on the server who has the missing user's name, but another type.
 fn missing_aspect(namesake: Option<&Name>) -> Aspect {
     let remark = namesake.map(|name| format!(", but there is {name}"));
     aspect("present", json!(false), format!("missing{}", remark.unwrap_or_default()))
 }
 
-/// Groups the servers by state. Returns `None` if all states are equal.
+/// Groups the servers by state, where `states` has one element for each server of `all`. Returns `None` if all states
+/// are equal.
 fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) -> Option<Difference> {
-    let exists = |state: &&State| state.first().is_some_and(|first| first.value == json!(true));
+    let exists = |state: &&State| state.first().is_some_and(|present| present.value == json!(true));
     let existing: Vec<State> = states.iter().filter(exists).cloned().collect();
-    let varies = |aspect: &Aspect| {
-        let same = |state: &State| {
+    // An aspect is left out if it is the same on all servers that have the user or key. The exception is `comparable`,
+    // a caveat that all of those servers get together.
+    let is_shown = |aspect: &Aspect| {
+        let has_same_value = |state: &State| {
             state.iter().any(|other| other.name == aspect.name && other.value == aspect.value)
         };
-        aspect.name == "comparable" || !existing.iter().all(same)
+        aspect.name == "comparable" || !existing.iter().all(has_same_value)
     };
 
     for state in &mut states {
+        // The state of a missing user or key has no aspect besides `present`.
         let is_present = state.len() > 1;
-        let mut kept: State = state.iter().filter(|aspect| varies(aspect)).cloned().collect();
-        if kept.is_empty() && is_present {
-            kept.push(present_aspect());
+        let mut shown: State = state.iter().filter(|aspect| is_shown(aspect)).cloned().collect();
+        if shown.is_empty() && is_present {
+            shown.push(present_aspect());
         }
-        if is_present || !kept.is_empty() {
-            *state = kept;
+        if is_present || !shown.is_empty() {
+            *state = shown;
         }
     }
 
@@ -234,14 +257,17 @@ fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) 
             None => groups.push((vec![inventory.number], state)),
         }
     }
-    (groups.len() > 1).then_some(Difference { subject, groups, unordered: None })
+    (groups.len() > 1).then_some(Difference { subject, groups, repair_remark: None })
 }
 
 /// Assigns letters to fingerprints, so that equal values can be recognized without being shown.
+///
+/// Each kind of value, such as `credentials`, has its own list of the distinct fingerprints seen so far.
 #[derive(Default)]
 struct Letters(BTreeMap<&'static str, Vec<Fingerprint>>);
 
 impl Letters {
+    /// Returns `A` for the first distinct fingerprint of a kind, `B` for the second, and so on. After `Z` comes `#26`.
     fn of(&mut self, kind: &'static str, fingerprint: &Fingerprint) -> String {
         let known = self.0.entry(kind).or_default();
         let at = known.iter().position(|other| other == fingerprint).unwrap_or_else(|| {
@@ -252,6 +278,7 @@ impl Letters {
         letter.filter(char::is_ascii_uppercase).map_or_else(|| format!("#{at}"), String::from)
     }
 
+    /// Returns the number of distinct fingerprints of a kind.
     fn count(&self, kind: &str) -> usize {
         self.0.get(kind).map_or(0, Vec::len)
     }
@@ -266,6 +293,7 @@ impl Difference {
         }
     }
 
+    /// Formats the groups as, for example, `servers 0,1: present; server 2: missing`.
     fn groups_text(&self) -> String {
         let group = |(numbers, state): &(Vec<usize>, State)| {
             let words: Vec<&str> =
@@ -273,9 +301,10 @@ impl Difference {
             format!("{}: {}", format_servers(numbers), words.join(", "))
         };
         let groups = self.groups.iter().map(group).collect::<Vec<_>>().join("; ");
-        if let Some(remark) = self.unordered { format!("{groups} ({remark})") } else { groups }
+        if let Some(remark) = self.repair_remark { format!("{groups} ({remark})") } else { groups }
     }
 
+    /// Returns the difference as a JSON object.
     fn row(&self) -> Value {
         let state = |(numbers, state): &(Vec<usize>, State)| {
             let aspects = state.iter().map(|aspect| (aspect.name.to_owned(), aspect.value.clone()));
@@ -289,7 +318,7 @@ impl Difference {
             Subject::User(name) => {
                 json!({ "user": name.value(), "states": states })
             }
-            Subject::Key(handle) if self.unordered.is_some() => {
+            Subject::Key(handle) if self.repair_remark.is_some() => {
                 json!({ "key_handle": handle.0, "states": states, "unordered": true })
             }
             Subject::Key(handle) => json!({ "key_handle": handle.0, "states": states }),
@@ -306,18 +335,19 @@ pub(in crate::cmu) fn format_servers(numbers: &[usize]) -> String {
 /// The users or keys that differ in the same way.
 pub(super) struct DifferenceKind {
     pub(super) items: Items,
-    /// The description of the states and their servers.
+    /// The states and their servers as text, such as `servers 0,1: present; server 2: missing`.
     pub(super) groups: String,
 }
 
-/// Groups the differences by kind, in order of first occurrence.
+/// Groups the differences by kind, in order of first occurrence. Differences are of the same kind if they have the same
+/// description, and are all about users or all about keys.
 pub(super) fn group_by_kind(differences: &[Difference]) -> Vec<DifferenceKind> {
     let mut indexes = BTreeMap::new();
     let mut kinds = Vec::<(String, Vec<&Subject>)>::new();
     for difference in differences {
         let groups = difference.groups_text();
-        let kind = matches!(difference.subject, Subject::User(_));
-        let at = *indexes.entry((kind, groups.clone())).or_insert_with(|| {
+        let is_user = matches!(difference.subject, Subject::User(_));
+        let at = *indexes.entry((is_user, groups.clone())).or_insert_with(|| {
             kinds.push((groups, Vec::new()));
             kinds.len().saturating_sub(1)
         });

@@ -1,4 +1,8 @@
 //! Fetches the fingerprints of each server's users and keys.
+//!
+//! A fingerprint is a keyed hash, by which values can be compared without being revealed. Its key is shared within a
+//! *clone family*: a cluster and the clusters that were created from its backups. So only the servers of one family can
+//! be compared.
 
 use std::collections::BTreeMap;
 
@@ -13,20 +17,21 @@ use protocol::user::UserType;
 pub(in crate::cmu) struct Inventories {
     /// The contents of the servers of one clone family, in server order.
     pub(in crate::cmu) compared: Vec<Inventory>,
-    /// The servers that cannot be compared with them, each with the reason.
+    /// The servers that were not compared, because they failed or belong to another family, each with the reason.
     pub(in crate::cmu) missing: Vec<(usize, ServerError)>,
     /// The logged-in user, if that is a CU. Only this user's keys are compared.
     pub(in crate::cmu) only: Option<Name>,
 }
 
 impl Inventories {
+    /// Returns the contents of a server, or `None` if it was not compared.
     pub(in crate::cmu) fn of(&self, number: usize) -> Option<&Inventory> {
         self.compared.iter().find(|inventory| inventory.number == number)
     }
 }
 
-/// Fetches the contents of these servers concurrently. Servers outside the clone family of `source`, or by default of
-/// the majority, cannot be compared.
+/// Fetches the contents of the servers in `scope` concurrently. Only the clone family of `source` is compared. Without
+/// a source, that is the family with the most servers.
 pub(in crate::cmu) fn fetch_inventories(
     session: &mut Session<'_>,
     scope: &[usize],
@@ -43,7 +48,7 @@ pub(in crate::cmu) fn fetch_inventories(
         }
     }
 
-    let family = reference_family(&found, source);
+    let family = family_to_compare(&found, source);
     let unrelated: Vec<_> = found
         .values()
         .filter(|inventory| Some(inventory.family) != family)
@@ -51,6 +56,7 @@ pub(in crate::cmu) fn fetch_inventories(
         .collect();
     for number in unrelated {
         found.remove(&number);
+        // This is the error with which the server would refuse a copy from the compared family.
         let failure = ServerError::Refused(Refusal::MaskedObjectForeign);
         session.tally.failed(number, &failure);
         missing.push((number, failure));
@@ -59,6 +65,8 @@ pub(in crate::cmu) fn fetch_inventories(
     missing.extend(add_keys(session, &mut found)?);
     missing.sort_by_key(|(number, _)| *number);
 
+    // A CU sees only their own keys. If a CU is logged in on any server, the comparison is limited to that CU's keys on
+    // all servers, even on those where a CO is logged in.
     let only = found
         .values()
         .find(|inventory| !inventory.shows_users())
@@ -75,7 +83,7 @@ fn logged_in_crypto_user(session: &Session<'_>, number: usize) -> Option<Name> {
 }
 
 /// Returns the source's clone family, or else the one that most servers belong to.
-fn reference_family(found: &BTreeMap<usize, Inventory>, source: Option<usize>) -> Option<[u8; 16]> {
+fn family_to_compare(found: &BTreeMap<usize, Inventory>, source: Option<usize>) -> Option<[u8; 16]> {
     if let Some(source) = source.and_then(|source| found.get(&source)) {
         return Some(source.family);
     }
@@ -90,12 +98,14 @@ fn add_keys(
     found: &mut BTreeMap<usize, Inventory>,
 ) -> Result<Vec<(usize, ServerError)>, Stop> {
     let scope: Vec<_> = found.keys().copied().collect();
-    let after = |page: &KeyFingerprints| {
-        let last = page.keys.last().filter(|_| !page.is_last)?;
-        Some(PrintKeys { after: Some(last.handle) })
+    let next_request = |page: &KeyFingerprints| {
+        if page.is_last {
+            return None;
+        }
+        Some(PrintKeys { after: Some(page.keys.last()?.handle) })
     };
     let mut failed = Vec::new();
-    let responses = session.query_pages(&scope, PrintKeys { after: None }, after)?;
+    let responses = session.query_pages(&scope, PrintKeys { after: None }, next_request)?;
     for (number, response) in scope.into_iter().zip(responses) {
         match (found.get_mut(&number), response) {
             (Some(inventory), Ok(pages)) => {

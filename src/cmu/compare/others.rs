@@ -1,4 +1,6 @@
 //! Finds the differences that `syncHSM` does not repair: certificates, mutual TLS settings, quorums, and user IDs.
+//!
+//! A quorum is compared by its M value, the number of approvals that it requires.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +19,7 @@ use protocol::{Operation, Refusal};
 
 /// A setting or object that is not the same on all servers.
 pub(in crate::cmu) struct OtherDifference {
+    /// What differs, such as `mTLS enforcement`.
     subject: String,
     /// Each distinct value, with the servers that have it.
     values: Vec<(String, Vec<usize>)>,
@@ -24,7 +27,7 @@ pub(in crate::cmu) struct OtherDifference {
     removal: Option<String>,
 }
 
-/// The differences besides users and keys that fail a comparison.
+/// The differences besides users and keys that make `compareHSM` fail. Different user IDs do not.
 pub(in crate::cmu) struct SettingDifferences {
     /// Stored certificates, trust anchors, and whether clients need a certificate.
     pub(in crate::cmu) certificates: Vec<OtherDifference>,
@@ -34,9 +37,11 @@ pub(in crate::cmu) struct SettingDifferences {
 /// Each server's reply, or `None` where the object does not exist.
 type Replies<R> = BTreeMap<usize, Option<R>>;
 
+/// The value that is shown for a server that lacks the object.
 const MISSING: &str = "missing";
 
 impl OtherDifference {
+    /// Formats the difference as, for example, `mTLS enforcement: cluster on server 0; none on server 1`.
     pub(in crate::cmu) fn line(&self) -> String {
         let values: Vec<_> = self
             .values
@@ -46,6 +51,7 @@ impl OtherDifference {
         format!("{}: {}\n", self.subject, values.join("; "))
     }
 
+    /// Returns the difference as a JSON object.
     pub(in crate::cmu) fn row(&self) -> Value {
         let values: Vec<_> = self
             .values
@@ -55,12 +61,16 @@ impl OtherDifference {
         json!({ "what": self.subject, "values": values })
     }
 
-    /// Returns how to remove the object from a cluster, if that has it and none of the servers `own` does.
-    pub(in crate::cmu) fn removal(&self, own: &[usize], cluster: &[usize]) -> Option<String> {
+    /// Returns how to remove the object from another cluster than the source's, if that cluster has the object and the
+    /// source's cluster does not. Each cluster is given by the numbers of its servers.
+    pub(in crate::cmu) fn removal(&self, source_cluster: &[usize], cluster: &[usize]) -> Option<String> {
         let present = self.values.iter().filter(|(value, _)| value != MISSING);
         let holders: Vec<usize> = present.flat_map(|(_, numbers)| numbers).copied().collect();
         let is_on = |numbers: &[usize]| numbers.iter().any(|number| holders.contains(number));
-        let removal = self.removal.as_ref().filter(|_| is_on(cluster) && !is_on(own))?;
+        if !is_on(cluster) || is_on(source_cluster) {
+            return None;
+        }
+        let removal = self.removal.as_ref()?;
         Some(format!("To remove {} from {}, {removal}", self.subject, format_servers(cluster)))
     }
 
@@ -68,11 +78,12 @@ impl OtherDifference {
         Self { removal: Some(removal), ..self }
     }
 
-    /// Groups the servers by value, or returns `None` if all are equal. `name` formats a value, given a unique letter.
+    /// Groups the servers by value, or returns `None` if all values are equal. `all` has each server's number and
+    /// value. `format_value` gets a distinct letter with each distinct value, which it may show instead of the value.
     fn of<T: PartialEq>(
         subject: String,
         all: impl Iterator<Item = (usize, T)>,
-        name: impl Fn(T, char) -> String,
+        format_value: impl Fn(T, char) -> String,
     ) -> Option<Self> {
         let mut groups: Vec<(T, Vec<usize>)> = Vec::new();
         for (number, value) in all {
@@ -84,7 +95,7 @@ impl OtherDifference {
         let values: Vec<_> = groups
             .into_iter()
             .zip('A'..)
-            .map(|((value, numbers), letter)| (name(value, letter), numbers))
+            .map(|((value, numbers), letter)| (format_value(value, letter), numbers))
             .collect();
         (values.len() > 1).then_some(Self { subject, values, removal: None })
     }
@@ -94,10 +105,9 @@ impl OtherDifference {
 pub(in crate::cmu) fn user_ids(inventories: &Inventories) -> Vec<OtherDifference> {
     let mut ids = BTreeMap::<_, Vec<_>>::new();
     for inventory in inventories.compared.iter().filter(|inventory| inventory.shows_users()) {
-        inventory
-            .users
-            .iter()
-            .for_each(|(name, user)| ids.entry(name).or_default().push((inventory.number, user.id)));
+        for (name, user) in &inventory.users {
+            ids.entry(name).or_default().push((inventory.number, user.id));
+        }
     }
     ids.into_iter()
         .filter_map(|(name, all)| {
@@ -111,6 +121,7 @@ pub(in crate::cmu) fn compare_settings(
     session: &mut Session<'_>,
     inventories: &mut Inventories,
 ) -> Result<SettingDifferences, Stop> {
+    // `only` is the logged-in CU, if there is one.
     let is_officer = inventories.only.is_none();
     let mut quorums = if is_officer { compare_m_values(session, inventories)? } else { Vec::new() };
     let mut certificates = compare_certificates(session, inventories)?;
@@ -128,7 +139,10 @@ pub(in crate::cmu) fn compare_settings(
     Ok(SettingDifferences { certificates, quorums })
 }
 
-/// These requests do not count toward a fault's `after N`, so that transcripts of earlier releases still pass.
+/// Compares the M values of the two services that COs approve.
+///
+/// The requests do not count toward an injected fault such as `server 1 dies after 2`, because the numbers in
+/// transcripts of earlier releases do not include them.
 fn compare_m_values(
     session: &mut Session<'_>,
     inventories: &mut Inventories,
@@ -146,7 +160,7 @@ fn compare_m_values(
     Ok(found)
 }
 
-/// Both 0 and 1 mean that no approval is needed.
+/// Compares the servers' M values of one quorum. Both 0 and 1 mean that no approval is needed, so they count as equal.
 fn quorum_difference(subject: String, values: impl Iterator<Item = (usize, u8)>) -> Option<OtherDifference> {
     OtherDifference::of(subject, values.map(|(number, m)| (number, m.max(1))), |m, _| m.to_string())
 }
@@ -193,6 +207,7 @@ fn compare_mutual_tls(all: &[(usize, MutualTls)]) -> Vec<OtherDifference> {
     found
 }
 
+/// Formats a certificate or trust anchor as `content A`, `content B` and so on, or as `missing`.
 fn format_version_letter<T>(value: Option<T>, letter: char) -> String {
     value.map_or_else(|| MISSING.to_owned(), |_| format!("content {letter}"))
 }
@@ -217,11 +232,12 @@ fn exclude_failed<R>(
     inventories: &mut Inventories,
     responses: Vec<(usize, ServerResult<R>)>,
 ) -> Replies<R> {
-    let mut read = BTreeMap::new();
+    let mut replies = BTreeMap::new();
     for (number, response) in responses {
         match response {
+            // These two errors are no failure: the server lacks the object, or its release has no such objects.
             Ok(_) | Err(ServerError::Refused(Refusal::InvalidHandle | Refusal::OlderRelease)) => {
-                read.insert(number, response.ok());
+                replies.insert(number, response.ok());
             }
             Err(failure) => {
                 session.tally.failed(number, &failure);
@@ -230,5 +246,5 @@ fn exclude_failed<R>(
             }
         }
     }
-    read
+    replies
 }

@@ -1,4 +1,7 @@
-//! Describes what `syncHSM` is about to do. A replacement can undo a revocation, so each is named with what it changes.
+//! Describes what `syncHSM` is about to do, before the operator confirms it.
+//!
+//! Replacing a user or key can undo a revocation, for example by bringing back an old password or sharing a key again.
+//! So every replacement is listed with what it changes.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +16,7 @@ use protocol::compare::KeyFingerprint;
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 
-/// The length up to which the additions of one kind are all named.
+/// The maximum length, in bytes, of the list of added users or added keys. A longer list is replaced by a count.
 const MAX_ADDITIONS_LENGTH: usize = 400;
 
 /// Formats the additions and replacements of the plans. Servers with the same plan share one section.
@@ -49,8 +52,8 @@ struct Preview<'a> {
 impl Preview<'_> {
     /// Returns the counts, and then a line for each kind of copy. Replacements come last, next to the prompt.
     fn text(&self) -> String {
-        let users = self.plan.users.iter().filter(|(.., existing)| *existing != OnConflict::Replace);
-        let keys = self.plan.keys.iter().filter(|(_, existing, _)| *existing != OnConflict::Replace);
+        let users = self.plan.users.iter().filter(|(.., on_conflict)| *on_conflict != OnConflict::Replace);
+        let keys = self.plan.keys.iter().filter(|(_, on_conflict, _)| *on_conflict != OnConflict::Replace);
         let added = [
             Items::Users(users.map(|(_, name, _)| name.clone()).collect()),
             Items::Keys(keys.map(|(handle, ..)| *handle).collect()),
@@ -105,6 +108,8 @@ impl Preview<'_> {
         let Self { from, to, labels, .. } = self;
         let mut changes = key_user_changes(&key_users(to, old), &key_users(from, new));
 
+        // A key's marks are flags with which the HSM records that the key may protect other keys. They are shown as
+        // part of the attributes.
         if (old.attributes, old.marks()) != (new.attributes, new.marks()) {
             changes.push(match labels.on(to.number, old.handle).zip(labels.on(from.number, new.handle)) {
                 Some((old, new)) if old != new => {
@@ -117,6 +122,7 @@ impl Preview<'_> {
         if old.m_value != new.m_value {
             changes.push(format!("changes the M value from {} to {}", old.m_value, new.m_value));
         }
+        // The HSM counts the changes to a key that a quorum has approved.
         if old.approved_changes() != new.approved_changes() {
             changes.push(format!(
                 "goes from {} to {} approved changes",

@@ -1,6 +1,7 @@
-//! Keeps `shareKey` from reaching another user than was meant.
+//! Checks the users of a `shareKey` command, so that the key is not shared with the wrong user on some server.
 //!
-//! Each HSM assigns its own IDs, so a user copied by `syncUser` may have a different one, and an ID may be somebody else's.
+//! Each HSM assigns its own user IDs. A user whom `syncUser` has copied may therefore have another ID on the
+//! destination, and ID 4 may be alice on one server and bob on another.
 
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::{Session, Stop};
@@ -16,14 +17,17 @@ pub(in crate::cmu) struct Share {
     pub(in crate::cmu) sharing: Sharing,
 }
 
-/// A share whose IDs mean the same users in all lists that have been read.
+/// A [`Share`] in which each user ID means the same user on all servers whose users have been read so far.
 pub(in crate::cmu) struct CheckedShare {
     share: Share,
     lists: UserLists,
 }
 
 impl Share {
-    /// Checks the users on the servers in scope that respond.
+    /// Reads the users of each server that the command goes to, and skips a server that does not respond. Fails if an
+    /// ID means different users on two servers, or if no server has a user who is given by name.
+    ///
+    /// This is unrelated to `Action::check`, which checks the command without contacting a server.
     pub(in crate::cmu) fn check(&self, session: &mut Session<'_>) -> Result<CheckedShare, Stop> {
         let lists = UserLists::read(session, &session.scope());
         for user in self.crypto_users() {
@@ -35,7 +39,7 @@ impl Share {
         Ok(CheckedShare { share: self.clone(), lists })
     }
 
-    /// Returns the operation for a server with these users.
+    /// Returns the operation for one server. Names are resolved to IDs in `users`, that server's user list.
     pub(in crate::cmu) fn operation(&self, users: &[UserRow]) -> ShareKey {
         let users = self.crypto_users().map(|user| user.id_in(users)).collect();
         ShareKey { handle: self.handle, users, sharing: self.sharing }
@@ -46,25 +50,31 @@ impl Share {
         format!("shareKey {} {} {}", self.handle, users.join(","), u8::from(self.sharing == Sharing::Share))
     }
 
-    /// Keys are shared only with CUs, so a CO with the same name causes no ambiguity.
+    /// Returns the users, with the type CU added to each name that has no type. Keys are shared only with CUs, so a CO
+    /// with the same name causes no ambiguity.
     fn crypto_users(&self) -> impl Iterator<Item = UserRef> {
         self.users.iter().map(|user| user.clone().or_of_type(UserType::Cu))
     }
 
+    /// Returns the users who are given by ID, and not by name.
     fn ids(&self) -> impl Iterator<Item = UserId> {
         self.users.iter().filter_map(|user| if let UserRef::Id(id) = user { Some(*id) } else { None })
     }
 }
 
 impl CheckedShare {
-    /// Returns whether it is unknown whom the IDs mean on a server. An ID that it lacks may yet go to anybody.
+    /// Returns whether it is unknown whom one of the IDs means on server `number`. That is so if the server's users
+    /// have not been read, or if the server had no user with that ID, because it may give the ID to anybody later.
     pub(super) fn is_unchecked_on(&self, number: usize) -> bool {
-        let latest = self.lists.0.iter().rfind(|(read, _)| *read == number);
+        let latest = self.lists.0.iter().rfind(|(server, _)| *server == number);
         let users = latest.map(|(_, users)| users.as_slice()).unwrap_or_default();
         self.share.ids().any(|id| UserRef::Id(id).find(users).is_none())
     }
 
-    /// Extends the check to a server that was unchecked. Recordings of outages number their requests without this one.
+    /// Reads the users of a server that [is unchecked](Self::is_unchecked_on), and checks the IDs again.
+    ///
+    /// The request does not count toward an injected fault such as `server 1 dies after 2`, because the numbers in
+    /// existing transcripts do not include it.
     pub(super) fn check_on(&mut self, session: &mut Session<'_>, number: usize) -> Result<(), Stop> {
         let Some(users) = session.uncounted_reply(number, ListUsers) else {
             return Err(Stop::failed(format!(
@@ -75,7 +85,8 @@ impl CheckedShare {
         self.share.ids().try_for_each(|id| check_same_user(session, &self.lists, id))
     }
 
-    /// Returns the command line with a name for each ID, which means the same on every server.
+    /// Returns the command line with each ID replaced by the user's name, if a server has listed that user. Unlike an
+    /// ID, a name means the same user on every server.
     pub(super) fn line_with_names(&self) -> String {
         let named = |user: &UserRef| {
             let mut lists = self.lists.0.iter();
@@ -89,7 +100,7 @@ impl CheckedShare {
     }
 }
 
-/// Checks that an ID refers to the same user in all lists.
+/// Checks that an ID refers to the same user on all servers that have a user with this ID.
 fn check_same_user(session: &mut Session<'_>, lists: &UserLists, id: UserId) -> Result<(), Stop> {
     let found = lists.0.iter().filter_map(|(_, users)| UserRef::Id(id).find(users));
     let mut found: Vec<_> = found.map(|user| (user.user_type, user.name.to_ascii_lowercase())).collect();

@@ -1,4 +1,7 @@
 //! Shows the operator each server's response to a change, and prompts for what to do about failures.
+//!
+//! A change has two rounds: a dry run on all servers, and then the commit. During each round, the client reports the
+//! responses to a [`ChangeSupervisor`], which asks a question such as `Retry/Ignore/Abort?` about a server that fails.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +23,9 @@ pub(in crate::cmu) struct ChangeSupervisor<'a, 'b> {
     pub(in crate::cmu) tally: &'a mut Tally,
     pub(in crate::cmu) interrupt: &'a Interrupt,
     pub(in crate::cmu) change: &'a Change,
+    /// Formats the line that reports the change's success on a server.
     pub(in crate::cmu) success: &'a dyn Fn(&Server) -> String,
+    /// Whether the console is in server mode, in which commands go to one selected server.
     pub(in crate::cmu) is_pinned: bool,
     pub(in crate::cmu) prompt_state: &'a mut PromptState,
     pub(in crate::cmu) dry_run: DryRunResults,
@@ -32,39 +37,50 @@ pub(in crate::cmu) struct PromptState {
     pub(in crate::cmu) verbosity: Verbosity,
     /// Set once the operator has aborted or cannot answer. No more prompts are shown.
     pub(in crate::cmu) is_stopped: bool,
+    /// Whether a server's failure has been settled in a way that makes the command fail. A retry does not count.
     pub(in crate::cmu) has_failed: bool,
     /// The servers for which the operator has answered Retry.
     pub(in crate::cmu) retried: BTreeSet<usize>,
-    /// The line that logs in again.
+    /// The command line to suggest if a server has lost its login.
     pub(in crate::cmu) login: String,
     pub(in crate::cmu) unanimous: UnanimousRejection,
 }
 
-/// The handling of a dry run that all servers reject for the same reason. Advice needs the cluster, which is busy while
-/// the supervisor runs. So to show advice first, the supervisor ends the dry run and leaves the prompt to its caller.
+/// Who prompts the operator if all servers reject the dry run for the same reason.
+///
+/// A person should see advice before that prompt. Finding the advice takes requests to the cluster, but the cluster is
+/// borrowed while the supervisor runs. So the supervisor can end the dry run, and leave the prompt to its caller.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::cmu) enum UnanimousRejection {
     /// The supervisor prompts, as for any other failure.
     Prompt,
-    /// The supervisor stops without a prompt.
+    /// The supervisor is to end the dry run without a prompt, and to set `Deferred`.
     Defer,
-    /// The supervisor has stopped, and the prompt is due.
+    /// The supervisor has ended the dry run, and its caller has to show the prompt.
     Deferred,
 }
 
 /// The results of the dry run. If all servers reject it for the same reason, the operator is prompted only once.
 #[derive(Default)]
 pub(in crate::cmu) struct DryRunResults {
-    /// Each server's failure and the lines that report it, or `None` if it accepted.
-    results: BTreeMap<usize, Option<(ServerError, String)>>,
-    /// The decisions already made for servers whose turn has not come yet.
+    /// The result on each server, by the server's number.
+    results: BTreeMap<usize, Result<(), DryRunFailure>>,
+    /// The operator's answer for each server whose failure was covered by the prompt about an earlier server.
     decided: BTreeMap<usize, Choice>,
 }
 
+/// The failure of the dry run on one server.
+struct DryRunFailure {
+    error: ServerError,
+    /// The lines that report the error to the operator.
+    lines: String,
+}
+
 impl DryRunResults {
-    /// Returns whether another client's reservation has made the dry run fail on this server.
+    /// Returns whether the dry run has failed on this server because another client is changing the same object.
     fn is_reserved(&self, server: &Server) -> bool {
-        matches!(self.results.get(&server.number()), Some(Some((ServerError::Refused(Refusal::Reserved), _))))
+        let Some(Err(failure)) = self.results.get(&server.number()) else { return false };
+        failure.error == ServerError::Refused(Refusal::Reserved)
     }
 }
 
@@ -73,11 +89,14 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
         let result = match response {
             Ok(()) => {
                 self.tally.accepted(server.number());
-                None
+                Ok(())
             }
             Err(failure) => {
                 self.record_failure(server, failure);
-                Some((self.as_shown(failure), self.format_failure(server, failure)))
+                Err(DryRunFailure {
+                    error: self.as_shown(failure),
+                    lines: self.format_failure(server, failure),
+                })
             }
         };
         self.dry_run.results.insert(server.number(), result);
@@ -98,7 +117,7 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
 
     fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.record_failure(server, failure);
-        if self.was_done(failure) {
+        if self.is_repeated_repair(failure) {
             self.print(&format!("This server has done this already.\n{}", (self.success)(server)));
             return Choice::LeaveOut;
         }
@@ -121,14 +140,16 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
 }
 
 impl ChangeSupervisor<'_, '_> {
+    /// Prints a server's failure, and returns what to do about it. Usually that is the operator's answer to the prompt.
     fn decide(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.print(&self.format_failure(server, failure));
+        // The operator may have chosen in advance to go on without servers that cannot be reached.
         if !self.is_pinned && self.tally.can_skip(failure) {
             return Choice::LeaveOut;
         }
 
-        let same_failures = self.same_failures(server, failure);
-        for (_, lines) in &same_failures {
+        let later_failures = self.later_failures_for_same_prompt(server, failure);
+        for (_, lines) in &later_failures {
             self.print(lines);
         }
 
@@ -140,16 +161,18 @@ impl ChangeSupervisor<'_, '_> {
         if let Some(advice) = self.futile_retry_advice(server, failure) {
             self.console.borrow_mut().hint(&advice);
         }
-        // A server that another client has reserved is healthy, and leaving it out would make it differ from the rest.
+        // A server that another client has reserved for a change of its own is healthy. Leaving that server out would
+        // make it differ from the rest, so the change is aborted even if failures were to be ignored.
         if self.prompt_state.on_refusal == OnRefusal::Ignore && self.dry_run.is_reserved(server) {
             self.prompt_state.on_refusal = OnRefusal::Abort;
         }
         let choice = self.prompt_operator();
-        self.dry_run.decided.extend(same_failures.into_iter().map(|(number, _)| (number, choice)));
+        self.dry_run.decided.extend(later_failures.into_iter().map(|(number, _)| (number, choice)));
         choice
     }
 
-    /// Returns advice if a retry has failed for a reason within this session, so that no further retry can succeed.
+    /// Returns advice if a retry has failed for a reason that only another command in this session can remove, such as
+    /// a missing login. No command can be entered at the prompt, so further retries would fail too.
     fn futile_retry_advice(&self, server: &Server, failure: &ServerError) -> Option<String> {
         let ServerError::Refused(refusal) = failure else { return None };
         let (reason, next) = match refusal {
@@ -163,37 +186,42 @@ impl ChangeSupervisor<'_, '_> {
             _ => return None,
         };
 
-        let letter = self.change.prompt.safe_letter();
-        Some(format!("{reason}, so only aborting helps: {letter}, then {next}"))
+        let abort_letter = self.change.prompt.safe_letter();
+        Some(format!("{reason}, so only aborting helps: {abort_letter}, then {next}"))
     }
 
-    /// If all servers failed for this reason, returns those still to be handled, each with the lines that report it.
-    fn same_failures(&self, server: &Server, failure: &ServerError) -> Vec<(usize, String)> {
-        if self.console.borrow().expects_the_original() || !self.is_shared(failure) {
+    /// If the dry run has failed for the same reason on all servers, one prompt covers them all. In that case, this
+    /// returns the numbers of the servers after `server`, each with the lines that report its failure.
+    fn later_failures_for_same_prompt(&self, server: &Server, failure: &ServerError) -> Vec<(usize, String)> {
+        // A program that was written for AWS's CMU waits for a separate prompt about each server.
+        if self.console.borrow().expects_the_original() || !self.is_failure_of_all(failure) {
             return Vec::new();
         }
         // Servers are handled in order, so the earlier ones are done.
         let later = self.dry_run.results.iter().filter(|(number, _)| **number > server.number());
-        let failed = later.filter_map(|(number, result)| Some((*number, result.as_ref()?)));
-        let handled = failed.filter(|(_, (other, _))| !self.tally.can_skip(other));
-        handled.map(|(number, (_, lines))| (number, lines.clone())).collect()
+        let failed = later.filter_map(|(number, result)| Some((*number, result.as_ref().err()?)));
+        let not_skipped = failed.filter(|(_, other)| !self.tally.can_skip(&other.error));
+        not_skipped.map(|(number, other)| (number, other.lines.clone())).collect()
     }
 
-    /// Returns whether the dry run has failed for this reason on every server that is not skipped.
-    fn is_shared(&self, failure: &ServerError) -> bool {
+    /// Returns whether the dry run has failed for this reason on every server, apart from unreachable servers that the
+    /// operator has chosen to skip.
+    fn is_failure_of_all(&self, failure: &ServerError) -> bool {
         let reason = self.as_shown(failure);
-        let is_same = |(other, _): &(ServerError, String)| *other == reason || self.tally.can_skip(other);
-        self.dry_run.results.values().all(|result| result.as_ref().is_some_and(is_same))
+        let is_same_or_skipped =
+            |other: &DryRunFailure| other.error == reason || self.tally.can_skip(&other.error);
+        self.dry_run.results.values().all(|result| result.as_ref().is_err_and(is_same_or_skipped))
     }
 
-    /// Returns whether all servers have responded to the dry run with this error.
+    /// Like [`is_failure_of_all`](Self::is_failure_of_all), but only for an error that the HSMs have sent, as opposed
+    /// to an outage.
     fn is_unanimous(&self, failure: &ServerError) -> bool {
-        matches!(failure, ServerError::Refused(_)) && self.is_shared(failure)
+        matches!(failure, ServerError::Refused(_)) && self.is_failure_of_all(failure)
     }
 
-    /// Shows the prompt, unless it is answered already.
+    /// Shows the prompt and returns its answer. After an abort or Ctrl-C, returns `Stop` without a prompt.
     pub(in crate::cmu) fn prompt_operator(&mut self) -> Choice {
-        // An interrupt answers this prompt and all later ones. It does not skip the report, because servers that
+        // After Ctrl-C, only the prompts are skipped. The servers' results are still printed, because servers that
         // received the commit may have made the change.
         if !self.prompt_state.is_stopped && !self.interrupt.is_raised() {
             let verbosity = self.prompt_state.verbosity;
@@ -220,15 +248,17 @@ impl ChangeSupervisor<'_, '_> {
             self.tally.note_repetition();
         }
 
-        if self.was_done(failure) {
+        if self.is_repeated_repair(failure) {
+            // This counts as a success that has no data.
             self.tally.known(server.number(), Value::Null);
         } else {
             self.tally.failed(server.number(), &self.as_shown(failure));
         }
     }
 
-    /// Returns whether this is a repair in server mode of a change that the server has already made.
-    fn was_done(&self, failure: &ServerError) -> bool {
+    /// Returns whether the server reports, in server mode, that an identical command has made the change already. An
+    /// operator repeats a command there to repair a change whose outcome was unknown, so this counts as success.
+    fn is_repeated_repair(&self, failure: &ServerError) -> bool {
         self.is_pinned && self.change.is_done_by_same_command(failure)
     }
 
@@ -237,8 +267,8 @@ impl ChangeSupervisor<'_, '_> {
         self.prompt_state.on_refusal == OnRefusal::Ignore && self.change.is_already_done(failure)
     }
 
-    /// Maps the error for a repeated change to the one that AWS's CMU shows. Which command made the change matters only
-    /// in a repair.
+    /// Returns the error to show to the operator. An HSM has special errors for a change that an identical command has
+    /// made already, but AWS's CMU has only the general ones. So `CreatedAlready`, for example, becomes `UserExists`.
     fn as_shown(&self, failure: &ServerError) -> ServerError {
         match (failure, self.change.already_done) {
             (ServerError::Refused(refusal), Some(already)) if refusal.is_of_repetition() => {

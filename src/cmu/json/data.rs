@@ -25,11 +25,12 @@ use protocol::user::{UserId, UserRow};
 use protocol::wrap::{SealedBytes, WrappedBytes};
 use protocol::{Reply, Visit};
 
-/// Returns the data of a response, or `null` if it is a bare acknowledgement.
+/// Returns the data of a response, or `null` if the response has nothing to report.
 pub(in crate::cmu) fn reply_data(reply: &Reply) -> Value {
     reply.visit(&Json)
 }
 
+/// Calls [`Data::data`] on the concrete response inside a [`Reply`]. So every type of response must implement [`Data`].
 struct Json;
 
 impl<R: Data> Visit<R> for Json {
@@ -40,6 +41,7 @@ impl<R: Data> Visit<R> for Json {
     }
 }
 
+/// A response that can be converted to the `data` field. An empty `impl` yields `null`.
 trait Data {
     fn data(&self) -> Value {
         Value::Null
@@ -50,7 +52,7 @@ impl Data for () {}
 impl Data for protocol::fence::Fenced {}
 impl Data for protocol::import::ImportedKey {}
 
-// These are written to files, and not reported.
+// These are cryptographic values, such as a signature or a wrapped key, and are not reported.
 impl Data for MaskedObject {}
 impl Data for Digest {}
 impl Data for Signature {}
@@ -78,12 +80,13 @@ impl Data for Rows<InsertOutcome<KeyHandle>> {}
 
 impl Data for HsmDescription {
     fn data(&self) -> Value {
+        let (firmware_major, firmware_minor) = self.firmware;
         json!({
             "serial_number": self.serial_number,
             "total_public_memory": self.total_public_memory,
             "free_public_memory": self.free_public_memory,
-            "firmware_major": self.firmware.0,
-            "firmware_minor": self.firmware.1,
+            "firmware_major": firmware_major,
+            "firmware_minor": firmware_minor,
             "build": self.build,
         })
     }
@@ -190,12 +193,12 @@ impl Data for Attributes {
 
 impl Data for KeyList {
     fn data(&self) -> Value {
-        let key = |(handle, hold): &(KeyHandle, Option<KeyRelation>)| {
-            let hold = hold.map(|hold| match hold {
+        let key = |(handle, relation): &(KeyHandle, Option<KeyRelation>)| {
+            let relation = relation.map(|relation| match relation {
                 KeyRelation::Owned => "owned",
                 KeyRelation::Shared => "shared",
             });
-            json!({ "handle": handle.0, "hold": hold })
+            json!({ "handle": handle.0, "hold": relation })
         };
         let hash = self.hash.map(|hash| HEXLOWER.encode(&hash));
         json!({ "keys": self.keys.iter().map(key).collect::<Vec<_>>(), "hash": hash })
@@ -243,7 +246,7 @@ impl Data for MutualTls {
     }
 }
 
-/// A quorum's M value.
+/// The only response that is a bare number is a quorum's M value: the number of approvals that it requires.
 impl Data for u8 {
     fn data(&self) -> Value {
         json!({ "m": self })
@@ -270,13 +273,13 @@ impl Data for Vec<TokenRow> {
     }
 }
 
-fn token_data(about: &TokenInfo) -> Value {
+fn token_data(info: &TokenInfo) -> Value {
     json!({
-        "id": about.id,
-        "service": about.service.number(),
-        "service_name": about.service.name(),
-        "node_id": about.node,
-        "key_handle": about.key.0,
-        "user": about.user,
+        "id": info.id,
+        "service": info.service.number(),
+        "service_name": info.service.name(),
+        "node_id": info.node,
+        "key_handle": info.key.0,
+        "user": info.user,
     })
 }

@@ -1,4 +1,7 @@
 //! Builds the JSON object that `--output json` prints for each command.
+//!
+//! The object has a *row* for each server, in its `servers` array. The rows come from the session's tally, which
+//! collects the current command's result on each server.
 
 use serde_json::{Value, json};
 
@@ -10,6 +13,7 @@ use client::cluster::{Server, ServerError};
 impl Session<'_> {
     /// Prints the JSON line of a command that has ended. Does nothing in text mode.
     pub fn record(&mut self, command: &str, line: &str, outcome: Outcome) {
+        // Replies are kept only for `--output json`.
         if !self.tally.keeps_replies() {
             return;
         }
@@ -18,16 +22,18 @@ impl Session<'_> {
             None => json!("global"),
             Some(number) => json!({ "server": number }),
         };
+        // Only a command that contacts HSMs needs a permission from them.
         let contacts_hsms = COMMANDS.find(command).is_ok_and(|command| command.permission.is_some());
         // A command that contacts HSMs has a row for each server, even if it stopped before sending anything.
         let servers = if contacts_hsms || !self.tally.is_empty() { self.rows() } else { Vec::new() };
 
         let line = redact_complete_line(|line| COMMANDS.redact(line), line);
-        let extra = self.tally.take_extra();
+        let command_fields = self.tally.take_extra();
 
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
-            // The human-readable text is omitted if the rows contain all of its information.
+            // `text` is what the command has printed. It is omitted if all servers have succeeded, because the rows
+            // then contain all of its information.
             let is_ok = |row: &Value| row.get("outcome").is_some_and(|outcome| outcome == "ok");
             let text = if ok && !servers.is_empty() && servers.iter().all(is_ok) { "" } else { text };
             let mut object = json!({
@@ -40,7 +46,7 @@ impl Session<'_> {
                 "text": text.lines().collect::<Vec<_>>(),
             });
             if let Value::Object(object) = &mut object {
-                object.extend(extra.clone());
+                object.extend(command_fields.clone());
             }
             format!("{object}\n")
         });
@@ -63,6 +69,7 @@ impl Session<'_> {
         };
         let servers: Vec<Value> = self.cluster.servers().iter().map(row).collect();
 
+        // This call also takes the text of a successful start, which keeps that text out of the first command's object.
         self.console.record(&mut |text| {
             let object = json!({
                 "command": "start",
@@ -89,7 +96,7 @@ impl Session<'_> {
 
 fn server_row(server: &Server, row: Option<&Row>) -> Value {
     let mut object = json!({ "server": server.number(), "name": server.name(), "hsm_id": server.hsm_id() });
-    let extra = match row {
+    let outcome_fields = match row {
         None | Some(Row::NotAttempted) => json!({ "outcome": "not_attempted" }),
         Some(Row::Done(reply)) => {
             json!({ "outcome": "ok", "data": reply.as_ref().map_or(Value::Null, reply_data) })
@@ -98,8 +105,8 @@ fn server_row(server: &Server, row: Option<&Row>) -> Value {
         Some(Row::Failed(failure) | Row::Excused(failure)) => failure_fields(failure),
         Some(Row::Missing(data, reason)) => json!({ "outcome": "not_reached", "text": reason, "data": data }),
     };
-    if let (Value::Object(object), Value::Object(extra)) = (&mut object, extra) {
-        object.extend(extra);
+    if let (Value::Object(object), Value::Object(outcome_fields)) = (&mut object, outcome_fields) {
+        object.extend(outcome_fields);
     }
     object
 }

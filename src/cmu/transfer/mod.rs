@@ -1,7 +1,7 @@
 //! Copies users and keys between servers.
 //!
-//! This file makes the copies for `syncHSM`: users first, then their keys. [`route`] copies one object, for `syncKey`
-//! and `syncUser`.
+//! This file makes the copies for `syncHSM`, which has a [`CopyPlan`] for each destination: users first, then their
+//! keys. [`route`] copies one object, for `syncKey` and `syncUser`.
 
 mod progress;
 pub(super) mod route;
@@ -21,12 +21,16 @@ pub(super) use progress::TransferProgress;
 /// The result of the copies to one server.
 pub(super) struct TransferResult {
     pub(super) destination: usize,
+    /// The number of users and keys that were to be copied.
     planned: usize,
     pub(super) copied: ObjectCounts,
     /// The number of objects that were already there and identical.
     pub(super) equal: usize,
+    /// The total size of the masked objects that were sent.
     pub(super) bytes: u64,
+    /// The users whose copy failed, each with the reason.
     pub(super) failed_users: Vec<(Name, String)>,
+    /// The keys whose copy failed, each with the reason.
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
     /// The failure that ended copying to this server, if any.
     pub(super) lost: Option<ServerError>,
@@ -67,7 +71,7 @@ impl TransferResult {
         }
     }
 
-    /// Returns the number of planned copies that were never attempted.
+    /// Returns the number of planned copies that were never attempted, or whose outcome is unknown.
     pub(super) fn unfinished(&self) -> usize {
         let settled = [
             self.copied.users,
@@ -80,7 +84,7 @@ impl TransferResult {
     }
 }
 
-/// Executes the plans. Returns the result of each, and the source's failure if it was lost on the way.
+/// Executes the plans. Returns the result of each plan, and the source's failure if that ended the copying early.
 pub(super) async fn execute_plans(
     cluster: &mut Cluster,
     source: usize,
@@ -92,32 +96,36 @@ pub(super) async fn execute_plans(
         Control { after_failure: AfterFailure::GoOn, interrupt, progress: &|count| progress.add(count) };
     let mut users: Vec<_> = plans.iter().map(user_copies).collect();
     let ids: BTreeSet<UserId> = users.iter().flat_map(|copies| copies.wanted.keys().copied()).collect();
+    // A request can copy only one user, so each user is a batch of their own.
     let one_by_one = ids.into_iter().map(|id| vec![id]).collect();
-    let mut lost = copy::<User>(cluster, source, &mut users, one_by_one, &control).await?;
+    let mut source_failure = copy::<User>(cluster, source, &mut users, one_by_one, &control).await?;
+
+    // A destination that was lost while the users were copied gets no keys.
     let mut keys: Vec<_> = plans.iter().map(key_copies).collect();
     for (keys, users) in keys.iter_mut().zip(&users) {
         keys.lost.clone_from(&users.lost);
     }
-    if lost.is_none() && !keys.iter().all(|copies| copies.lost.is_some()) {
+    if source_failure.is_none() && !keys.iter().all(|copies| copies.lost.is_some()) {
         let sizes = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, _, size)| (*handle, *size));
         let batches = batches(sizes.collect::<BTreeMap<_, _>>());
-        lost = copy::<Keys>(cluster, source, &mut keys, batches, &control).await?;
+        source_failure = copy::<Keys>(cluster, source, &mut keys, batches, &control).await?;
     }
+
     let results = plans
         .iter()
         .zip(users)
         .zip(keys)
         .map(|((plan, users), keys)| TransferResult::from_results(plan, users, keys));
-    Ok((results.collect(), lost))
+    Ok((results.collect(), source_failure))
 }
 
 fn user_copies(plan: &CopyPlan) -> Destination<UserId> {
-    let wanted = plan.users.iter().map(|(id, _, existing)| (*id, *existing));
+    let wanted = plan.users.iter().map(|(id, _, on_conflict)| (*id, *on_conflict));
     Destination::new(plan.destination, wanted.collect())
 }
 
 fn key_copies(plan: &CopyPlan) -> Destination<KeyHandle> {
-    let wanted = plan.keys.iter().map(|(handle, existing, _)| (*handle, *existing));
+    let wanted = plan.keys.iter().map(|(handle, on_conflict, _)| (*handle, *on_conflict));
     Destination::new(plan.destination, wanted.collect())
 }
 

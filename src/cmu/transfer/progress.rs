@@ -1,4 +1,4 @@
-//! The progress of a transfer, for the status line.
+//! Counts the copies that `syncHSM` has made so far, for the status line.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -23,10 +23,10 @@ impl TransferProgress {
         let done = self.done.get();
         let total = self.total;
         let millis = usize::try_from(elapsed.as_millis()).unwrap_or(usize::MAX).max(1);
-        let rate = done.saturating_mul(1000).checked_div(millis).unwrap_or(0);
-        let left = total.saturating_sub(done).checked_div(rate);
-        let left = left.map(|seconds| format!(", {rate} a second, {seconds} s left"));
-        format!("{done} of {total} copies{}", left.unwrap_or_default())
+        let per_second = done.saturating_mul(1000).checked_div(millis).unwrap_or(0);
+        let seconds_left = total.saturating_sub(done).checked_div(per_second);
+        let estimate = seconds_left.map(|seconds| format!(", {per_second} a second, {seconds} s left"));
+        format!("{done} of {total} copies{}", estimate.unwrap_or_default())
     }
 }
 

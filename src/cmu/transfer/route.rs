@@ -1,7 +1,9 @@
-//! Copies an object from the selected server to another configured one, for `syncKey` and `syncUser`.
+//! Copies one key or user from the server that is selected in server mode to another server, for `syncKey` and
+//! `syncUser`.
 //!
-//! The source only extracts a masked object, which changes nothing there. As the destination is the only server that
-//! changes, no dry run is needed.
+//! The object travels as a masked object, which is encrypted so that only HSMs of the source's cluster and its clones
+//! can read it. Extracting it changes nothing on the source. As the destination is the only server that changes, no dry
+//! run is needed.
 
 use crate::cmu::advice::repair::{hint_at_outage, repair_instructions};
 use crate::cmu::arguments::user_ref::UserRef;
@@ -16,11 +18,15 @@ use protocol::key::{DescribeKey, KeyHandle, ListKeys};
 use protocol::masked::{Difference, InsertOutcome, KeyCopy, MaskedObject, OnConflict, Rows};
 use protocol::user::{ListUsers, UserRow, UserType};
 
+/// [`Copyable`] works on batches of objects. Each batch here has a single object.
+const BATCH_SIZE: usize = 1;
+
 /// A command that copies one object, and the wording of its messages.
 pub(in crate::cmu) trait SyncCommand {
     /// The kind of object that the command copies.
     type Kind: Copyable;
 
+    /// Returns the command's name, such as `syncKey`.
     fn command(&self) -> &'static str;
 
     /// Returns the object's ID or handle on the source.
@@ -29,19 +35,20 @@ pub(in crate::cmu) trait SyncCommand {
     /// Returns the command line that makes the same copy.
     fn repeat_line(&self, destination: usize) -> String;
 
-    /// Returns the command that shows whether the destination has it.
+    /// Returns the name of the command that shows whether the destination has the object, such as `listUsers`.
     fn verify_command(&self) -> &'static str;
 
     /// Returns the object's name as shown to the operator.
     fn name(&self, session: &mut Session<'_>, route: CopyRoute) -> String;
 
-    /// Fails if the ID no longer stands for the object that [`name`](Self::name) has shown.
+    /// Fails if the ID no longer stands for the object that [`name`](Self::name) has shown. This is called after the
+    /// operator has confirmed a replacement, because the source may have changed during the prompt.
     fn check_identity(&self, _session: &mut Session<'_>, _route: CopyRoute) -> Result<(), Stop> {
         Ok(())
     }
 
     /// Prints the result of one phase. AWS's CMU does that only for `syncUser`.
-    fn print_phase(&self, _session: &mut Session<'_>, _half: CopyPhase, _failure: Option<&ServerError>) {}
+    fn print_phase(&self, _session: &mut Session<'_>, _phase: CopyPhase, _failure: Option<&ServerError>) {}
 
     /// Prints what to do about a failure.
     fn print_advice(&self, _session: &mut Session<'_>, _route: CopyRoute, _failure: &ServerError) {}
@@ -67,9 +74,9 @@ pub(in crate::cmu) fn copy_and_report<T: SyncCommand>(
     route: CopyRoute,
     command: &T,
 ) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
-    let object = query_server(session, route.source, T::Kind::extract(&[command.id()]));
-    let object = only_result(T::Kind::extracted(object, 1));
-    let object = route.finish(session, command, CopyPhase::Extract, object)?;
+    let response = query_server(session, route.source, T::Kind::extract(&[command.id()]));
+    let extracted = only_result(T::Kind::extracted(response, BATCH_SIZE));
+    let object = route.finish(session, command, CopyPhase::Extract, extracted)?;
 
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
     let mut inserted = route.insert::<T::Kind>(session, &object, OnConflict::Compare);
@@ -77,7 +84,8 @@ pub(in crate::cmu) fn copy_and_report<T: SyncCommand>(
         let name = command.name(session, route);
         route.confirm_replacing(session, &name, differences)?;
 
-        // So far, the destination has only compared the object.
+        // The tally has recorded the comparison as a success, but nothing has been copied yet. In case the next step
+        // fails, record the destination as unchanged, as after a dry run.
         session.tally.accepted(route.destination);
         let object = route.extract_again(session, command)?.unwrap_or(object);
         inserted = route.insert::<T::Kind>(session, &object, OnConflict::Replace);
@@ -109,7 +117,7 @@ impl CopyRoute {
         Ok(Self { source, destination })
     }
 
-    /// Returns the key's owner and the users it is shared with, as far as the destination lacks them.
+    /// Returns those of a key's users whom the destination lacks. Its users are its owner and those it is shared with.
     pub(in crate::cmu) fn missing_users(self, session: &mut Session<'_>, handle: KeyHandle) -> Vec<UserRow> {
         let (Some(source_users), Some(destination_users)) =
             (session.reply(self.source, ListUsers), session.reply(self.destination, ListUsers))
@@ -133,8 +141,8 @@ impl CopyRoute {
             .collect()
     }
 
-    /// Returns the object as it is after the prompt, during which another client may have changed it. If the source does
-    /// not respond, warns and returns `None`. This does not reconnect, so the HSM is the same as before.
+    /// Extracts the object again after the prompt, during which another client may have changed it. If the source does
+    /// not respond, warns and returns `None`. This does not reconnect, so the source is still the same HSM.
     fn extract_again<T: SyncCommand>(
         self,
         session: &mut Session<'_>,
@@ -143,7 +151,7 @@ impl CopyRoute {
         let extract = T::Kind::extract(&[command.id()]);
         let response = session.uncounted(async |cluster| cluster.read(&[self.source], extract).await)?.pop();
 
-        match only_result(T::Kind::extracted(response.unwrap_or_else(not_sent), 1)) {
+        match only_result(T::Kind::extracted(response.unwrap_or_else(not_sent), BATCH_SIZE)) {
             Ok(object) => command.check_identity(session, self).map(|()| Some(object)),
             Err(ServerError::NotReached(_) | ServerError::NoAnswer(_)) => {
                 session.console.warn(&format!(
@@ -165,16 +173,16 @@ impl CopyRoute {
         self,
         session: &mut Session<'_>,
         object: &MaskedObject,
-        existing: OnConflict,
+        on_conflict: OnConflict,
     ) -> ServerResult<InsertOutcome<K::Id>> {
-        let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing }]) else {
+        let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing: on_conflict }]) else {
             return not_sent();
         };
         let responses = session.execute(&[self.destination], &prepare_request(insert)?);
-        only_result(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), 1))
+        only_result(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), BATCH_SIZE))
     }
 
-    /// Returns the response of one phase, or reports its failure.
+    /// Ends one phase: lets the command print the result, and then returns the response or reports the failure.
     fn finish<R>(
         self,
         session: &mut Session<'_>,
@@ -257,6 +265,7 @@ fn only_result<R>(rows: ServerResult<Rows<R>>) -> ServerResult<R> {
     rows?.pop().map_or_else(not_sent, |row| row.map_err(ServerError::Refused))
 }
 
+/// Returns the error that stands in for a request that could not be built, or for a response that is absent.
 fn not_sent<R>() -> ServerResult<R> {
     Err(ServerError::NotReached("request not sent".to_owned()))
 }

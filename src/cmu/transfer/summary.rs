@@ -39,17 +39,22 @@ fn format_counts(ObjectCounts { users, keys }: ObjectCounts) -> String {
 pub(in crate::cmu) fn describe_result(session: &Session<'_>, result: &TransferResult) -> String {
     let server_name = session.server(result.destination).map(ToString::to_string).unwrap_or_default();
     let mut text = format!("{server_name}: {} copied\n", format_counts(result.copied));
-    let mut failed: BTreeMap<&str, (Vec<Name>, Vec<_>)> = BTreeMap::new();
-    result
-        .failed_users
-        .iter()
-        .for_each(|(name, reason)| failed.entry(reason).or_default().0.push(name.clone()));
-    result.failed_keys.iter().for_each(|(handle, reason)| failed.entry(reason).or_default().1.push(*handle));
-    for (reason, (users, keys)) in failed {
+
+    let mut failed_by_reason: BTreeMap<&str, (Vec<Name>, Vec<_>)> = BTreeMap::new();
+    for (name, reason) in &result.failed_users {
+        let (users, _) = failed_by_reason.entry(reason).or_default();
+        users.push(name.clone());
+    }
+    for (handle, reason) in &result.failed_keys {
+        let (_, keys) = failed_by_reason.entry(reason).or_default();
+        keys.push(*handle);
+    }
+    for (reason, (users, keys)) in failed_by_reason {
         for items in [Items::Users(users), Items::Keys(keys)].into_iter().filter(|items| items.len() > 0) {
             text.push_str(&format!("{server_name}: failed: {}: {reason}\n", items.text()));
         }
     }
+
     if let Some(failure) = &result.lost {
         text.push_str(&format!("{server_name}: {failure}\n"));
     }
@@ -79,6 +84,7 @@ pub(in crate::cmu) fn format_verdict(
             format!("Compared: {server_name} has the {items} of server {source}\n")
         }
         Some(remaining) => {
+            // What only the destination has is no difference here, because `syncHSM` deletes nothing.
             let conflicts =
                 remaining.skipped.iter().filter(|skipped| skipped.reason != SkipReason::OnlyOnDestination);
             let conflicts: usize = conflicts.map(|skipped| skipped.items.len()).sum();

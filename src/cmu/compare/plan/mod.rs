@@ -1,4 +1,6 @@
 //! Plans the copies that make one server match another, and lists what needs manual repair.
+//!
+//! `syncHSM` carries out such a plan, and `compareHSM` prints it as command lines. A plan never deletes anything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -26,6 +28,8 @@ pub(in crate::cmu) enum Selection {
 #[derive(Default)]
 pub(in crate::cmu) struct CopyPlan {
     pub(in crate::cmu) destination: usize,
+    /// The users to copy, each with the ID on the source. For users and keys alike, [`OnConflict::Replace`] means that
+    /// the destination has another version, and [`OnConflict::Compare`] that the destination lacks the object.
     pub(in crate::cmu) users: Vec<(UserId, Name, OnConflict)>,
     /// The keys to copy in handle order, each with an upper bound on its size in bytes.
     pub(in crate::cmu) keys: Vec<(KeyHandle, OnConflict, u32)>,
@@ -57,15 +61,16 @@ impl fmt::Display for SkipReason {
     }
 }
 
-/// Objects of one kind.
+/// A list of users or a list of keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::cmu) enum Items {
     Users(Vec<Name>),
     Keys(Vec<KeyHandle>),
 }
 
-/// The capacity of an HSM.
+/// The number of users that an HSM can hold.
 const MAX_USERS: usize = 1024;
+/// The number of keys that an HSM can hold.
 const MAX_KEYS: usize = 16_666;
 
 /// Plans the copies from `source` to `destination`. `login` is this console's user on the destination.
@@ -83,8 +88,8 @@ pub(in crate::cmu) fn plan_copies(
         skipped_users: BTreeMap::new(),
         skipped_keys: BTreeMap::new(),
     };
-    let has_users = source.shows_users() && destination.shows_users();
-    if has_users && matches!(selection, Selection::Everything | Selection::Users) {
+    let can_compare_users = source.shows_users() && destination.shows_users();
+    if can_compare_users && matches!(selection, Selection::Everything | Selection::Users) {
         planner.plan_users();
     }
     match selection {
@@ -95,6 +100,7 @@ pub(in crate::cmu) fn plan_copies(
     planner.finish()
 }
 
+/// A plan in the making. Skipped objects are grouped by their reason.
 struct Planner<'a> {
     source: &'a Inventory,
     destination: &'a Inventory,
@@ -108,21 +114,21 @@ impl Planner<'_> {
     fn plan_users(&mut self) {
         let source = self.source;
         let destination = self.destination;
-        let mut count = destination.user_count();
+        let mut user_count = destination.user_count();
 
         for (name, user) in &source.users {
-            let theirs = destination.users.get(name);
-            match self.user_action(name, user, theirs) {
+            let on_destination = destination.users.get(name);
+            match self.user_action(name, user, on_destination) {
                 Ok(None) => {}
-                Ok(Some(OnConflict::Compare)) if count >= MAX_USERS => {
+                Ok(Some(OnConflict::Compare)) if user_count >= MAX_USERS => {
                     self.skip_user(
                         name,
                         SkipReason::Conflict("the server has no capacity for more users".to_owned()),
                     );
                 }
-                Ok(Some(existing)) => {
-                    count = count.saturating_add(usize::from(theirs.is_none()));
-                    self.plan.users.push((user.id, name.clone(), existing));
+                Ok(Some(on_conflict)) => {
+                    user_count = user_count.saturating_add(usize::from(on_destination.is_none()));
+                    self.plan.users.push((user.id, name.clone(), on_conflict));
                 }
                 Err(reason) => self.skip_user(name, SkipReason::Conflict(reason)),
             }
@@ -134,25 +140,30 @@ impl Planner<'_> {
         }
     }
 
-    /// Decides how to copy a user. Returns `None` if no copy is needed, and an error for a conflict.
+    /// Decides how to copy the source's `user`, given the destination's user of the same name and type. Returns `None`
+    /// if no copy is needed, and the reason as an error if the user must not be copied.
     fn user_action(
         &self,
         name: &Name,
         user: &UserFingerprint,
-        theirs: Option<&UserFingerprint>,
+        on_destination: Option<&UserFingerprint>,
     ) -> Result<Option<OnConflict>, String> {
-        let (Some(ours), theirs) = (&user.details, theirs.map(|user| user.details.as_ref())) else {
-            return Ok(None);
-        };
+        let Some(source_details) = &user.details else { return Ok(None) };
 
-        match theirs {
-            Some(Some(theirs)) if stays_locked(ours, theirs) => {
-                Err("locked on the destination: unlock with changePswd".to_owned())
+        if let Some(destination_details) = on_destination.and_then(|user| user.details.as_ref()) {
+            if stays_locked(source_details, destination_details) {
+                return Err("locked on the destination: unlock with changePswd".to_owned());
             }
-            Some(Some(theirs)) if has_same_credentials(ours, theirs) => Ok(None),
-            _ if self.is_registered_key_taken(name, ours) => {
-                Err("another user on the destination has the same registered key".to_owned())
+            if has_same_credentials(source_details, destination_details) {
+                return Ok(None);
             }
+        }
+        if self.is_registered_key_taken(name, source_details) {
+            return Err("another user on the destination has the same registered key".to_owned());
+        }
+
+        match on_destination {
+            // An HSM refuses to replace a user who is logged in.
             Some(_) if self.login == Some(name) => {
                 Err("this console is logged in to the destination as this user: log in as another CO"
                     .to_owned())
@@ -162,9 +173,9 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns whether the destination would refuse a user because another user there has registered the same key. One
-    /// person may have a CO's account and a CU's account with the same key, so CUs are compared only with CUs, and all other
-    /// users with each other.
+    /// Returns whether the destination would refuse a user because another user there has registered the same public
+    /// key, for approvals or as a second factor. One person may have a CO's account and a CU's account with the same
+    /// key, so CUs are compared only with CUs, and all other users with each other.
     fn is_registered_key_taken(&self, name: &Name, details: &UserDetails) -> bool {
         if details.quorum_key.is_none() {
             return false;
@@ -177,29 +188,30 @@ impl Planner<'_> {
         })
     }
 
+    /// Plans the copies of the keys whose owner `is_selected` accepts.
     fn plan_keys(&mut self, is_selected: impl Fn(&Name) -> bool) {
         let source = self.source;
         let destination = self.destination;
-        let theirs: BTreeMap<KeyHandle, &KeyFingerprint> =
+        let destination_keys: BTreeMap<KeyHandle, &KeyFingerprint> =
             destination.keys.iter().map(|key| (key.handle, key)).collect();
         let source_handles: BTreeSet<KeyHandle> = source.keys.iter().map(|key| key.handle).collect();
-        let mut names: BTreeSet<&Name> = destination.users.keys().collect();
+        let mut available_users: BTreeSet<&Name> = destination.users.keys().collect();
         let planned = self.plan.users.iter().map(|(_, name, _)| name.clone()).collect::<Vec<_>>();
-        names.extend(planned.iter());
-        let mut count = destination.keys.len();
+        available_users.extend(planned.iter());
+        let mut key_count = destination.keys.len();
 
         for key in source.keys.iter().filter(|key| source.owner(key).is_some_and(&is_selected)) {
-            match self.key_action(key, theirs.get(&key.handle).copied(), &names) {
+            match self.key_action(key, destination_keys.get(&key.handle).copied(), &available_users) {
                 Ok(None) => {}
-                Ok(Some(OnConflict::Compare)) if count >= MAX_KEYS => {
+                Ok(Some(OnConflict::Compare)) if key_count >= MAX_KEYS => {
                     self.skip_key(
                         key.handle,
                         SkipReason::Conflict("the server has no capacity for more keys".to_owned()),
                     );
                 }
-                Ok(Some(existing)) => {
-                    count = count.saturating_add(usize::from(existing == OnConflict::Compare));
-                    self.plan.keys.push((key.handle, existing, key.size));
+                Ok(Some(on_conflict)) => {
+                    key_count = key_count.saturating_add(usize::from(on_conflict == OnConflict::Compare));
+                    self.plan.keys.push((key.handle, on_conflict, key.size));
                 }
                 Err(reason) => self.skip_key(key.handle, SkipReason::Conflict(reason)),
             }
@@ -212,41 +224,44 @@ impl Planner<'_> {
         }
     }
 
-    /// Decides how to copy a key. `names` are the users that the destination will have by then.
+    /// Like [`user_action`](Self::user_action), for a key. `available_users` are the users that the destination will
+    /// have after the plan's users have been copied.
     fn key_action(
         &self,
         key: &KeyFingerprint,
-        theirs: Option<&KeyFingerprint>,
-        names: &BTreeSet<&Name>,
+        on_destination: Option<&KeyFingerprint>,
+        available_users: &BTreeSet<&Name>,
     ) -> Result<Option<OnConflict>, String> {
         let source = self.source;
         let destination = self.destination;
         let owner = source.owner(key);
 
-        if let Some(theirs) = theirs {
-            if theirs.value != key.value {
+        if let Some(on_destination) = on_destination {
+            if on_destination.value != key.value {
                 return Err("another key has this handle on the destination: repair it manually".to_owned());
             }
-            let is_equal = (theirs.attributes, theirs.m_value, theirs.approved)
+            let is_equal = (on_destination.attributes, on_destination.m_value, on_destination.approved)
                 == (key.attributes, key.m_value, key.approved)
-                && destination.owner(theirs) == owner
-                && destination.shared_with(theirs) == source.shared_with(key);
+                && destination.owner(on_destination) == owner
+                && destination.shared_with(on_destination) == source.shared_with(key);
             if is_equal {
                 return Ok(None);
             }
-            if key.m_value > 1 && key.approved_changes() < theirs.approved_changes() {
+            // A key with an M value above 1 is changed only with a quorum's approval, and the HSM counts those changes.
+            // It refuses a copy with a lower count, because that copy would undo an approved change.
+            if key.m_value > 1 && key.approved_changes() < on_destination.approved_changes() {
                 return Err("the destination's copy has an approved change that the source lacks".to_owned());
             }
         }
 
         let users = owner.into_iter().chain(source.shared_with(key));
         let absent: BTreeSet<String> =
-            users.filter(|name| !names.contains(name)).map(ToString::to_string).collect();
+            users.filter(|name| !available_users.contains(name)).map(ToString::to_string).collect();
         if !absent.is_empty() {
             let absent = absent.into_iter().collect::<Vec<_>>().join(", ");
             return Err(format!("its users are missing on the destination: {absent}"));
         }
-        Ok(Some(if theirs.is_some() { OnConflict::Replace } else { OnConflict::Compare }))
+        Ok(Some(if on_destination.is_some() { OnConflict::Replace } else { OnConflict::Compare }))
     }
 
     fn skip_user(&mut self, name: &Name, reason: SkipReason) {
