@@ -11,7 +11,7 @@ use super::script::{Format, Script};
 pub struct JsonConsole<R, W>(PhantomData<(R, W)>);
 
 impl<R: Read, W: Write> JsonConsole<R, W> {
-    /// Makes a silent script write its JSON lines to `output`.
+    /// Takes a script whose output is discarded, and makes it write its JSON lines to `output`.
     #[expect(clippy::new_ret_no_self, reason = "JSON is one of a script's formats")]
     pub fn new(script: Script<R, io::Sink>, output: W) -> Script<R, W> {
         script.with_output(output, Format::Json(String::new()))

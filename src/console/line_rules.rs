@@ -22,28 +22,32 @@ pub(crate) trait LineRules {
     /// Returns whether a line that names no command is more likely a password than a typo, wherever it stands.
     fn resembles_password(&self, line: &str) -> bool;
 
-    /// Returns the line without the mark that continues it in the next one, if it has that.
+    /// Returns the line without its final backslash, if that backslash continues the command in the next line.
     fn continued<'l>(&self, line: &'l str) -> Option<&'l str>;
 
     /// Returns whether the line ends the session, in any mode.
     fn is_quit(&self, line: &str) -> bool;
 }
 
-/// Returns whether a line is a comment even where a password is due, which may begin with `#`, too.
+/// Returns whether a line is a comment with a space after its `#`. A password may begin with `#` too, so only this form
+/// counts as a comment where a password is due: `# note` does, and `#note` does not.
 pub(super) fn is_spaced_comment(line: &str) -> bool {
     line.trim_start().starts_with("# ")
 }
 
-/// Returns whether a password prompt passes over the line, because it is a comment or a directive.
+/// Returns whether a password prompt passes over the line, because it is a comment or a directive. The `#` or `#!` must
+/// be followed by a space.
 pub(crate) fn is_remark(line: &str) -> bool {
     is_spaced_comment(line) || line.trim_start().starts_with("#! ")
 }
 
 /// Returns whether the script's author has put a password on the next line.
 ///
-/// That is so if the line contains [`PROMPTED`], possibly misspelled, and its command takes a password. The latter is
-/// detected by appending a word and checking whether it is redacted. The next line may be dropped on the strength of
-/// this test, so it is narrower than [`is_like_prompted`].
+/// That is so if the line contains [`PROMPTED`], possibly misspelled, and its command takes a password. A command takes
+/// a password if `redact` hides a word that is appended to the line.
+///
+/// The caller may drop the next line because of this test. So the test accepts fewer spellings of the option than
+/// [`is_like_prompted`] does.
 pub(crate) fn expects_password_line(line: &str, redact: Redact) -> bool {
     line.split_ascii_whitespace().any(is_near_prompted) && redact(&format!("{line} x")).ends_with('*')
 }

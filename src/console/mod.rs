@@ -2,6 +2,13 @@
 //!
 //! Only this module and the programs write to the standard streams. Printing never fails for the caller: once output
 //! cannot be written, the console returns no more lines, and the session ends as it does at the end of input.
+//!
+//! These words recur in this module:
+//!
+//! * A *person* is a human who types at the terminal, as opposed to a program that drives it, such as expect.
+//! * An *answer* is the line that is given at a prompt within a command, such as the `y` of a confirmation.
+//! * A *directive* is a line that begins with `#!` and controls a test cluster, as in `#! server 1 dies after 2`.
+//! * To *redact* a line is to replace each character that may belong to a password with `*`.
 
 mod brackets;
 mod complete;
@@ -53,8 +60,10 @@ pub use crate::deprecated::console::*;
 
 /// The input and output of a session's commands.
 ///
-/// A [`Terminal`] takes its reader for an expect script until it has detected a person. A pipe, `-c` and `-f` are a
-/// [`Script`]. A transcript is played by `check`.
+/// The table shows what the methods do for four kinds of user. The first two use a [`Terminal`], which assumes an
+/// expect script until it has detected a person. Commands from a pipe, or from the options `-c` and `-f`, are read by
+/// a [`Script`]. A transcript is a file with a saved session, which the subcommand `check` plays again to compare the
+/// output.
 ///
 /// | Method | Person | Expect script | Pipe | Transcript |
 /// | --- | --- | --- | --- | --- |
@@ -63,7 +72,7 @@ pub use crate::deprecated::console::*;
 /// | `record` | nothing | nothing | a line of `--output json` | nothing |
 /// | `still_waiting` | a status line | one `hint` | nothing | nothing |
 /// | `blame` | nothing | nothing | standard error, with the line number | nothing |
-/// | `advise` | on the screen | nothing | standard error | the file may have it |
+/// | `advise` | on the screen | nothing | standard error | accepted if the file has it |
 /// | `hint` | as `advise`, unless hints are off | `hint:` on standard error, unless hints are off | as `advise` | as `advise` |
 /// | `warn` | standard error | standard error | as `advise` | as `advise` |
 /// | `screen` | its size, with line editing | `None` | `None` | `None`¹ |
@@ -71,10 +80,11 @@ pub use crate::deprecated::console::*;
 /// | `has_diagnostics` | yes | yes | yes | no¹ |
 /// | `expects_the_original` | no | yes | no | if the file has all of AWS's prompts¹ |
 /// | `may_name_password` | yes | unless standard error is a terminal | unless standard error is a terminal | yes |
-/// | `repeats_logins` | yes | no | no | if the file shows that |
+/// | `repeats_logins` | yes | no | no | if the file shows a repeated login |
 /// | `prints_only_answers` | no | no | in `cloudhsm-cli` | no |
 ///
-/// ¹ A file that may have been copied from a screen is played a second time, with a person's answers.
+/// ¹ A file that may have been copied from a screen is played a second time. These methods then return what they
+/// would for a person.
 pub trait Console {
     // Input
 
@@ -110,14 +120,18 @@ pub trait Console {
     /// Sets the state of the session, which a terminal with line editing shows beside the next command prompt.
     fn show_state(&mut self, _state: String) {}
 
-    /// Prepares a terminal for an interactive session, in which lines may be pasted. Call it once the mode is set, and
-    /// before any output. If `is_command` accepts the next pasted line, it waits for the answer to a prompt.
+    /// Prepares a terminal for an interactive session, in which lines may be pasted. Call this after
+    /// [`set_mode`](Self::set_mode), and before any output.
+    ///
+    /// A pasted command may prompt for a password or a confirmation. If `is_command` accepts the next pasted line, the
+    /// rest of the paste waits until the person has answered.
     fn expect_pastes(&mut self, _is_command: fn(&str) -> bool) {}
 
     /// Discards the rest of a paste after one of its lines has failed. Only a terminal with line editing does this.
     fn drop_paste(&mut self) {}
 
-    /// Tells a script that commands of this grammar may follow, which a password prompt must not take.
+    /// Gives a script the `rules` by which it recognizes a command, so that a password prompt does not take the next
+    /// command for the password. `missing` says what happens at that prompt instead.
     #[doc(hidden)]
     #[expect(private_interfaces, reason = "only this crate's tools have such rules")]
     fn expect_commands(&mut self, _rules: Rc<dyn LineRules>, _missing: MissingPassword) {}
@@ -127,7 +141,7 @@ pub trait Console {
         false
     }
 
-    /// Returns whether the lines come from standard input, which nothing else may then read.
+    /// Returns whether the lines come from standard input. If so, nothing else may read standard input.
     fn reads_standard_input(&self) -> bool {
         false
     }
@@ -183,8 +197,8 @@ pub trait Console {
         false
     }
 
-    /// Returns whether warnings are shown. If not, as in a transcript, commands skip requests that only serve to find
-    /// one.
+    /// Returns whether warnings are shown. If not, as in a transcript, commands skip the requests that only serve a
+    /// warning.
     fn has_diagnostics(&self) -> bool {
         false
     }
@@ -196,18 +210,20 @@ pub trait Console {
         !self.has_person()
     }
 
-    /// Returns whether advice may spell out the password of a new HSM, which is "password". At a terminal, a script may
-    /// take that word for a prompt.
+    /// Returns whether advice may spell out the password of a new HSM, which is "password". An expect script that
+    /// sees this word on the terminal may take it for a prompt.
     fn may_name_password(&self) -> bool {
         true
     }
 
-    /// Returns whether a command first repeats a login that a server has lost. A program expects AWS's error instead.
+    /// Returns whether a command first logs in again on a server that has lost the login. A program that drives the
+    /// tool expects AWS's error instead.
     fn repeats_logins(&self) -> bool {
         self.has_person()
     }
 
-    /// Returns whether another program parses the output, which must then contain no prompts or usage errors.
+    /// Returns whether another program parses the output, which must then contain only the commands' results, and no
+    /// prompts or usage errors.
     fn prints_only_answers(&self) -> bool {
         false
     }
@@ -217,12 +233,13 @@ pub trait Console {
     /// Selects when a terminal enables its interactive features. Other consoles have none.
     fn set_mode(&mut self, _mode: TerminalMode) {}
 
-    /// Marks the start of a command. Until the next line is read, a signal lets the command finish and print its
-    /// results before the program exits. The command's remaining prompts get no answers.
+    /// Marks the start of a command. If a script gets a signal before it reads the next command, it lets this command
+    /// finish and print its results before the program exits. The command's remaining prompts get no answers.
     #[doc(alias = "begin_command")]
     fn commence(&mut self) {}
 
-    /// Marks the end of a command's output. If the reader closes the pipe now, it has missed no result.
+    /// Marks the end of a command's output. If standard output is a pipe that is closed from now on, its reader has
+    /// missed none of this command's results.
     fn conclude(&mut self) {}
 
     /// Returns the signal that ended the session, which the program should then exit with.
@@ -246,7 +263,8 @@ pub trait Console {
     /// goes to the listener, after the directives right above it. Only scripts do this, and they never wait.
     fn skip_to_directive(&mut self, _is_wanted: fn(&str) -> bool) {}
 
-    /// Continues reading after the listener has ended a session. The remaining lines may be meant for another tool.
+    /// Continues reading after the listener of [`on_comment`](Self::on_comment) has ended a session. The remaining
+    /// lines may be meant for another tool, so the caller passes the callbacks of the tool that runs next.
     fn resume(&mut self, _redact: Redact, _is_answer: IsAnswer) {}
 }
 
@@ -286,7 +304,8 @@ const NOT_TEXT: &str = "Line ignored: not valid UTF-8\n";
 /// Replaces each character of a secret in a line by `*`.
 ///
 /// The result has as many characters as the line, and its beginning does not change when more is typed. This lets a
-/// terminal echo one character at a time. Only a newline may hide more, because it shows whether the line is valid.
+/// terminal echo one character at a time. The exception is a final newline: the line is then complete, and if it is
+/// invalid, more of it may be hidden.
 pub type Redact = fn(&str) -> String;
 
 /// The option that makes a command prompt for its password. In a script, the password is the next line.

@@ -33,9 +33,11 @@ impl Drop for NoEcho {
     }
 }
 
-/// Turns echo off again if a prompt is open. A shell turns it on when Ctrl-Z stops the program.
+/// Turns echo off again if a password prompt is open. Call this on SIGCONT, because a shell turns echo on when Ctrl-Z
+/// stops the program.
 pub(super) fn hide_after_continuing() {
-    // After `bg`, no signal announces a later `fg`.
+    // After `bg`, the job continues in the background, where it must not set the modes. No signal announces a later
+    // `fg`, so a thread polls until the job is in the foreground.
     let _ = thread::Builder::new().spawn(|| {
         while let Ok(saved) = SAVED.lock()
             && let Some(modes) = &*saved
@@ -51,7 +53,8 @@ pub(super) fn hide_after_continuing() {
 
 /// Turns echo back on if [`NoEcho`] has turned it off.
 pub(super) fn restore() {
-    // In the background, the modes are the shell's, and setting them would stop a job that `kill` is ending.
+    // In the background, the modes belong to the shell. Setting them there would also stop this process with SIGTTOU,
+    // just when `kill` is meant to end it.
     if let Some(modes) = SAVED.lock().ok().and_then(|mut saved| saved.take())
         && !is_in_background()
     {

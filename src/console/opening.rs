@@ -33,7 +33,7 @@ impl Lines {
         Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
     }
 
-    /// Returns a script of these lines that has no standard output yet.
+    /// Returns a script that reads these lines, and discards its output until it is given a writer.
     pub(crate) fn into_script(self, language: &Language) -> Script<Box<dyn Read>, io::Sink> {
         let (input, origin): (Box<dyn Read>, Origin) = match self {
             Self::Stdin => (Box::new(io::stdin()), Origin::StandardInput),
@@ -79,7 +79,7 @@ pub fn open_for(
     }
 }
 
-/// Opens a script that prints neither its prompts nor the lines that answer them.
+/// Opens a script that prints only its commands' text, without prompts and without the echo of its lines.
 pub(crate) fn open_quiet(
     lines: Lines,
     language: &Language,
@@ -137,8 +137,8 @@ pub fn open(
     )
 }
 
-/// Works like [`open`], for one command from the program's arguments. A terminal is left alone unless that command
-/// prompts, so the program can run in the background, or beside others.
+/// Works like [`open`], for one command from the program's arguments. A terminal's modes and input are left alone
+/// unless that command prompts, so the program can run in the background, or beside other programs.
 pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
     if is_at_terminal() {
         return Ok(Box::new(Terminal::open_lazily(language, interrupt.clone(), None)?));
@@ -146,6 +146,7 @@ pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io:
     open(language, interrupt, None)
 }
 
+/// Makes the script write to standard output in this format, and starts its signal handling.
 fn on_standard_output(
     script: Script<impl Read + 'static, io::Sink>,
     format: Format,

@@ -31,7 +31,8 @@ fn run(pager: &mut Command, text: &str) -> bool {
     !matches!(exit_code, Some(CANNOT_RUN | NOT_FOUND))
 }
 
-/// The options that git uses, so that the text stays on the screen, plus a prompt that explains how to quit.
+/// The default options of `less`. `FRX` are those that git uses, so that the text stays on the screen. `Ps` sets the
+/// rest of the string as the prompt, which explains how to quit.
 const LESS: &str = "FRXPslines %lt-%lb?L of %L. (Space\\: next page, q\\: end)$";
 
 /// The shell's exit codes for a program that it could not run.

@@ -1,7 +1,9 @@
 //! Standard output and standard error, for all programs.
 //!
-//! A write waits for a slow reader, even if the pipe has `O_NONBLOCK`, which any process that shares it may set. Output that
-//! is lost makes the program [exit](super::exit) with an error, even if the writer has ignored the failure.
+//! A write waits for a slow reader, even if the pipe has `O_NONBLOCK`, which any process that shares it may set.
+//!
+//! If a write to standard output fails, other than on a closed pipe, the failure is recorded here. The program then
+//! [exits](super::exit) with an error, even if the code that wrote has ignored the failure.
 
 use std::io::{self, IsTerminal, LineWriter, Write};
 use std::process;
@@ -38,7 +40,8 @@ pub fn write_stdout(bytes: &[u8]) -> io::Result<()> {
 
 /// Prints the help, the version or the usage error that parsing the command line has produced, and exits.
 pub(crate) fn exit_with_usage(program: &str, usage: &clap::Error) -> ! {
-    // Only clap prints in colour, but it ignores a failure to write.
+    // clap prints in colour, but ignores a failure to write. So it prints errors, and whatever goes to a terminal. Help
+    // or a version that goes to a file or a pipe is written below, where a failure is reported.
     if usage.use_stderr() || io::stdout().is_terminal() {
         usage.exit()
     }
@@ -47,6 +50,7 @@ pub(crate) fn exit_with_usage(program: &str, usage: &clap::Error) -> ! {
     process::exit(1)
 }
 
+/// Returns the message about a failed write to standard output, if there has been one. A closed pipe does not count.
 pub(super) fn lost_output() -> Option<&'static str> {
     LOSS.get().map(String::as_str)
 }
@@ -61,7 +65,8 @@ impl Write for Stream {
             Ok(count) => return Ok(count),
             Err(error) => error,
         };
-        // A socket reports a reader that has gone with unread data as a reset.
+        // The stream may be a socket. If its reader has gone and left data unread, the error is a connection reset,
+        // which means the same as a closed pipe.
         match (*self, error.kind()) {
             (_, io::ErrorKind::BrokenPipe | io::ErrorKind::ConnectionReset) => {
                 Err(io::ErrorKind::BrokenPipe.into())

@@ -1,4 +1,5 @@
-//! The `configure` tool, which edits the configuration files of Client SDK 3.
+//! The `configure` tool, which edits the configuration files of AWS's Client SDK 3: cloudhsm_client.cfg and
+//! cloudhsm_mgmt_util.cfg.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -118,7 +119,8 @@ pub fn main() -> ExitCode {
         (None, None, None) => Err(ProgramError::NothingToDo),
     };
 
-    // `configure --cluster` replaces the installed files, so it is advised only where that loses nothing.
+    // After a failure, the remedy may be `configure --cluster`. That replaces the installed files, so it is advised
+    // only if they are missing or still the templates.
     let may_advise_cluster = result.is_err() && arguments.files().are_unconfigured();
     if may_advise_cluster
         && let Err(ProgramError::Configure(error)) = &result
@@ -135,6 +137,7 @@ pub fn main() -> ExitCode {
 }
 
 impl Arguments {
+    /// Returns the change to the files that the options ask for, if any.
     fn update(&self) -> Option<Update> {
         let address = |ip: &String| HostPort { hostname: ip.clone(), port: self.port.unwrap_or(PORT) };
         if let Some(ip) = &self.ip {
@@ -158,6 +161,7 @@ impl Arguments {
 }
 
 fn apply(update: &Update, files: &Files) -> Result<(), ProgramError> {
+    // The files of a temporary cluster of `hsmd exec` have only the HSMs' names, which its sockets have to replace.
     if let Update::Folder(cluster) = update
         && let Some(sockets) = temporary_sockets(cluster)
     {
@@ -169,6 +173,7 @@ fn apply(update: &Update, files: &Files) -> Result<(), ProgramError> {
     commit(runtime.block_on(files.prepare(update, Limits::default()))?)
 }
 
+/// Prints the plan's warnings, and then announces and replaces each of its files.
 fn commit(plan: Plan) -> Result<(), ProgramError> {
     console::warn(PROGRAM, &plan.warnings);
     for replacement in plan.replacements {

@@ -20,7 +20,8 @@ use crate::testbed::{DirectiveError, TestbedError};
 use crate::transcript::Finding;
 use crate::translate::proof::ProofError;
 
-/// The exit code depends on the subcommand, so each `main` chooses it.
+/// An error that ends a program. It has no exit code of its own: the code depends on the subcommand, so each `main`
+/// chooses it.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ProgramError {
     #[error("a command is missing; --help lists them")]
@@ -51,7 +52,7 @@ pub(super) enum ProgramError {
     #[error(transparent)]
     Directive(#[from] DirectiveError),
 
-    /// The name is masked if it may be a password.
+    /// A script cannot be read. Its name is masked if it may be a misplaced password.
     #[error("{name}: {cause}")]
     Script { name: String, cause: io::Error },
     #[error(transparent)]
@@ -78,12 +79,15 @@ pub(super) enum ProgramError {
     #[error(transparent)]
     ClusterLookup(#[from] service::describe::DescribeError),
 
-    /// An error of a standard stream, a thread or a signal handler. That of a file needs its path.
+    /// An error of a standard stream, a thread or a signal handler. An error of a file belongs in a variant that names
+    /// the path.
     #[error(transparent)]
     System(#[from] io::Error),
 }
 
-/// Returns a program's exit code, which after an error is `error_code`, and prints that error.
+/// Returns a program's exit code. If `result` is an error, this prints the error, and the code is `error_code`.
+///
+/// After any failure, it also prints a hint if an argument has a `~/` that the shell has not expanded.
 pub(super) fn exit(program: &str, result: Result<u8, impl std::error::Error>, error_code: u8) -> ExitCode {
     let has_failed = !matches!(result, Ok(0));
     let exit_code = console::exit(program, result.map_err(|error| (error_code, error.to_string())));

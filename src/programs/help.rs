@@ -1,7 +1,8 @@
 //! Which options a program's help shows. `-h` has the everyday ones, and `--help` all that apply to the program.
 //!
-//! An option that is rare wherever it occurs has `hide_short_help` in its declaration. These functions are for clap's
-//! `mut_args`, where programs share a declaration. They never change what a program accepts.
+//! An option that is rare wherever it occurs has `hide_short_help` in its declaration. But several programs may share a
+//! declaration, and need different help for it. Each then passes these functions to clap's `mut_args`. The functions
+//! never change what a program accepts.
 
 use clap::Arg;
 
@@ -10,7 +11,8 @@ pub(super) fn rare(ids: &[&str]) -> impl FnMut(Arg) -> Arg {
     move |option| if ids.contains(&option.get_id().as_str()) { option.hide_short_help(true) } else { option }
 }
 
-/// Leaves the options with these IDs out of all help. They affect only the other tools, which `#! tool` can start.
+/// Leaves the options with these IDs out of all help. Such options affect only the other tools, which a script can
+/// start with the directive `#! tool`.
 pub(super) fn for_other_tools(ids: &[&str]) -> impl FnMut(Arg) -> Arg {
     move |option| if ids.contains(&option.get_id().as_str()) { option.hide(true) } else { option }
 }

@@ -30,7 +30,8 @@ fn with_manual(text: &str, page: &str) -> String {
     format!("{text}\n\nManual: docs/{page}, which the packages install in share/doc/cloudhsm-mgmt-util")
 }
 
-/// Returns the warning of the programs that write configuration files for a cluster of `hsmd exec`.
+/// Returns the warning to print after writing configuration files for the temporary cluster of `hsmd exec`, whose HSMs
+/// listen on `sockets`.
 fn only_for_this_run(sockets: &[SocketAddr]) -> &'static str {
     if sockets.iter().all(|socket| socket.port() == PORT) {
         return "warning: these files work only until this run of `hsmd exec` ends; the next run has another CA";

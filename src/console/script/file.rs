@@ -1,4 +1,4 @@
-//! Reads scripts in one piece: transcripts, setup files, and the input of `record` and `translate`.
+//! Reads scripts in one piece: transcripts, setup files, and the input of the subcommands `record` and `translate`.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ pub fn read_script(path: &Path) -> Result<Text, ReadError> {
     script
 }
 
-/// Warns on standard error about the first few numbered lines that contain an [`UnusualSpace`].
+/// Warns on standard error about the first few lines that contain an [`UnusualSpace`]. Each line comes with its number.
 pub fn warn_of_spaces<'a>(path: &Path, lines: impl Iterator<Item = (usize, &'a str)>) {
     let found = lines.filter_map(|(number, line)| Some((number, UnusualSpace::find(line)?)));
     for (number, space) in found.take(MAX_WARNINGS) {
