@@ -1,6 +1,7 @@
 //! Bracketed paste, in which the terminal marks the start and the end of pasted text.
 //!
-//! rustyline would insert a whole paste as one line, so the marks are removed before anything else reads the input.
+//! A *mark* is one of the two escape sequences that the terminal sends for this. The line editor, rustyline, would
+//! insert a whole paste as one line, so the marks are removed before anything else reads the input.
 
 use std::collections::VecDeque;
 
@@ -18,9 +19,10 @@ const CTRL_C: u8 = 3;
 pub(super) struct PasteFilter {
     /// The last bytes, while they may be the beginning of a mark.
     partial: Vec<u8>,
+    /// Set between the start mark and the end mark of a paste.
     is_open: bool,
     has_opened: bool,
-    /// The number of bytes that have been passed on since the last pasted one.
+    /// The number of bytes that have been passed on since the last pasted byte.
     unmarked: usize,
 }
 
@@ -31,6 +33,7 @@ impl PasteFilter {
             if !self.continues_mark(byte) {
                 self.flush(keys);
             }
+            // Check again, because a byte that breaks off one mark may be the first byte of another.
             if !self.continues_mark(byte) {
                 self.pass(byte, keys);
                 continue;
@@ -73,6 +76,7 @@ impl PasteFilter {
         self.unmarked
     }
 
+    /// Lowers the result of [`unmarked`](Self::unmarked) to at most `count`.
     pub(super) fn limit_unmarked(&mut self, count: usize) {
         self.unmarked = self.unmarked.min(count);
     }
@@ -82,16 +86,21 @@ impl PasteFilter {
         self.is_open = false;
     }
 
+    /// Returns whether `partial`, which may be empty, and this byte together are a mark or its beginning.
     fn continues_mark(&self, byte: u8) -> bool {
         let continues =
             |mark: &&[u8]| mark.starts_with(&self.partial) && mark.get(self.partial.len()) == Some(&byte);
         [START, END].iter().any(continues)
     }
 
+    /// Appends a byte that is no part of a mark. Within a paste, a tab becomes a space, and other control characters
+    /// are dropped unless they end a line.
     fn pass(&mut self, byte: u8, keys: &mut VecDeque<u8>) {
         self.unmarked = if self.is_open { 0 } else { self.unmarked.saturating_add(1) };
         // Ctrl-C is the way out if the end mark never arrives.
-        self.is_open &= byte != CTRL_C;
+        if byte == CTRL_C {
+            self.is_open = false;
+        }
         match byte {
             b'\t' if self.is_open => keys.push_back(b' '),
             _ if self.is_open && byte.is_ascii_control() && !matches!(byte, b'\r' | b'\n') => {}

@@ -1,4 +1,4 @@
-//! Completion with Tab.
+//! Completion with Tab. A tool says what may stand at the cursor, and this module finds the words or paths that match.
 
 use std::fs;
 use std::path::Path;
@@ -61,7 +61,8 @@ const DESCRIPTION_WIDTH: usize = 48;
 /// Returns the offset of the line's last word, and the possible replacements for that word. Letter case is ignored. A
 /// complete word is followed by a space, so that the next one can be typed at once.
 pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, Vec<Suggestion>) {
-    let start = line.rfind(|at: char| at.is_ascii_whitespace()).map_or(0, |at| at.saturating_add(1));
+    let last_space = line.rfind(|character: char| character.is_ascii_whitespace());
+    let start = last_space.map_or(0, |at| at.saturating_add(1));
     let typed = line.get(start..).unwrap_or_default();
     let mut found: Vec<Suggestion> = match completion {
         Completion::Words(words) => {
@@ -97,25 +98,26 @@ fn has_prefix(word: &str, prefix: &str) -> bool {
 }
 
 /// Returns the paths that start with `typed`. A directory ends in a slash, so that its entries can be completed next.
-/// Names that contain whitespace are omitted, because a command line has no quoting.
+/// Names that contain whitespace are omitted, because a command line has no quoting. Hidden files are offered only if
+/// the typed name begins with a dot.
 fn complete_path(typed: &str) -> Vec<String> {
-    let (directory, name) = typed.split_at(typed.rfind('/').map_or(0, |at| at.saturating_add(1)));
+    let (directory, typed_name) = typed.split_at(typed.rfind('/').map_or(0, |at| at.saturating_add(1)));
     let parent = if directory.is_empty() { Path::new(".") } else { Path::new(directory) };
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     let entries = entries.filter_map(|entry| {
-        let found = entry.file_name().into_string().ok()?;
+        let name = entry.file_name().into_string().ok()?;
         let is_directory = entry.path().is_dir();
-        Some((found, is_directory))
+        Some((name, is_directory))
     });
-    let matches = |(found, _): &(String, bool)| {
-        has_prefix(found, name)
-            && (name.starts_with('.') || !found.starts_with('.'))
-            && !found.contains(|character: char| character.is_whitespace() || character.is_control())
+    let matches = |(name, _): &(String, bool)| {
+        has_prefix(name, typed_name)
+            && (typed_name.starts_with('.') || !name.starts_with('.'))
+            && !name.contains(|character: char| character.is_whitespace() || character.is_control())
     };
-    let end = |is_directory| if is_directory { '/' } else { ' ' };
+    let suffix = |is_directory| if is_directory { '/' } else { ' ' };
     entries
         .filter(matches)
-        .map(|(found, is_directory)| format!("{directory}{found}{}", end(is_directory)))
+        .map(|(name, is_directory)| format!("{directory}{name}{}", suffix(is_directory)))
         .collect()
 }
 

@@ -1,4 +1,7 @@
 //! Logging and messages on standard error, which are not part of a session's output.
+//!
+//! An expect script may see standard error too, and sends its secret when it reads the word `password`. Advice and the
+//! log therefore have such *trigger words* split by a backslash, as in `pass\word`.
 
 use std::cell::RefCell;
 use std::env;
@@ -33,7 +36,8 @@ pub fn start_log_as(log: &Log) {
 }
 
 fn install_subscriber(writer: BoxMakeWriter, default: LevelFilter) {
-    // The libraries log the same warnings, where no script can take the word for a prompt.
+    // Warnings of the crate `files` say "The password" or "the password". That suits the libraries, which only log
+    // them. A program prints them where a script may take the word for a prompt, so it says "secret" instead.
     files::report_warnings_with(|warning| report_advice(&warning.replace("he password", "he secret")));
     tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
@@ -61,7 +65,7 @@ impl Write for StderrLog {
 }
 
 /// Parses `RUST_LOG`, a comma-separated list of levels and `module=level` directives. If it is unset, `default` applies
-/// to all modules.
+/// to all modules. If it has only `module=level` directives, the other modules log nothing.
 #[must_use]
 pub fn log_filter(default: LevelFilter) -> Targets {
     let value = env::var("RUST_LOG").unwrap_or_default();
@@ -74,15 +78,20 @@ pub fn log_filter(default: LevelFilter) -> Targets {
     targets.with_default(global_level.unwrap_or(default))
 }
 
-/// Runs `work` without a log on this thread. The requests for Tab would log into the line that is being typed.
+/// Runs `work` without a log on this thread. Tab completion sends requests to the servers, and their log would appear
+/// in the line that is being typed.
 pub(crate) fn without_log<T>(work: impl FnOnce() -> T) -> T {
     tracing::subscriber::with_default(tracing::subscriber::NoSubscriber::new(), work)
 }
 
 /// Prints a line to standard error.
 pub fn report(line: &str) {
-    let capture = |captured: &mut Option<String>| captured.as_mut().map(|text| text.extend([line, "\n"]));
-    if CAPTURED.with_borrow_mut(capture).is_none() {
+    let is_captured = CAPTURED.with_borrow_mut(|captured| {
+        let Some(text) = captured else { return false };
+        text.extend([line, "\n"]);
+        true
+    });
+    if !is_captured {
         // If standard error is closed, there is nowhere to report that.
         let _ = Stream::Error.write_all(format!("{}\n", printed(line)).as_bytes());
     }
@@ -90,9 +99,9 @@ pub fn report(line: &str) {
 
 /// Runs `work`, and returns the lines that it has passed to [`report`] on this thread, which are not printed.
 pub(crate) fn capture_reports<T>(work: impl FnOnce() -> T) -> (T, String) {
-    let before = CAPTURED.replace(Some(String::new()));
-    let done = work();
-    (done, CAPTURED.replace(before).unwrap_or_default())
+    let outer_capture = CAPTURED.replace(Some(String::new()));
+    let result = work();
+    (result, CAPTURED.replace(outer_capture).unwrap_or_default())
 }
 
 /// Prints a hint or a warning to standard error, where a script may be watching for a password prompt.
@@ -100,7 +109,10 @@ pub(super) fn report_advice(line: &str) {
     report(&split_triggers_for_stderr(line, &[PASSWORD_PROMPT]));
 }
 
-/// Splits these words in a line for standard error. The login to a new HSM stays as it is, unless that is a terminal.
+/// Splits these trigger words in a line for standard error.
+///
+/// Advice may quote the command that logs in to a new HSM, whose password is the word `password`. That command stays
+/// intact, unless standard error is a terminal, which an expect script may be reading.
 pub(super) fn split_triggers_for_stderr(line: &str, words: &[&str]) -> String {
     const FIRST_LOGIN: &str = "loginHSM PRECO admin password";
     if io::stderr().is_terminal() {
@@ -116,12 +128,19 @@ pub fn warn(program: &str, warnings: &[impl Display]) {
     }
 }
 
-/// Converts the result of `main` to an exit code, and prints its error if it has one. Lost output is an error too.
+/// Converts the result of `main` to an exit code, and prints its error if it has one. An error consists of its exit
+/// code and its message. If a write to standard output has failed, that is reported too, and the code is at least 1.
 #[must_use]
 pub fn exit(program: &str, result: Result<u8, (u8, String)>) -> ExitCode {
-    let (code, error) = result.map_or_else(|(code, error)| (code, Some(error)), |code| (code, None));
-    // This public function takes text. If the error is the failed write, it has the same sentence from `Stream`.
+    let (code, error) = match result {
+        Ok(code) => (code, None),
+        Err((code, error)) => (code, Some(error)),
+    };
+    // The error may be that very write, which must not be reported twice. The error is only text here, so look for the
+    // message that `Stream` has given to the write.
     let loss = lost_output().filter(|loss| !error.as_ref().is_some_and(|error| error.contains(loss)));
-    error.as_deref().into_iter().chain(loss).for_each(|error| report(&format!("{program}: {error}")));
+    for message in [error.as_deref(), loss].into_iter().flatten() {
+        report(&format!("{program}: {message}"));
+    }
     ExitCode::from(code.max(u8::from(loss.is_some())))
 }

@@ -6,6 +6,14 @@
 use textwrap::{Options, WordSplitter, fill};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
+/// The number of spaces between the columns of a narrowed table.
+const CELL_GAP: usize = 2;
+
+/// The indentation of the cells that do not fit on their row's first line.
+const ROW_INDENT: &str = "    ";
+
+const TAB_WIDTH: usize = 8;
+
 /// Wraps lines at spaces to fit `columns`, and indents continuation lines by `indent`. Trailing spaces are removed.
 #[must_use]
 pub fn fold(text: &str, columns: usize, indent: usize) -> String {
@@ -21,7 +29,8 @@ pub(super) fn fit_tables(text: &str, columns: usize) -> String {
     let mut fitted = String::with_capacity(text.len());
     let mut table = Vec::new();
     for line in text.split_inclusive('\n') {
-        if split_cells(line).nth(1).is_some() {
+        let has_several_cells = split_cells(line).nth(1).is_some();
+        if has_several_cells {
             table.push(line);
             continue;
         }
@@ -47,42 +56,44 @@ pub(super) fn truncate(text: &str, max_width: usize) -> String {
     let mut column = 0_usize;
     let fits = |character: &char| {
         column = column.saturating_add(character.width().unwrap_or(0));
+        // The last column is left for the ellipsis.
         column < max_width
     };
     text.chars().take_while(fits).chain(['\u{2026}']).collect()
 }
 
-fn fit_table(rows: &[&str], columns: usize) -> String {
-    if rows.iter().all(|row| display_width(row) <= columns) {
+fn fit_table(rows: &[&str], screen_width: usize) -> String {
+    if rows.iter().all(|row| display_width(row) <= screen_width) {
         return rows.concat();
     }
-    let widths = column_widths(rows, columns);
-    rows.iter().map(|row| format_row(row, &widths, columns)).collect()
+    let widths = column_widths(rows, screen_width);
+    rows.iter().map(|row| format_row(row, &widths, screen_width)).collect()
 }
 
 /// Formats a table row with the given column widths. Cells that do not fit continue on the next line.
-fn format_row(row: &str, widths: &[usize], columns: usize) -> String {
+fn format_row(row: &str, widths: &[usize], screen_width: usize) -> String {
     let mut formatted = String::new();
-    let mut column = 0_usize;
+    let mut position = 0_usize;
     for (cell, width) in split_cells(row).zip(widths) {
-        if column > 0 && column.saturating_add(cell.width()) > columns {
+        if position > 0 && position.saturating_add(cell.width()) > screen_width {
             formatted.truncate(formatted.trim_end().len());
-            formatted.push_str("\n    ");
-            column = 4;
+            formatted.push('\n');
+            formatted.push_str(ROW_INDENT);
+            position = ROW_INDENT.len();
         }
-        let width = cell.width().max(*width).saturating_add(2);
+        let width = cell.width().max(*width).saturating_add(CELL_GAP);
         formatted.push_str(cell);
         formatted.push_str(&" ".repeat(width.saturating_sub(cell.width())));
-        column = column.saturating_add(width);
+        position = position.saturating_add(width);
     }
     format!("{}\n", formatted.trim_end())
 }
 
 /// Returns the width of each column, capped at the screen's width so that one huge cell does not widen every row.
-fn column_widths(rows: &[&str], columns: usize) -> Vec<usize> {
+fn column_widths(rows: &[&str], screen_width: usize) -> Vec<usize> {
     let mut widths = Vec::new();
     for (at, cell) in rows.iter().flat_map(|row| split_cells(row).enumerate()) {
-        let width = cell.width().min(columns);
+        let width = cell.width().min(screen_width);
         match widths.get_mut(at) {
             Some(widest) => *widest = width.max(*widest),
             None => widths.push(width),
@@ -98,9 +109,9 @@ fn split_cells(line: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the display width of a line, with a tab stop every eight columns.
 fn display_width(line: &str) -> usize {
-    line.trim_end().split_inclusive('\t').fold(0_usize, |column, part| {
-        let end = column.saturating_add(part.trim_end_matches('\t').width());
-        if part.ends_with('\t') { (end / 8).saturating_add(1).saturating_mul(8) } else { end }
+    line.trim_end().split_inclusive('\t').fold(0_usize, |position, part| {
+        let end = position.saturating_add(part.trim_end_matches('\t').width());
+        if part.ends_with('\t') { (end / TAB_WIDTH).saturating_add(1).saturating_mul(TAB_WIDTH) } else { end }
     })
 }
 

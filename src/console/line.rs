@@ -18,6 +18,11 @@ pub(super) fn starts_with_hash(line: &str) -> bool {
     line.trim_start().starts_with('#')
 }
 
+/// Returns whether the line begins with the `#!` of a directive.
+pub(super) fn is_directive(line: &str) -> bool {
+    line.trim_start().starts_with("#!")
+}
+
 /// The maximum length of a line, in bytes. It exceeds what any command needs, and keeps a file without line breaks from
 /// exhausting memory.
 pub(super) const MAX_LINE: usize = 64 * 1024;

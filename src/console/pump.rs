@@ -20,14 +20,16 @@ use super::tty::{Tty, pop_and_zeroize};
 /// A handle to the forwarding thread, which runs until it is stopped or the terminal hangs up.
 pub(super) struct Pump {
     receiver: OwnedFd,
+    /// Closing this end of a pipe stops the thread.
     stop: PipeWriter,
+    /// Set once Ctrl-C or `Ctrl-\` has been forwarded.
     interrupted: Arc<AtomicBool>,
     forwarder: JoinHandle<VecDeque<u8>>,
 }
 
 impl Pump {
-    /// Starts forwarding `first`, followed by the terminal's input.
-    pub(super) fn start(tty: &Arc<Tty>, first: VecDeque<u8>) -> io::Result<Self> {
+    /// Starts forwarding the bytes in `typed_ahead`, followed by the terminal's input.
+    pub(super) fn start(tty: &Arc<Tty>, typed_ahead: VecDeque<u8>) -> io::Result<Self> {
         let (receiver, sender) = packet_sockets()?;
         let (stopped, stop) = io::pipe()?;
         let interrupted = Arc::new(AtomicBool::new(false));
@@ -35,7 +37,7 @@ impl Pump {
             tty: Arc::clone(tty),
             sender,
             stopped,
-            queue: first,
+            queue: typed_ahead,
             interrupted: Arc::clone(&interrupted),
         };
         let forwarder = thread::Builder::new().name("pump".to_owned()).spawn(move || forwarder.run())?;
@@ -47,13 +49,13 @@ impl Pump {
         self.receiver.as_fd()
     }
 
-    /// Stops forwarding. Returns whether a Ctrl-C was forwarded, and the bytes that the editor has not read.
+    /// Stops forwarding. Returns whether Ctrl-C or `Ctrl-\` was forwarded, and the bytes that the editor has not read.
     pub(super) fn stop(self) -> (bool, VecDeque<u8>) {
         // The thread polls the other end of this pipe.
         drop(self.stop);
-        let queue = self.forwarder.join().unwrap_or_default();
+        let unsent = self.forwarder.join().unwrap_or_default();
         let mut unread = drain(&self.receiver);
-        unread.extend(queue);
+        unread.extend(unsent);
         (self.interrupted.load(Ordering::SeqCst), unread)
     }
 }
@@ -81,10 +83,13 @@ fn drain(receiver: &OwnedFd) -> VecDeque<u8> {
     unread
 }
 
+/// The state of the forwarding thread.
 struct Forwarder {
     tty: Arc<Tty>,
     sender: OwnedFd,
+    /// Becomes readable when the [`Pump`] closes the other end.
     stopped: PipeReader,
+    /// The bytes that are still to be sent.
     queue: VecDeque<u8>,
     interrupted: Arc<AtomicBool>,
 }
@@ -101,12 +106,12 @@ impl Forwarder {
     /// sees as the end of input.
     fn run(mut self) -> VecDeque<u8> {
         loop {
-            let is_open = match self.wait() {
+            let continues = match self.wait() {
                 NextStep::Stop => false,
                 NextStep::Forward => self.forward(),
                 NextStep::Read => self.read(),
             };
-            if !is_open {
+            if !continues {
                 return self.queue;
             }
         }
@@ -114,12 +119,12 @@ impl Forwarder {
 
     /// Waits for the next step. More input is read only once the queue is empty; until then the kernel buffers it.
     fn wait(&self) -> NextStep {
-        let (next, end, flags) = if self.queue.is_empty() {
+        let (next, fd, flags) = if self.queue.is_empty() {
             (NextStep::Read, self.tty.input(), PollFlags::IN)
         } else {
             (NextStep::Forward, self.sender.as_fd(), PollFlags::OUT)
         };
-        let mut fds = [PollFd::new(&self.stopped, PollFlags::IN), PollFd::from_borrowed_fd(end, flags)];
+        let mut fds = [PollFd::new(&self.stopped, PollFlags::IN), PollFd::from_borrowed_fd(fd, flags)];
         while let Err(Errno::INTR) = poll(&mut fds, None) {}
         match fds {
             [stopped, _] if !stopped.revents().is_empty() => NextStep::Stop,
@@ -127,6 +132,7 @@ impl Forwarder {
         }
     }
 
+    /// Tries to send the first byte of the queue. Returns `false` if the socket has failed.
     fn forward(&mut self) -> bool {
         let Some(&byte) = self.queue.front() else { return true };
         // Set the flag before sending, because the editor may react at once.
@@ -143,6 +149,7 @@ impl Forwarder {
         }
     }
 
+    /// Reads the terminal's input into the queue. Returns `false` if the terminal has hung up.
     fn read(&mut self) -> bool {
         let is_open = self.tty.read(&mut self.queue);
         if self.queue.contains(&CTRL_Z) {

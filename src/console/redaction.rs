@@ -1,4 +1,5 @@
-//! The parts of password redaction that all tools share.
+//! The parts of password redaction that all tools share. To redact a line is to replace each character that may belong
+//! to a password with `*`.
 
 use super::Redact;
 
@@ -8,10 +9,11 @@ pub(crate) const DASHES: [char; 12] = [
     '\u{fe58}', '\u{fe63}', '\u{ff0d}',
 ];
 
-/// The words that introduce a password, as the name of a flag or the end of a variable's.
+/// The words that introduce a password, as the name of a flag (`--pin`) or the end of a variable's name (`HSM_PIN`).
 pub(crate) const PASSWORD_WORDS: [&str; 7] = ["pass", "passwd", "password", "pin", "pswd", "pw", "pwd"];
 
-/// Redacts a line that is complete. Unlike one that is still being typed, it can be recognized as invalid.
+/// Redacts a line that is complete. The newline tells `redact` that nothing more will be typed, so that it can
+/// recognize an invalid line and hide more of it.
 pub(crate) fn redact_complete_line(redact: Redact, line: &str) -> String {
     let mut redacted = redact(&format!("{line}\n"));
     redacted.pop();
@@ -24,13 +26,18 @@ pub(crate) fn redact_every_word(line: &str) -> String {
 }
 
 /// Returns an invalid line with `*` for each character of an unknown word, because its password may be anywhere. The
-/// letters that begin the line stay: they are the command's name, even if it is misspelt.
+/// letters that begin the line stay: they are the command's name, even if it is misspelt. For example, if only `CO` is
+/// known, `lognHSM CO admin secret1` becomes `lognHSM CO ***** *******`.
+///
+/// In a word such as `--name=value` with a known name, only the value is hidden. A password flag counts as known.
+/// Text without any letter or digit stays, too.
 pub(crate) fn redact_unknown_words(line: &str, is_known: impl Fn(&str) -> bool) -> String {
     let mut is_first = true;
     let mut shown = String::with_capacity(line.len());
     for piece in line.split_inclusive(char::is_whitespace) {
         let (word, space) = piece.split_at(piece.trim_end().len());
         let (name, value) = word.split_once('=').unwrap_or((word, ""));
+        // A word such as `-password1` resembles the flag, but may contain the password.
         let is_flag = is_password_flag(name) && !name.contains(|it: char| it.is_ascii_digit());
         let mut hidden = if is_flag || is_known(name.trim_start_matches(DASHES)) { value } else { word };
         if !word.is_empty() && std::mem::take(&mut is_first) {
@@ -43,12 +50,21 @@ pub(crate) fn redact_unknown_words(line: &str, is_known: impl Fn(&str) -> bool) 
     shown
 }
 
-/// Returns whether a word is meant as the flag before a password, whatever its dashes and spelling.
+/// Returns whether a word is meant as the flag before a password, whatever its dashes and spelling. Examples are `-p`,
+/// `--pin`, `--new-password` and `-Pasword`.
 pub(crate) fn is_password_flag(word: &str) -> bool {
     let name = word.trim_start_matches(DASHES);
-    name != word
+    let has_dashes = name != word;
+    has_dashes
         && (name == "p"
             || PASSWORD_WORDS.contains(&name)
             || name.ends_with("-password")
-            || name.len() < 12 && strsim::damerau_levenshtein(&name.to_lowercase(), "password") <= 2)
+            || is_near_password(name))
+}
+
+/// Returns whether a name is `password`, in any letter case and with at most two typos.
+fn is_near_password(name: &str) -> bool {
+    const MAX_BYTES: usize = 11;
+    const MAX_TYPOS: usize = 2;
+    name.len() <= MAX_BYTES && strsim::damerau_levenshtein(&name.to_lowercase(), "password") <= MAX_TYPOS
 }

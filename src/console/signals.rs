@@ -26,8 +26,8 @@ struct SignalState {
     running: AtomicBool,
     /// The signal that ends the session, or 0.
     caught: AtomicI32,
-    /// A pipe that becomes readable when a signal interrupts a command. Polling it lets a read of standard input wake
-    /// up.
+    /// A pipe that becomes readable when a signal interrupts a command. A prompt polls it together with standard
+    /// input, so that the signal ends the wait. `None` if no signal thread has been started.
     stopped: Option<PipeReader>,
 }
 
@@ -48,14 +48,15 @@ impl SignalWatch {
 
         thread::Builder::new().name("signals".to_owned()).spawn(move || {
             let mut stop = Some(stop);
-            let mut first = None;
+            let mut first_signal_at = None;
             for signal in signals.forever() {
                 if signal == SIGCONT {
                     no_echo::hide_after_continuing();
                     continue;
                 }
 
-                let since = first.get_or_insert_with(Instant::now).elapsed();
+                let since_first = first_signal_at.get_or_insert_with(Instant::now).elapsed();
+                let is_exit_deferred = stop.is_none();
                 if this.defer(signal) {
                     interrupt.raise();
                     // Closing the write end makes the read end readable.
@@ -64,7 +65,7 @@ impl SignalWatch {
                         thread::sleep(GRACE_PERIOD);
                         exit_by_signal(signal);
                     });
-                } else if stop.is_some() || since > DEBOUNCE {
+                } else if !is_exit_deferred || since_first > DEBOUNCE {
                     exit_by_signal(signal);
                 }
             }
@@ -72,8 +73,8 @@ impl SignalWatch {
         Ok(watch)
     }
 
-    /// Records the signal, and returns whether the running command may finish first. It may after the first signal,
-    /// unless that is SIGQUIT.
+    /// Records the signal, and returns whether the running command may finish first. Only the first signal allows
+    /// that, and SIGQUIT never does.
     fn defer(&self, signal: i32) -> bool {
         let is_first = self.0.caught.swap(signal, Ordering::SeqCst) == 0;
         is_first && signal != SIGQUIT && self.0.running.load(Ordering::SeqCst)
@@ -106,8 +107,8 @@ pub(super) fn has_input() -> bool {
     poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&now)).is_ok_and(|ready| ready > 0)
 }
 
-/// Terminates the program with the signal's default action. A container's first process, which the kernel exempts
-/// from that action, exits with 128 plus the signal.
+/// Terminates the program with the signal's default action. The kernel exempts the first process of a container (PID 1)
+/// from that action, so that process exits with 128 plus the signal's number instead.
 pub fn exit_by_signal(signal: i32) {
     no_echo::restore();
     if process::id() == 1 {
@@ -130,5 +131,6 @@ fn ignored_signal_mask() -> u64 {
     let status = files::read("/proc/self/status", files::limit::CONFIG).unwrap_or_default();
     let status = String::from_utf8_lossy(&status);
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    // The kernel has signal N at bit N - 1.
     mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).map_or(0, |mask| mask << 1)
 }

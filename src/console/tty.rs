@@ -2,6 +2,8 @@
 //!
 //! This uses termios directly, because the libraries that manage a terminal also edit and repaint lines (see
 //! `terminal`).
+//!
+//! "Brackets" and "marks" are the escape sequences that a terminal can put around pasted text (see `brackets`).
 
 use std::collections::VecDeque;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -34,13 +36,17 @@ pub(super) struct Tty {
     filter: Mutex<PasteFilter>,
     /// Set if the terminal is to mark pastes while this program reads it.
     wants_brackets: AtomicBool,
+    /// Set while the terminal has been told to mark pastes.
     has_brackets: AtomicBool,
     utf8: Mutex<Utf8Decoder>,
     phase: Mutex<TtyPhase>,
+    /// Set by the handler of SIGCONT.
     continued: Arc<AtomicBool>,
     /// Set from the arrival of a SIGINT until the signal thread has handled it.
     sigint_pending: Arc<AtomicBool>,
+    /// Set by a Ctrl-C that has arrived as a signal.
     interrupted: AtomicBool,
+    /// Set once a write or a mode change has failed.
     lost: AtomicBool,
 }
 
@@ -73,25 +79,28 @@ impl Tty {
     /// Switches to the terminal modes of `phase`. This has no effect once the terminal is closed.
     pub(super) fn enter(&self, phase: TtyPhase) {
         if !self.is_held() && self.is_in_background() {
-            // The modes are now those of the shell's own line editor, and must not be saved.
-            self.stop(Signal::TTOU);
+            // While this job is in the background, the modes are those of the shell's own line editor, and must not be
+            // saved as the ones to restore. Stop until the job is in the foreground.
+            self.stop_job(Signal::TTOU);
         }
-        let mut current = self.lock();
+        let mut current = self.lock_phase();
         if *current == TtyPhase::Closed {
             return;
         }
         *current = phase;
-        if self.shell_modes().and_then(|shell| self.set(&phase.modes(shell))).is_err() {
+        if self.shell_modes().and_then(|shell| self.set_modes(&phase.modes(shell))).is_err() {
             self.lost.store(true, Ordering::SeqCst);
         }
         self.set_brackets(phase != TtyPhase::Delegated && self.wants_brackets.load(Ordering::SeqCst));
     }
 
-    /// Returns whether this program has changed the modes. Until then, the input belongs to others.
+    /// Returns whether this program has changed the modes. Until then, the terminal's input is meant for other
+    /// programs, such as the shell.
     pub(super) fn is_held(&self) -> bool {
         self.saved.get().is_some()
     }
 
+    /// Returns the modes that the shell has left. The first call saves them.
     fn shell_modes(&self) -> rustix::io::Result<Termios> {
         if let Some(saved) = self.saved.get() {
             return Ok(saved.clone());
@@ -101,7 +110,7 @@ impl Tty {
 
     /// Makes the terminal mark pastes whenever this program holds it.
     pub(super) fn enable_brackets(&self) {
-        let phase = self.lock();
+        let phase = self.lock_phase();
         self.wants_brackets.store(true, Ordering::SeqCst);
         self.set_brackets(self.is_held() && *phase != TtyPhase::Closed);
     }
@@ -133,12 +142,12 @@ impl Tty {
     }
 
     pub(super) fn phase(&self) -> TtyPhase {
-        *self.lock()
+        *self.lock_phase()
     }
 
     /// Restores the shell's modes permanently.
     pub(super) fn close(&self) {
-        let mut current = self.lock();
+        let mut current = self.lock_phase();
         *current = TtyPhase::Closed;
         self.restore();
     }
@@ -147,7 +156,7 @@ impl Tty {
     pub(super) fn restore(&self) {
         if let Some(saved) = self.saved.get().filter(|_| !self.is_in_background()) {
             // This fails only if the terminal is gone, and then there is nothing to restore.
-            let _ = self.set(saved);
+            let _ = self.set_modes(saved);
             self.set_brackets(false);
         }
     }
@@ -162,7 +171,8 @@ impl Tty {
     pub(super) fn delegate<T>(&self, run: impl FnOnce() -> T) -> T {
         self.enter(TtyPhase::Delegated);
         let result = run();
-        // Under load, a Ctrl-C meant for the child could otherwise interrupt the next command.
+        // The signal thread ignores Ctrl-C only in the phase `Delegated`. Under load that thread may be late, and a
+        // Ctrl-C meant for the child could then interrupt the next command.
         self.await_signal_thread();
         self.enter(TtyPhase::Running);
         result
@@ -182,12 +192,12 @@ impl Tty {
     pub(super) fn suspend(&self) {
         // The shell's prompt needs the shell's modes, so restore them first.
         self.restore();
-        self.stop(Signal::TSTP);
+        self.stop_job(Signal::TSTP);
         self.enter(TtyPhase::Prompting);
     }
 
     /// Stops the whole job with this signal, and returns when it runs in the foreground.
-    fn stop(&self, signal: Signal) {
+    fn stop_job(&self, signal: Signal) {
         self.continued.store(false, Ordering::SeqCst);
         if kill_current_process_group(signal).is_ok() {
             // The signal may go to another thread, while this one briefly keeps running. Modes set in that interval
@@ -221,11 +231,12 @@ impl Tty {
         self.interrupted.swap(false, Ordering::SeqCst)
     }
 
-    /// Waits for input and appends the bytes of complete characters, without the marks of pastes. That may be nothing.
-    /// Returns `false` if the terminal has hung up.
+    /// Waits for input and appends the bytes of complete characters, without the marks of pastes. There may be no such
+    /// bytes. Returns `false` if the terminal has hung up.
     pub(super) fn read(&self, into: &mut VecDeque<u8>) -> bool {
         let mut is_open = self.read_chunk(into);
-        // Within a paste, the rest of a mark is sure to follow. Elsewhere, this may be the Escape key.
+        // The input may end with the beginning of a mark. Within a paste, the rest of the mark is sure to follow.
+        // Elsewhere, the bytes may come from the Escape key, so wait only briefly for more.
         while is_open && self.filter().is_undecided() && (self.is_in_paste() || self.has_input(MARK_GAP)) {
             is_open = self.read_chunk(into);
         }
@@ -295,13 +306,13 @@ impl Tty {
         self.input.as_fd()
     }
 
-    fn wait_for(&self, end: &OwnedFd, flags: PollFlags) {
+    fn wait_for(&self, fd: &OwnedFd, flags: PollFlags) {
         // Any error recurs in the next read or write.
-        let _ = poll(&mut [PollFd::new(end, flags)], None);
+        let _ = poll(&mut [PollFd::new(fd, flags)], None);
     }
 
     /// Sets the modes with `Now` rather than `Flush`, which would discard type-ahead.
-    fn set(&self, mode: &Termios) -> rustix::io::Result<()> {
+    fn set_modes(&self, mode: &Termios) -> rustix::io::Result<()> {
         loop {
             match tcsetattr(&self.input, OptionalActions::Now, mode) {
                 Err(Errno::INTR) => {}
@@ -314,7 +325,7 @@ impl Tty {
         self.filter.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lock(&self) -> MutexGuard<'_, TtyPhase> {
+    fn lock_phase(&self) -> MutexGuard<'_, TtyPhase> {
         self.phase.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

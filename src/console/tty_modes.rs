@@ -49,22 +49,29 @@ fn with_only_ctrl_c(mut mode: Termios) -> Termios {
     mode
 }
 
-/// Disables Ctrl-Z, which might stop only one of this process and its pager.
+/// Disables Ctrl-Z, which might stop this process but not its pager, or the other way round.
 fn without_suspend(mut mode: Termios) -> Termios {
     mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
     mode
 }
 
-/// Disables all signal keys. rustyline binds these codes as keys even when they are disabled (NUL), so they are set to
-/// their usual values.
+/// Makes the kernel pass on Ctrl-C and the other signal keys as ordinary bytes.
+///
+/// rustyline reads the codes of the special keys from the modes, and binds them even if they are disabled (NUL). So the
+/// codes are set to their usual values.
 fn without_signal_keys(mut mode: Termios) -> Termios {
     mode.local_modes -= LocalModes::ISIG;
-    mode.special_codes[SpecialCodeIndex::VINTR] = 3;
-    mode.special_codes[SpecialCodeIndex::VEOF] = 4;
-    mode.special_codes[SpecialCodeIndex::VSUSP] = 26;
-    mode.special_codes[SpecialCodeIndex::VQUIT] = 28;
+    mode.special_codes[SpecialCodeIndex::VINTR] = CTRL_C;
+    mode.special_codes[SpecialCodeIndex::VEOF] = CTRL_D;
+    mode.special_codes[SpecialCodeIndex::VSUSP] = CTRL_Z;
+    mode.special_codes[SpecialCodeIndex::VQUIT] = CTRL_BACKSLASH;
     mode
 }
 
-/// `_POSIX_VDISABLE` on Linux.
+const CTRL_C: u8 = 3;
+const CTRL_D: u8 = 4;
+const CTRL_Z: u8 = 26;
+const CTRL_BACKSLASH: u8 = 28;
+
+/// The code that disables a special key: `_POSIX_VDISABLE` on Linux.
 const DISABLED: u8 = 0;

@@ -17,7 +17,8 @@ impl Utf8Decoder {
         let mut all = mem::take(&mut self.partial);
         all.extend_from_slice(bytes);
         // Reserve enough for one U+FFFD per byte, because a growing string would leave a copy in memory.
-        let mut text = Zeroizing::new(String::with_capacity(all.len().saturating_mul(3)));
+        let capacity = all.len().saturating_mul(char::REPLACEMENT_CHARACTER.len_utf8());
+        let mut text = Zeroizing::new(String::with_capacity(capacity));
         let mut chunks = all.utf8_chunks().peekable();
         while let Some(chunk) = chunks.next() {
             text.push_str(chunk.valid());

@@ -1,4 +1,4 @@
-//! The command line of Client SDK 5.
+//! The program `cloudhsm-cli`, the tool of AWS's Client SDK 5. It runs one command, or an interactive session.
 
 use std::env;
 use std::ffi::OsString;
@@ -86,8 +86,8 @@ const PROGRAM: &str = "cloudhsm-cli";
 
 const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm-cli.cfg";
 
-/// Returns the password in a command-line argument, if it has one.
-fn password(before: &[String], word: &str) -> Option<String> {
+/// Returns the password in a command-line argument, if it has one. `before` has the arguments that precede `word`.
+fn password_in(before: &[String], word: &str) -> Option<String> {
     const OPTIONS: [&str; 2] = ["--password", "--change-password"];
     match word.split_once('=') {
         Some((option, value)) if OPTIONS.contains(&option) => Some(value.to_owned()),
@@ -100,12 +100,14 @@ type Cluster = (Option<String>, Settings);
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let words = with_bare_dev(arguments(password));
+    let words = with_bare_dev(arguments(password_in));
     let arguments: Arguments = super::usage::parse(Tool::Cli, &words)
         .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &crate::cli::with_successor(error)));
+    // An error of `--generate` is a failure to write. Any other error counts as wrong usage or configuration.
     let error_code = if arguments.generate.is_some() { code::FAILED } else { code::WRONG };
     let result = match (arguments.generate, arguments.mode.is_some()) {
         (Some(artifact), _) => print_artifact(artifact).map(|()| 0),
+        // `translate` sets this variable when it tries out a script, to redirect all written files to one directory.
         (None, true) => match env::var_os(SCRATCH) {
             Some(directory) => files::with_scratch(Path::new(&directory), || run(arguments, &words)),
             None => run(arguments, &words),
@@ -146,12 +148,16 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
 
     let mut mode = arguments.mode;
     let begin = |session: &mut ToolSession<'_>| match (session, mode.take()) {
-        (ToolSession::Cli(session), Some(Mode::Single(command))) => Some(single(session, *command, words)),
+        (ToolSession::Cli(session), Some(Mode::Single(command))) => {
+            Some(run_single(session, *command, words))
+        }
         _ => None,
     };
     program.run(testbed, begin)
 }
 
+/// Opens the console. Only an interactive session at a terminal prints its prompts to standard output. A piped session
+/// prints none, and a single command prints them to standard error.
 fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
     let language = language();
     match (matches!(arguments.mode, Some(Mode::Interactive)), console::is_at_terminal()) {
@@ -161,7 +167,7 @@ fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Cons
     }
 }
 
-/// Starts a test cluster, or reads the configuration.
+/// Returns the clusters to work with: a test cluster that this function starts, or those of the configuration file.
 fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
     if arguments.dev.is_given() {
         console::start_log();
@@ -169,19 +175,21 @@ fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
     if let Some(testbed) = arguments.dev.start()? {
         return Ok(testbed);
     }
-    let named = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
-    let path = arguments.config.clone().or(named).unwrap_or_else(|| DEFAULT_CONFIG.into());
+    let from_env = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
+    let path = arguments.config.clone().or(from_env).unwrap_or_else(|| DEFAULT_CONFIG.into());
     let config = Pkcs11Config::load(&path)?;
     console::start_log_as(&config.logging);
     tracing::debug!(?path, "configuration");
     console::warn(PROGRAM, config.warnings());
-    let member = |cluster: &files::config::Pkcs11Cluster| {
+    let id_and_settings = |cluster: &files::config::Pkcs11Cluster| {
         Ok((cluster.id().map(str::to_owned), Settings::of(cluster)?))
     };
-    let clusters: Vec<Cluster> = config.clusters().map(member).collect::<Result<_, ProgramError>>()?;
+    let clusters: Vec<Cluster> =
+        config.clusters().map(id_and_settings).collect::<Result<_, ProgramError>>()?;
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
     let mut testbed = Testbed::configured(&path, dials);
     testbed.environment.clusters = clusters;
+    // A configured port 2223 is replaced with 2225. If a cluster with that port is unreachable, the advice says so.
     for cluster in config.clusters().filter(|cluster| cluster.has_port_2223()) {
         testbed.environment.clusters_with_port_2223.push(cluster.id().map(str::to_owned));
     }
@@ -189,7 +197,7 @@ fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
 }
 
 /// Runs one command, after the login that it needs.
-fn single(session: &mut Session<'_>, command: Command, words: &[OsString]) -> u8 {
+fn run_single(session: &mut Session<'_>, command: Command, words: &[OsString]) -> u8 {
     // The words are parsed again only if the span is logged.
     let matches = || Arguments::command().try_get_matches_from(words).unwrap_or_default();
     let _span = tracing::debug_span!("command", name = %crate::cli::command_name(&matches())).entered();

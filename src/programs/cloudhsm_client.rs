@@ -65,6 +65,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The time after which a silent HSM counts as down. It can be short, because the request takes no work.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The server numbers for a request to a [`Cluster`] that has only one server.
+const ONLY_SERVER: &[usize] = &[0];
+
 /// An error that ends the program.
 #[derive(Debug, thiserror::Error)]
 enum ClientError {
@@ -91,6 +94,7 @@ pub fn main() -> ExitCode {
     exit(PROGRAM, result.map(|()| 0), if is_misconfigured { code::WRONG } else { code::FAILED })
 }
 
+/// Replaces or removes clap's tip for an unknown option, which would mislead here.
 fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
     match usage.get(ContextKind::InvalidArg).map(ToString::to_string).as_deref() {
         Some("--config") => replace_tip(&mut usage, DROP_CONFIG_OPTION),
@@ -139,6 +143,7 @@ async fn discover(config: &KeyConfig, log: &RefCell<StatusLog>) -> Result<Vec<Di
         match members(client, limits()).await {
             Ok(dials) => return Ok(dials),
             Err(DiscoveryError::Identity(error)) => return Err(error.into()),
+            // The HSM in the file is the only one known so far, so it is reported as number 0.
             Err(error) => log.borrow_mut().report(0, format!("{error}"))?,
         }
         sleep(POLL_INTERVAL).await;
@@ -148,18 +153,21 @@ async fn discover(config: &KeyConfig, log: &RefCell<StatusLog>) -> Result<Vec<Di
 /// Polls an HSM forever, and reports changes in its state.
 async fn watch(number: usize, dial: Dial, log: &RefCell<StatusLog>) -> Result<Infallible, ClientError> {
     let name = format!("server {number}({})", dial.name);
+    // Each HSM has a `Cluster` of its own, so that it is polled independently of the others.
     let mut cluster = Cluster::new(vec![dial], limits(), Interrupt::default());
     loop {
         if cluster.servers().iter().any(|server| server.limitation().is_some()) {
-            // The CA certificate may have been installed since the last attempt.
-            cluster.open(&[0], |_| (), |_, _| ()).await;
+            // The HSM is connected, but has not proved that it belongs to the cluster. Connect anew, because the CA
+            // certificate may have been installed since the last attempt.
+            cluster.open(ONLY_SERVER, |_| (), |_, _| ()).await;
         } else {
-            cluster.reconnect(&[0]).await;
+            cluster.reconnect(ONLY_SERVER).await;
         }
         // The connection to a hung HSM still looks open, so send a request.
-        cluster.read(&[0], ListMembers).await?;
+        cluster.read(ONLY_SERVER, ListMembers).await?;
         let server = cluster.servers().first();
-        log.borrow_mut().report(number, format!("{name} {}", server.map_or_else(String::new, state)))?;
+        let state = server.map_or_else(String::new, describe_state);
+        log.borrow_mut().report(number, format!("{name} {state}"))?;
         if server.is_some_and(|server| server.is_connected() && server.is_trusted()) {
             log.borrow_mut().announce_ready()?;
         }
@@ -171,7 +179,7 @@ fn limits() -> Limits {
     Limits { call: RESPONSE_TIMEOUT, ..Limits::default() }
 }
 
-fn state(server: &Server) -> String {
+fn describe_state(server: &Server) -> String {
     match server.limitation() {
         _ if !server.is_connected() => format!("is not connected: {}", server.down_reason()),
         Some(limitation) => format!("has not proved that it belongs to the cluster: {limitation}"),

@@ -1,4 +1,7 @@
 //! The configure tool that all components of Client SDK 5 share, because their files have the same format.
+//!
+//! A component is `cloudhsm-cli` or one of the libraries. Each has the tool under a name of its own, such as
+//! `configure-pkcs11`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -282,11 +285,12 @@ fn apply(tool: &Tool, arguments: Arguments) -> Result<(), ProgramError> {
             settings.prepare(file, template, ClusterSelector::New)
         }
         Some(Change::RemoveCluster { cluster_id }) => remove_cluster(file, template, &cluster_id),
-        None => first_cluster(arguments)?.prepare(file, template, ClusterSelector::First),
+        None => first_cluster_settings(arguments)?.prepare(file, template, ClusterSelector::First),
     }?;
     console::warn(tool.name, &plan.warnings);
     for replacement in plan.replacements {
-        // Scripts parse the standard output that configure-cli shares with cloudhsm-cli.
+        // A script may run configure-cli and then cloudhsm-cli, and parse their combined standard output. So
+        // configure-cli announces nothing.
         if tool.component != Component::Cli {
             console::write_stdout(replacement.announcement().as_bytes())?;
         }
@@ -295,10 +299,14 @@ fn apply(tool: &Tool, arguments: Arguments) -> Result<(), ProgramError> {
     Ok(())
 }
 
-/// Collects the settings from a command line without a subcommand.
-fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, ProgramError> {
-    let toggle = |on: bool, off: bool| (on || off).then_some(on);
-    let weak = toggle(
+/// Returns the setting that a pair of `--enable-…` and `--disable-…` options selects, or `None` if neither is given.
+fn toggle(enable: bool, disable: bool) -> Option<bool> {
+    (enable || disable).then_some(enable)
+}
+
+/// Collects the settings from a command line without a subcommand, which applies to the file's first cluster.
+fn first_cluster_settings(arguments: Arguments) -> Result<Pkcs11Settings, ProgramError> {
+    let weak_hash = toggle(
         arguments.enable_ecdsa_with_weak_hash_function,
         arguments.disable_ecdsa_with_weak_hash_function,
     );
@@ -309,7 +317,7 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, ProgramError> {
     );
     let options = [
         ("enable_clear_key_extraction_in_software", extraction.map(Value::from)),
-        ("enable_ecdsa_with_weak_hash_function", weak.map(Value::from)),
+        ("enable_ecdsa_with_weak_hash_function", weak_hash.map(Value::from)),
         ("enable_sdk3_token", sdk3.map(Value::from)),
         ("aes_key_wrap_mapping", arguments.aes_key_wrap_mapping.map(Value::from)),
     ];
@@ -341,7 +349,8 @@ fn first_cluster(arguments: Arguments) -> Result<Pkcs11Settings, ProgramError> {
 }
 
 impl ClusterArguments {
-    /// Collects the settings. The HSMs are looked up in the service if there is a cluster ID, and are `ip` otherwise.
+    /// Collects the settings. If there is a cluster ID, the HSMs' addresses are looked up in `hsmd service`. Otherwise
+    /// they are those in `ip`.
     fn settings(self, ip: Vec<String>) -> Result<Pkcs11Settings, ProgramError> {
         let Self { cluster_id, region, endpoint, port, hsm_ca_cert, .. } = self;
         let addresses = match &cluster_id {

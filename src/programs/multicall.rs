@@ -27,14 +27,14 @@ const PROGRAMS: [(&str, Main); 11] = [
     ("key_mgmt_util", key_mgmt_util::main),
 ];
 
-/// Runs the program that the first argument names, or else the one that the executable's file is named after, which
-/// also finds the target of a symbolic link. Any other name is `hsmd`.
+/// Runs the program by whose name the executable was called (`argv[0]`). If that is no program's name, the name of the
+/// executable's file decides, which for a symbolic link is that of its target. If neither matches, `hsmd` runs.
 pub fn main() -> ExitCode {
-    named_program().map_or_else(|| hsmd::main(Some(&unknown_name())), |main| main())
+    named_program().map_or_else(|| hsmd::main(Some(&unknown_name_note())), |main| main())
 }
 
-/// Explains why `hsmd` is running.
-fn unknown_name() -> String {
+/// Returns the note that explains why `hsmd` runs although the executable has another name.
+fn unknown_name_note() -> String {
     let name = names().next().unwrap_or_default();
     let programs = PROGRAMS.map(|(program, _)| program).join(", ");
     format!(
@@ -43,8 +43,10 @@ fn unknown_name() -> String {
     )
 }
 
+/// Returns the `main` function of the program that the executable is named after.
+///
 /// A name only has to begin with the program's, because a wrapper script moves the original to a name such as
-/// `cloudhsm_mgmt_util.real`.
+/// `cloudhsm_mgmt_util.real`. The longest match wins, so `configure-cli` does not run `configure`.
 fn named_program() -> Option<Main> {
     names().find_map(|name| {
         let matches = PROGRAMS.into_iter().filter(|(program, _)| name.starts_with(program));
@@ -52,6 +54,7 @@ fn named_program() -> Option<Main> {
     })
 }
 
+/// Returns the name by which the executable was called, and then the name of its file, both without a directory.
 fn names() -> impl Iterator<Item = String> {
     let called = env::args_os().next().map(PathBuf::from);
     let paths = called.into_iter().chain(env::current_exe());

@@ -1,4 +1,4 @@
-//! The command-line options that the three tools share.
+//! The command-line options that the three tools share: `cloudhsm_mgmt_util`, `key_mgmt_util` and `cloudhsm-cli`.
 
 use std::env;
 use std::ffi::OsString;
@@ -51,7 +51,8 @@ pub(super) struct TerminalArguments {
 #[derive(Clone, Copy)]
 pub(super) struct Size(pub(super) Option<u32>);
 
-/// The environment variable that selects a build of `key_mgmt_util`. Scripts written for AWS's tool pass no options.
+/// The environment variable that selects which build of AWS's `key_mgmt_util` to imitate. A variable is needed because
+/// scripts that were written for AWS's tool do not pass the option for this.
 const BUILD: &str = "CLOUDHSM_KMU_BUILD";
 
 impl DevArguments {
@@ -85,10 +86,14 @@ impl FromStr for Size {
     }
 }
 
-/// Marks a `--dev` that no number follows, so that clap does not take a file or a subcommand for its value.
+/// Rewrites `--dev` to `--dev=` if the next word is not a number. The option's value is optional, and clap would
+/// otherwise take a file or a subcommand for it, as in `--dev interactive`.
 pub(super) fn with_bare_dev(mut words: Vec<OsString>) -> Vec<OsString> {
-    let own = words.iter().position(|word| word == "--" || word == "singlecmd").unwrap_or(words.len());
-    let mut rest = words.iter_mut().take(own.saturating_add(1)).skip_while(|word| *word != "--dev");
+    // The words after `--` or `singlecmd` are not options of the program.
+    let options_end =
+        words.iter().position(|word| word == "--" || word == "singlecmd").unwrap_or(words.len());
+    let mut rest = words.iter_mut().take(options_end.saturating_add(1)).skip_while(|word| *word != "--dev");
+    // Even a number such as 1.5 counts as the value, which clap then reports as invalid.
     let is_value = |word: &OsString| word.to_str().is_some_and(|word| word.parse::<f64>().is_ok());
     if let (Some(option), Some(next)) = (rest.next(), rest.next())
         && !is_value(next)
@@ -105,10 +110,14 @@ pub(super) fn build_from_env() -> Result<Option<Build>, ProgramError> {
     build.map(Some).ok_or(ProgramError::UnknownBuild { variable: BUILD, value: name })
 }
 
-/// Adds the build that the environment selects. An invalid one is only a warning, because the program may never start
-/// `key_mgmt_util`.
+/// Adds the build of `key_mgmt_util` that the environment selects, unless an option has selected one. An invalid value
+/// is only a warning, because the program may never start `key_mgmt_util`.
 pub(super) fn with_env(program: &str, mut arguments: SessionArguments) -> SessionArguments {
-    let warn = |error| console::warn(program, &[format!("warning: {error}")]);
-    arguments.kmu_build = arguments.kmu_build.or_else(|| build_from_env().map_err(warn).ok()?);
+    if arguments.kmu_build.is_none() {
+        match build_from_env() {
+            Ok(build) => arguments.kmu_build = build,
+            Err(error) => console::warn(program, &[format!("warning: {error}")]),
+        }
+    }
     arguments
 }

@@ -1,4 +1,8 @@
-//! Runs the sessions of one of the three tools: its own, and those that its input asks for.
+//! Runs the sessions of `cloudhsm_mgmt_util`, `key_mgmt_util` or `cloudhsm-cli`.
+//!
+//! A program begins with a session of its own tool. On a test cluster, a directive in its input, such as `#! tool`, can
+//! ask for further sessions, also of the other tools. The [`Testbed`] has the clusters that the sessions connect to,
+//! whether those are test clusters or configured ones.
 
 use std::path::Path;
 use std::time::Duration;
@@ -19,16 +23,17 @@ use crate::testbed::{Driver, Ending, PinUse, Piped, SessionArguments, SessionOpt
 pub(super) struct Program<'a> {
     pub(super) tool: Tool,
     pub(super) console: Box<dyn Console>,
-    /// The flag that the console raises.
+    /// The flag that the console raises on Ctrl-C or another signal, to interrupt the running command.
     pub(super) interrupt: Interrupt,
+    /// Whether a person or a script gives the commands.
     pub(super) driver: Driver,
     pub(super) verbosity: Verbosity,
     pub(super) arguments: SessionArguments,
-    /// The configuration file of the two older tools, for the command log and for advice.
+    /// The configuration file of `cloudhsm_mgmt_util` or `key_mgmt_util`, for the command log and for advice.
     pub(super) config: Option<&'a Path>,
     /// The file of commands, unless they come from elsewhere.
     pub(super) script: Option<&'a Path>,
-    /// The data with which the console completes the management console's commands.
+    /// The data with which Tab completes the commands of `cloudhsm_mgmt_util`.
     pub(super) completion: CompletionData,
 }
 
@@ -41,15 +46,15 @@ const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
 impl Program<'_> {
     /// Runs all sessions, stops the testbed, and returns the exit code.
     ///
-    /// `begin` gets each session that has started. If it runs a single command, it returns that command's exit code.
-    /// Otherwise the session reads its commands from the console.
+    /// `begin` is called with each session that has started. `begin` may run a single command, and then returns that
+    /// command's exit code. If it returns `None`, the session reads its commands from the console.
     pub(super) fn run(
         self,
         mut testbed: Testbed,
         mut begin: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
     ) -> Result<u8, ProgramError> {
         let Self {
-            tool: own,
+            tool: own_tool,
             mut console,
             interrupt,
             driver,
@@ -64,19 +69,19 @@ impl Program<'_> {
         testbed.environment.interrupt = interrupt.clone();
         testbed.environment.directory = script.and_then(Path::parent).map(Path::to_owned).unwrap_or_default();
 
-        let piped = Piped::attach(console.as_mut(), own, testbed, driver);
+        let piped = Piped::attach(console.as_mut(), own_tool, testbed, driver);
         let code = piped.run_sessions(
             console.as_mut(),
             SessionOptions::default(),
-            |console, testbed, target, options| {
-                let mut session = testbed.open(target, console, options)?;
+            |console, testbed, (tool, site), options| {
+                let mut session = testbed.open((tool, site), console, options)?;
                 prepare(&mut session, driver, verbosity, config, &completion)?;
                 if !testbed.start_up(&mut session, options, PinUse::Ignored) {
-                    return Ok(Ending::Last(not_started(&session, own, config)));
+                    return Ok(Ending::Last(not_started(&session, own_tool, config)));
                 }
                 Ok(match begin(&mut session) {
                     Some(code) => Ending::Last(code),
-                    None => piped.run_commands(session.shell(), target.0, options),
+                    None => piped.run_commands(session.shell(), tool, options),
                 })
             },
         );
@@ -103,15 +108,14 @@ fn prepare(
             session.log = log(Tool::Console)?;
             session.verbosity = verbosity;
 
+            // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`.
             let dials: Vec<_> =
                 session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
             completion.fetch_users_with(move || {
-                let runtime = Builder::new_current_thread().enable_all().build();
-                runtime
-                    .map(|it| {
-                        console::without_log(|| it.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
-                    })
-                    .unwrap_or_default()
+                let Ok(runtime) = Builder::new_current_thread().enable_all().build() else {
+                    return Vec::new();
+                };
+                console::without_log(|| runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
             });
             session.complete_for(completion.clone());
 
@@ -129,12 +133,12 @@ fn prepare(
 }
 
 /// Explains why a session has not started, and returns the exit code.
-fn not_started(session: &ToolSession<'_>, own: Tool, config: Option<&Path>) -> u8 {
+fn not_started(session: &ToolSession<'_>, own_tool: Tool, config: Option<&Path>) -> u8 {
     match session {
         ToolSession::Console(session) => {
             console::warn(Tool::Console.name(), &startup_failure::explain(&session.cluster, config));
         }
-        ToolSession::Keys(_) if own == Tool::Keys => return NOT_STARTED,
+        ToolSession::Keys(_) if own_tool == Tool::Keys => return NOT_STARTED,
         ToolSession::Keys(_) | ToolSession::Cli(_) => {}
     }
     code::UNREACHED

@@ -13,9 +13,13 @@ use protocol::user::PASSWORD_LENGTHS;
 /// `cloudhsm-cli` has that option.
 pub(super) const DROP_CONFIG_OPTION: &str = "drop --config, and give only the path of the configuration file";
 
+/// The largest edit distance at which a word counts as a misspelling of a name that clap suggests.
+const MAX_TYPOS: usize = 2;
+
 /// Parses a tool's arguments. The error quotes no word that may be a password.
 pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap::Error> {
     A::try_parse_from(words).map_err(|mut error| {
+        // The part of the error that quotes the offending word.
         let place = match error.kind() {
             ErrorKind::UnknownArgument => ContextKind::InvalidArg,
             ErrorKind::InvalidSubcommand => ContextKind::InvalidSubcommand,
@@ -27,16 +31,20 @@ pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap
             [ContextKind::SuggestedArg, ContextKind::SuggestedSubcommand, ContextKind::SuggestedValue];
         let mut similar = similar.into_iter().filter_map(|kind| error.get(kind)).map(ToString::to_string);
         // A misspelt option or subcommand is shown, because the error would be useless without it.
-        let is_typo = similar.any(|names| names.split(", ").any(|it| strsim::osa_distance(it, &word) <= 2));
+        let is_typo =
+            similar.any(|names| names.split(", ").any(|it| strsim::osa_distance(it, &word) <= MAX_TYPOS));
         let before = before(words, &word);
-        let is_after_flag = before.last().is_some_and(|last| is_password_flag(last));
-        // An option's invalid value is shown, too, if it is too short to be a password.
-        let is_value =
-            place == ContextKind::InvalidValue && !is_after_flag && word.len() < *PASSWORD_LENGTHS.start();
+        let follows_password_flag = before.last().is_some_and(|last| is_password_flag(last));
+        // An option's invalid value is shown, too, if it is too short to be a password. `shown` then does not get the
+        // preceding words, which could make the value look like one.
+        let is_short_value = place == ContextKind::InvalidValue
+            && !follows_password_flag
+            && word.len() < *PASSWORD_LENGTHS.start();
 
-        let shown = shown(tool, if is_value { &[] } else { &before }, &word);
-        if shown != word && (!is_typo || is_after_flag) {
+        let shown = shown(tool, if is_short_value { &[] } else { &before }, &word);
+        if shown != word && (!is_typo || follows_password_flag) {
             error.insert(place, ContextValue::String(shown));
+            // clap's tip may quote the word as well.
             error.remove(ContextKind::Suggested);
         }
         error
@@ -62,30 +70,40 @@ pub(super) fn remove_value_tip(error: &mut clap::Error) {
     }
 }
 
-/// Returns the arguments before the last one that begins with this text, or has it as its value.
+/// Returns the arguments that precede the one that an error quotes as `text`, without the program's name.
+///
+/// The quoted argument is taken to be the last one that begins with `text` or ends with `=text`. If there is none, all
+/// arguments are returned.
 pub(super) fn before(words: &[OsString], text: &str) -> Vec<String> {
     let mut words: Vec<String> = words.iter().skip(1).map(|word| word.to_string_lossy().into()).collect();
-    let is_it = |word: &String| word.starts_with(text) || word.ends_with(&format!("={text}"));
-    words.truncate(words.iter().rposition(is_it).unwrap_or(words.len()));
+    let is_quoted = |word: &String| word.starts_with(text) || word.ends_with(&format!("={text}"));
+    words.truncate(words.iter().rposition(is_quoted).unwrap_or(words.len()));
     words
 }
 
-/// Returns an invalid argument as an error may quote it. It may be a password, or a whole command with one.
+/// Returns an invalid argument as an error may quote it. `before` has the arguments that precede `word`.
+///
+/// If those arguments suggest that the word is a password, the result is `********`. Otherwise the word may still be a
+/// whole command with a password, which is then redacted.
 pub(super) fn shown(tool: Tool, before: &[String], word: &str) -> String {
     let is_name = |word: &str| word.chars().all(|it| it.is_ascii_alphabetic() || it == '-');
-    let is_in_command = before.iter().any(|word| is_name(word) && tool.lacks_password(word));
-    // A new password is given twice.
-    let is_due = |last: &String| is_password_flag(last) || Tool::may_precede_password(last) || last == word;
+    let follows_password_command = before.iter().any(|word| is_name(word) && tool.lacks_password(word));
+    // A new password is given twice, so a word that repeats the last one may be a password too.
+    let precedes_password =
+        |last: &String| is_password_flag(last) || Tool::may_precede_password(last) || last == word;
+    // Each `-c` gives one line, so the password for a command comes after another `-c`.
     let last = before.iter().rfind(|word| !["-c", "--command"].contains(&word.as_str()));
     let is_option = word.starts_with("--") && is_name(word) && word == word.to_lowercase();
-    let is_quoted = word.is_empty()
+    // A word that looks like an option is no password, unless it follows a password flag or a whole command.
+    let is_harmless = word.is_empty()
         || is_password_flag(word)
         || (is_option && !last.is_some_and(|last| is_password_flag(last) || last.contains(' ')));
-    if !is_quoted && (is_in_command || last.is_some_and(is_due)) {
+    if !is_harmless && (follows_password_command || last.is_some_and(precedes_password)) {
         return "********".to_owned();
     }
-    redact_for_any_tool(
-        &Tool::intended(word)
-            .map_or_else(|| word.to_owned(), |tool| redact_complete_line(tool.redact(), word)),
-    )
+    let redacted = match Tool::intended(word) {
+        Some(intended) => redact_complete_line(intended.redact(), word),
+        None => word.to_owned(),
+    };
+    redact_for_any_tool(&redacted)
 }

@@ -10,11 +10,14 @@ use crate::console::line::{MAX_LINE, RawLine, decode_line};
 use crate::console::signals::has_input;
 use files::{AccessError, limit, os_error_text};
 
+/// The number of bytes that are allocated for a line in advance.
+const LINE_CAPACITY: usize = 512;
+
 /// Whether a read waits for input that has not arrived.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Waiting {
     Allowed,
-    /// Input that has not arrived counts as the end, and so does an incomplete line before it.
+    /// If more input would have to be waited for, the read reports the end of input. An incomplete line is dropped.
     Never,
 }
 
@@ -31,8 +34,8 @@ impl<R: Read, W: Write> Script<R, W> {
     /// Reads one line, which may end in CR, LF or CR LF, and strips the ending.
     fn read(&mut self, waiting: Waiting) -> RawLine {
         // The line may be a password, and a growing vector would leave copies in memory.
-        let mut line = Zeroizing::new(Vec::with_capacity(512));
-        let mut length = 0_usize;
+        let mut line = Zeroizing::new(Vec::with_capacity(LINE_CAPACITY));
+        let mut bytes_read = 0_usize;
 
         loop {
             if waiting == Waiting::Never && self.would_wait() {
@@ -47,7 +50,7 @@ impl<R: Read, W: Write> Script<R, W> {
             let buffered = self.input.buffer();
             let end = buffered.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
             let part = buffered.get(..end.unwrap_or(buffered.len())).unwrap_or_default();
-            // Keep one byte beyond the limit, so that `decode` can tell that the line is too long.
+            // Keep one byte beyond the limit, so that `decode_line` can tell that the line is too long.
             let capacity = MAX_LINE.saturating_add(1).saturating_sub(line.len());
             line.extend_from_slice(part.get(..capacity).unwrap_or(part));
 
@@ -59,19 +62,22 @@ impl<R: Read, W: Write> Script<R, W> {
             }
 
             // A device such as /dev/zero may never send a line ending.
-            length = length.saturating_add(taken);
-            if length as u64 > limit::SCRIPT {
+            bytes_read = bytes_read.saturating_add(taken);
+            if bytes_read as u64 > limit::SCRIPT {
                 self.fail_input(&AccessError::TooLarge(limit::SCRIPT).to_string());
             }
         }
 
-        if length > 0 && !self.lost && self.signals.caught().is_none() {
+        // The last line needs no line ending. But after an error or a signal, the line may be incomplete.
+        if bytes_read > 0 && !self.lost && self.signals.caught().is_none() {
             decode_line(&line)
         } else {
             RawLine::End
         }
     }
 
+    /// Returns whether reading the next line may block. Only standard input is polled. A named source is assumed to
+    /// block if it exists and is something other than a regular file, such as a pipe.
     pub(super) fn would_wait(&self) -> bool {
         self.pushed_back.is_none()
             && self.input.buffer().is_empty()
@@ -88,7 +94,7 @@ impl<R: Read, W: Write> Script<R, W> {
         if self.input.buffer().is_empty() && !self.lost {
             // The sender of the next line may be waiting for our output.
             self.write(Output::flush);
-            // Nobody reads the prompt, so more input is not worth waiting for.
+            // If the output has been closed, nobody sees the prompt, so more input is not worth waiting for.
             if self.closed_at.is_some() && self.would_wait() {
                 self.lost = true;
             }

@@ -1,4 +1,8 @@
 //! The console for scripts, which have one command per line. A prompt is answered by the next line.
+//!
+//! A line that begins with `#` is a comment. A line that begins with `#!` is a *directive*, which goes to the listener
+//! that [`Console::on_comment`] has set. A directive can end the session, for example to start another tool, which then
+//! reads the remaining lines.
 
 mod file;
 mod input;
@@ -10,11 +14,12 @@ use std::io::{self, BufReader, IsTerminal, Write};
 use std::rc::Rc;
 
 use super::diagnostics::{report, report_advice};
-use super::line::{RawLine, starts_with_hash};
+use super::line::{RawLine, is_directive, starts_with_hash};
+use super::line_rules::is_spaced_comment;
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
 use super::{Console, Input, IsAnswer, LineRules, OnComment, Redact};
-use files::{AccessError, UnusualSpace, Utf8Reader, is_comment};
+use files::{AccessError, UnusualSpace, Utf8Reader};
 use input::Waiting;
 use output::Output;
 use passwords::Passwords;
@@ -24,7 +29,8 @@ pub use file::{read_script, warn_of_spaces};
 pub(super) use output::Format;
 pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
 
-/// The maximum number of lines that are searched for another session after `quit`. A pipe such as `yes` never ends.
+/// The maximum number of lines that a script passes over: in search of another session after `quit`, or after its
+/// output has been closed. Without a limit, input from a program such as `yes` would never end.
 const MAX_SKIPPED: usize = 10_000;
 
 /// Reads a script, and prints the session as a terminal would show it, with secrets redacted.
@@ -36,13 +42,16 @@ pub struct Script<R, W> {
     echoed_by: EchoedBy,
     /// Set after a `\r`, so that a following line feed counts as part of the same line ending.
     after_return: bool,
+    /// Set once input or output has failed, which ends the script.
     lost: bool,
-    /// The number of lines that had been read when the reader closed the pipe between two commands.
+    /// Set if standard output is a pipe that was closed between two commands. The value is the number of lines that had
+    /// been read by then.
     closed_at: Option<usize>,
-    /// Set while the output is a command's.
+    /// Set while a command is printing its results, so that a closed pipe means that a result is lost.
     is_in_command: bool,
     /// Set if the last line ends the session, and so has no result that could be lost.
     is_quitting: bool,
+    /// `None` for a script without a name, as in a recording. That script reports no failed lines and gives no advice.
     origin: Option<Origin>,
     /// The number of lines read so far.
     line_number: usize,
@@ -141,13 +150,13 @@ impl<R: io::Read, W: Write> Script<R, W> {
         Self { origin: Some(origin), ..self }
     }
 
-    /// Makes the script skip answers to prompts that did not appear.
+    /// Makes the script skip answers to prompts that did not appear, such as a `y` where the next command is due.
     #[must_use]
     pub(crate) fn skipping_answers(self, is_answer: IsAnswer) -> Self {
         Self { is_answer, ..self }
     }
 
-    /// Returns whether a prompt has left the last line that was read for the next command.
+    /// Returns whether a prompt has declined the last line that was read, so that the line will be read again.
     pub(crate) fn has_pushed_back(&self) -> bool {
         self.pushed_back.is_some()
     }
@@ -167,23 +176,25 @@ impl<R: io::Read, W: Write> Script<R, W> {
         }
     }
 
-    /// Prints a prompt, and reads lines until `keep` accepts one.
-    fn next_line_after_prompt(&mut self, prompt: &str, mut keep: impl FnMut(&str) -> bool) -> RawLine {
+    /// Prints a prompt, and reads lines until `is_wanted` accepts one. Directives among the skipped lines are queued.
+    fn next_line_after_prompt(&mut self, prompt: &str, mut is_wanted: impl FnMut(&str) -> bool) -> RawLine {
         self.write_prompt(prompt);
         while !self.is_halted {
             match self.next(Waiting::Allowed) {
-                RawLine::Line(line) if !keep(&line) => {
-                    self.directives.extend(line.trim_start().starts_with("#!").then_some(line));
+                RawLine::Line(line) if !is_wanted(&line) => {
+                    if is_directive(&line) {
+                        self.directives.push_back(line);
+                    }
                 }
                 // A comment may be in any encoding, but an undecodable directive must be reported.
-                RawLine::Rejected(line, _)
-                    if !keep(&line) && (is_comment(&line) || !starts_with_hash(&line)) => {}
+                RawLine::Rejected(line, _) if !is_wanted(&line) && !is_directive(&line) => {}
                 read => return read,
             }
         }
         RawLine::End
     }
 
+    /// Passes the queued directives to the listener, until one of them ends the session.
     fn run_directives(&mut self) {
         while !self.is_halted
             && let Some(line) = self.directives.pop_front()
@@ -203,15 +214,17 @@ impl<R: io::Read, W: Write> Script<R, W> {
     /// Runs the pending directives, then echoes the redacted line after its prompt.
     fn echo_line(&mut self, read: RawLine, redact: Redact) -> Input<String> {
         self.run_directives();
+        // If a directive has ended the session, the line is left for the next session.
         let read = match read {
             RawLine::Line(line) if self.is_halted => {
                 self.pushed_back = Some(line);
                 RawLine::End
             }
+            _ if self.is_halted => RawLine::End,
             read => read,
         };
 
-        match if self.is_halted { RawLine::End } else { read } {
+        match read {
             RawLine::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {
                     self.echo(&format!("{}\n", super::redact_complete_line(redact, &line)));
@@ -226,6 +239,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
                 if self.output.reject(&format!("Line ignored: {reason}\n")).is_err() {
                     self.lost = true;
                 }
+                // The reason for NUL characters begins with "has". The others lack a verb, as in "not valid UTF-8".
                 let verb = if matches!(reason, AccessError::Nul) { "" } else { "is " };
                 self.report_at(self.line_number, &format!("the line {verb}{reason}"));
                 Input::Interrupted
@@ -259,8 +273,8 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         if self.signals.caught().is_some() {
             return Input::Ended;
         }
-        // A file's name may begin with `#`, too.
-        let is_answer = |line: &str| !["# ", "#!"].iter().any(|mark| line.trim_start().starts_with(mark));
+        // The answer may be a file's name that begins with `#`, so a comment needs a space after its `#` here.
+        let is_answer = |line: &str| !is_spaced_comment(line) && !is_directive(line);
         let read = self.next_line_after_prompt(prompt, is_answer);
         // Redact the answer, because the line may have been meant as a command with a password.
         self.echo_line(read, self.redact)
@@ -281,8 +295,8 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         }
 
         let is_typed = self.echoed_by == EchoedBy::Terminal;
-        let keep = |line: &str| !starts_with_hash(line) && (is_typed || !is_leftover(line));
-        match self.next_line_after_prompt(prompt, keep) {
+        let is_wanted = |line: &str| !starts_with_hash(line) && (is_typed || !is_leftover(line));
+        match self.next_line_after_prompt(prompt, is_wanted) {
             RawLine::Line(line) if !line.trim().is_empty() && !is_answer(&line) => {
                 self.pushed_back = Some(line);
                 None
@@ -295,9 +309,9 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         if self.signals.caught().is_some() {
             return Input::Ended;
         }
-        let hidden = (self.echoed_by == EchoedBy::Terminal).then(NoEcho::on_stdin);
+        let no_echo = (self.echoed_by == EchoedBy::Terminal).then(NoEcho::on_stdin);
         let input = self.read_password(prompt);
-        if hidden.is_some() && !self.has_pushed_back() {
+        if no_echo.is_some() && !self.has_pushed_back() {
             // The Enter after the password was not echoed either.
             self.echo("\n");
         }
@@ -354,7 +368,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         }
         for _ in 0..MAX_SKIPPED {
             match self.next(Waiting::Never) {
-                RawLine::Line(line) if line.trim_start().starts_with("#!") => {
+                RawLine::Line(line) if is_directive(&line) => {
                     let is_found = is_wanted(&line);
                     self.directives.push_back(line);
                     if is_found {
@@ -362,6 +376,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
                     }
                 }
                 RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
+                // The directives so far belong to this skipped line, and are skipped with it.
                 RawLine::Line(_) | RawLine::Rejected(..) => self.directives.clear(),
                 RawLine::End => return,
             }

@@ -1,4 +1,4 @@
-//! The destination of a script's text.
+//! Writes a script's prompts and its commands' text in one of several formats, and handles a closed output pipe.
 
 use std::io::{self, Write};
 use std::mem;
@@ -16,7 +16,7 @@ pub(super) struct Output<W> {
 pub(in crate::console) enum Format {
     /// The session, as a terminal would show it.
     Text,
-    /// Only the commands' text, without prompts and the lines that answer them.
+    /// Only the commands' text, without prompts and without the echo of the script's lines.
     Quiet,
     /// One line of JSON for each command, which is made from the text collected here.
     Json(String),
@@ -25,7 +25,8 @@ pub(in crate::console) enum Format {
 }
 
 impl<R, W> Script<R, W> {
-    /// Writes output. A failure ends the script, but a pipe that is closed between commands only if another follows.
+    /// Writes output. A failure ends the script, except if a pipe is closed between two commands. No result has been
+    /// lost then, so the closing is only noted, and [`is_cut_off`](Self::is_cut_off) stops the next command.
     pub(super) fn write(&mut self, write: impl FnOnce(&mut Output<W>) -> io::Result<()>) {
         match write(&mut self.output) {
             Ok(()) => {}
@@ -36,11 +37,12 @@ impl<R, W> Script<R, W> {
         }
     }
 
-    /// Returns whether a closed pipe keeps this line from running. A blank line and `quit` have no result to lose.
+    /// Returns whether a closed pipe keeps this line from running. A blank line and `quit` have no result to lose,
+    /// so they still run, unless the input goes on for more than [`MAX_SKIPPED`] lines.
     pub(super) fn is_cut_off(&self, line: &str) -> bool {
         let Some(closed_at) = self.closed_at else { return false };
-        !(self.is_quit(line) || line.trim().is_empty())
-            || self.line_number.saturating_sub(closed_at) > MAX_SKIPPED
+        let has_result = !self.is_quit(line) && !line.trim().is_empty();
+        has_result || self.line_number.saturating_sub(closed_at) > MAX_SKIPPED
     }
 
     pub(super) fn is_quit(&self, line: &str) -> bool {
@@ -61,7 +63,8 @@ impl<W: Write> Output<W> {
         matches!(self.format, Format::Separate(_))
     }
 
-    /// Writes a prompt. It is flushed only with its echo or before a wait, so that one write shows both.
+    /// Writes a prompt. The prompt is flushed only with the echo of its line, so that one write shows both, or before
+    /// the script waits for input.
     pub(super) fn prompt(&mut self, prompt: &str) -> io::Result<()> {
         self.prompts().map_or(Ok(()), |prompts| prompts.write_all(prompt.as_bytes()))
     }
@@ -100,7 +103,7 @@ impl<W: Write> Output<W> {
         }
     }
 
-    /// Writes the line of JSON that `make` returns for the text since the last one.
+    /// Writes the line of JSON that `make` returns for the text that has been printed since the previous JSON line.
     pub(super) fn record(&mut self, make: &mut dyn FnMut(&str) -> String) -> io::Result<()> {
         let Format::Json(collected) = &mut self.format else { return Ok(()) };
         let line = make(&mem::take(collected));
@@ -112,6 +115,7 @@ impl<W: Write> Output<W> {
         self.writer.flush()
     }
 
+    /// Returns the stream for prompts and echoes, or `None` if the format shows neither.
     fn prompts(&mut self) -> Option<&mut dyn Write> {
         match &mut self.format {
             Format::Text => Some(&mut self.writer),

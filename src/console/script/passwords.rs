@@ -1,4 +1,8 @@
 //! Keeps a script's commands and its passwords apart.
+//!
+//! In a script, the password for a prompt is the line after its command. Two things can go wrong. If the command does
+//! not prompt, its password is read as the next command, and must not be echoed. If the password is missing, the
+//! prompt reads the next command, and must not use that as a password.
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::mem;
@@ -21,33 +25,36 @@ pub(crate) const NOT_A_PASSWORD: &str = "the password is missing: the next line 
 /// What happens if a script that is not on standard input has no line for a password prompt.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum MissingPassword {
+    /// The prompt is cancelled, and the missing password is reported.
     #[default]
     Fails,
     /// A person at the terminal is prompted, if there is one.
     IsAsked,
-    /// Nobody is prompted, but the script is read as if a person had answered.
+    /// Nobody is prompted, but the script is read as if a person had answered. This is for `--syntax-check`.
     IsAssumed,
 }
 
-/// What a script's earlier lines say about the next one.
+/// The state from which a script judges whether its next line is a password.
 #[derive(Default)]
 pub(super) struct Passwords {
     /// `None` if no command can follow a password prompt, which then takes any line.
     pub(super) rules: Option<Rc<dyn LineRules>>,
     pub(super) missing: MissingPassword,
     /// Set if the next line is a password that the last command has not prompted for yet.
-    is_pending: bool,
-    /// Set if the last command has prompted for a password, or has lacked one.
-    is_likely: bool,
-    /// Set if the last command has found an empty line in place of a password, as an unset variable leaves.
-    is_after_empty: bool,
-    /// Set if the last prompt was left to a person who is only assumed.
+    is_password_next: bool,
+    /// Set if a command has prompted for a password or has lacked one, and no line has named a command since.
+    is_password_likely: bool,
+    /// Set if the last command has found an empty line in place of a password, as an unset shell variable leaves.
+    /// No person is then asked for that command's password.
+    had_empty_password: bool,
+    /// Set if the last password prompt has ended by [`MissingPassword::IsAssumed`].
     was_assumed: bool,
-    /// Set if the last line names no command, and may be a password.
+    /// Set if the last line names no command and may be a password, so that all its words are echoed as `*`.
     pub(super) is_masked: bool,
-    /// The last command, masked, until a person has been told what its password prompt is for.
-    untold_command: Option<String>,
-    /// The earlier lines of a command that continues.
+    /// The last command, redacted, if it is going to prompt for a password. A person who is asked for that password is
+    /// shown the command once, to know what the prompt is for.
+    command_to_show: Option<String>,
+    /// The earlier lines of a command that a backslash continues in the next line.
     begun: Option<Zeroizing<String>>,
 }
 
@@ -57,12 +64,12 @@ impl<R: Read, W: Write> Script<R, W> {
         // A command that fails before it prompts, for example on an invalid argument, leaves its password line unread.
         // Skip that line: treated as a command, it would be echoed.
         let mut is_password =
-            mem::take(&mut self.passwords.is_pending) && self.echoed_by == EchoedBy::Console;
+            mem::take(&mut self.passwords.is_password_next) && self.echoed_by == EchoedBy::Console;
         let mut skipped = None;
         let is_answer = self.is_answer;
         let rules = self.passwords.rules.clone();
 
-        let keep = |line: &str| {
+        let is_wanted = |line: &str| {
             if mem::take(&mut is_password) && !rules.as_ref().is_some_and(|it| it.is_whole_command(line)) {
                 // A new password is given twice, so remember it to skip the repetition too.
                 skipped = Some(Zeroizing::new(line.to_owned()));
@@ -72,22 +79,26 @@ impl<R: Read, W: Write> Script<R, W> {
             !is_repeated && !starts_with_hash(line) && !is_answer(line)
         };
 
-        let read = self.next_line_after_prompt(prompt, keep);
+        let read = self.next_line_after_prompt(prompt, is_wanted);
         let begun = self.passwords.begun.take();
         self.passwords.is_masked = false;
-        self.passwords.is_after_empty = false;
+        self.passwords.had_empty_password = false;
 
         // After a directive that ends the session, the line is another tool's, and is read again.
         self.run_directives();
-        if let (RawLine::Line(line), false) = (&read, self.is_halted) {
-            self.passwords.is_pending = expects_password_line(line, self.redact);
-            self.passwords.untold_command =
-                self.passwords.is_pending.then(|| redact_complete_line(self.redact, line));
+        if let RawLine::Line(line) = &read
+            && !self.is_halted
+        {
+            self.passwords.is_password_next = expects_password_line(line, self.redact);
+            self.passwords.command_to_show =
+                self.passwords.is_password_next.then(|| redact_complete_line(self.redact, line));
             self.note_command(begun.as_deref().map(String::as_str), line);
         }
         self.echo_line(read, if self.passwords.is_masked { redact_every_word } else { self.redact })
     }
 
+    /// Decides whether to mask a line that was read as a command, and notes what the line says about the next one.
+    /// `begun` has the earlier lines of the same command.
     fn note_command(&mut self, begun: Option<&str>, line: &str) {
         let passwords = &mut self.passwords;
         let Some(rules) = &passwords.rules else { return };
@@ -96,11 +107,13 @@ impl<R: Read, W: Write> Script<R, W> {
             return;
         }
         let is_named = rules.names_command(&whole);
-        // A terminal has shown the line already, and a recording must be able to replay it.
+        // Masking is pointless if a terminal has echoed the line already. A script without an origin, such as a
+        // recording, is not masked either, because its lines must be fit to be played again.
         let may_mask = self.origin.is_some() && self.echoed_by == EchoedBy::Console && begun.is_none();
         passwords.is_masked =
-            may_mask && !is_named && (passwords.is_likely || rules.resembles_password(line));
-        passwords.is_likely = rules.lacks_password(&whole) || (passwords.is_likely && !is_named);
+            may_mask && !is_named && (passwords.is_password_likely || rules.resembles_password(line));
+        passwords.is_password_likely =
+            rules.lacks_password(&whole) || (passwords.is_password_likely && !is_named);
         if !passwords.is_masked {
             passwords.begun = rules.continued(&whole).map(|begun| Zeroizing::new(begun.to_owned()));
         }
@@ -111,33 +124,39 @@ impl<R: Read, W: Write> Script<R, W> {
         self.passwords.was_assumed
     }
 
-    /// Prompts for a password. A line that is none stays unread, and cancels the prompt unless a person can answer it.
+    /// Prompts for a password. If the next line is not a password, that line stays unread. The prompt then goes to a
+    /// person if that is allowed and possible, and is cancelled otherwise.
     pub(super) fn read_password(&mut self, prompt: &str) -> Input<Secret> {
-        self.passwords.is_pending = false;
-        self.passwords.is_likely = true;
+        self.passwords.is_password_next = false;
+        self.passwords.is_password_likely = true;
         self.passwords.was_assumed = false;
         let rules = self.passwords.rules.clone();
 
-        let is_asked =
+        let allows_asking =
             self.passwords.missing != MissingPassword::Fails && matches!(self.origin, Some(Origin::Named(_)));
         let is_assumed = self.passwords.missing == MissingPassword::IsAssumed;
-        let may_ask = is_asked && !self.passwords.is_after_empty && (is_assumed || is_in_foreground());
-        // Show a person the prompt only once. But the sender of a line that has not arrived may be waiting for it.
-        let (early, late) = if may_ask && !self.would_wait() { ("", prompt) } else { (prompt, "") };
-        let read = self.next_line_after_prompt(early, |line| rules.is_none() || !is_remark(line));
+        let may_ask =
+            allows_asking && !self.passwords.had_empty_password && (is_assumed || is_in_foreground());
+        // If a person is asked, `ask_person` prints the prompt. To avoid printing it twice, read the line first, and
+        // print the prompt only if that line is the password. But if the line has not arrived, its sender may be
+        // waiting for the prompt, which must then come first.
+        let (prompt_before, prompt_after) =
+            if may_ask && !self.would_wait() { ("", prompt) } else { (prompt, "") };
+        let read = self.next_line_after_prompt(prompt_before, |line| rules.is_none() || !is_remark(line));
 
-        let is_refused = |line: &str| {
+        let is_no_password = |line: &str| {
+            // A script that leaves the password to a person may go on with the answer to the command's confirmation.
             let confirms = ["y", "yes"].iter().any(|yes| line.trim().eq_ignore_ascii_case(yes));
-            (is_asked && confirms) || rules.as_ref().is_some_and(|rules| rules.is_whole_command(line))
+            (allows_asking && confirms) || rules.as_ref().is_some_and(|rules| rules.is_whole_command(line))
         };
         match read {
-            RawLine::Line(line) if is_refused(&line) => self.pushed_back = Some(line),
+            RawLine::Line(line) if is_no_password(&line) => self.pushed_back = Some(line),
             RawLine::End if may_ask && !self.lost && !self.is_halted => {}
             read => {
                 if matches!(&read, RawLine::Line(line) if line.is_empty()) {
-                    self.passwords.is_after_empty = true;
+                    self.passwords.had_empty_password = true;
                 }
-                self.write_prompt(late);
+                self.write_prompt(prompt_after);
                 return match self.echo_line(read, |_| String::new()) {
                     Input::Given(line) => Input::Given(Secret::new(line)),
                     Input::Interrupted => Input::Interrupted,
@@ -163,10 +182,10 @@ impl<R: Read, W: Write> Script<R, W> {
         Input::Interrupted
     }
 
-    /// Prompts at the terminal, below the command if the terminal has not shown that.
+    /// Prompts a person at the terminal. The command is printed first, unless the terminal has shown it already.
     fn ask_person(&mut self, prompt: &str) -> Input<Secret> {
         let is_shown = self.output.echoes_commands() && io::stdout().is_terminal();
-        if let Some(command) = self.passwords.untold_command.take()
+        if let Some(command) = self.passwords.command_to_show.take()
             && !is_shown
         {
             report_advice(&command);
