@@ -15,9 +15,9 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 
 ";
 
-/// Shows the banner and prompts for confirmation. The end of input counts as no.
+/// Shows the banner and prompts for confirmation. Any result but yes stops the command, as in [`proceed_after`].
 pub(super) fn confirm_with_banner(session: &mut Session<'_>) -> Result<(), Stop> {
-    // Ctrl-C has already interrupted a query that the command depends on.
+    // If Ctrl-C has interrupted an earlier request that the command depends on, there is nothing left to confirm.
     if session.interrupt.is_raised() {
         return Err(Stop::not_confirmed("interrupted"));
     }
@@ -25,7 +25,7 @@ pub(super) fn confirm_with_banner(session: &mut Session<'_>) -> Result<(), Stop>
     confirm_without_banner(session)
 }
 
-/// Prompts for confirmation without the banner. The end of input counts as no.
+/// Prompts for confirmation without the banner. With `--yes`, the prompt is answered without reading any input.
 pub(super) fn confirm_without_banner(session: &mut Session<'_>) -> Result<(), Stop> {
     if session.caution == Caution::Asked {
         hint_at_missing_login(session);
@@ -42,7 +42,7 @@ pub(super) fn confirm_without_banner(session: &mut Session<'_>) -> Result<(), St
     match confirmed {
         Ok(Confirmed::Yes) => session.log.note("Do you want to continue(y/n)?y"),
         Ok(Confirmed::No) => session.log.note("Do you want to continue(y/n)?n"),
-        // A terminating signal also ends the input.
+        // A terminating signal also ends the input. In that case, report the interrupt and not the end of input.
         Err(PromptError::Ended) if session.interrupt.is_raised() => {
             return Err(Stop::not_confirmed("interrupted"));
         }
@@ -51,7 +51,7 @@ pub(super) fn confirm_without_banner(session: &mut Session<'_>) -> Result<(), St
     proceed_after(confirmed)
 }
 
-/// Stops a command unless its prompt was answered with yes.
+/// Stops a command unless its prompt was answered with yes. The answer no is not a failure, but a missing answer is.
 pub(super) fn proceed_after(answer: Result<Confirmed, PromptError>) -> Result<(), Stop> {
     match answer {
         Ok(Confirmed::Yes) => Ok(()),

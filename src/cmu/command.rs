@@ -1,4 +1,4 @@
-//! The console's command type.
+//! The types through which each command of `cloudhsm_mgmt_util` is declared and run.
 
 use super::{Session, Stop, SyntaxCheck};
 
@@ -14,11 +14,12 @@ pub trait Action {
     /// Fails if the command did not complete. [`Session::run`] prints the reason.
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop>;
 
-    /// Makes the checks of [`run`](Self::run) that need neither an HSM nor a file, and takes the answers to its prompts.
+    /// Checks the command for `--syntax-check`, without running it. This makes the checks of [`run`](Self::run) that
+    /// need neither an HSM nor a file, and consumes the lines of the script that answer the command's prompts.
     ///
     /// # Errors
     ///
-    /// Fails where `run` would stop on any cluster.
+    /// Fails if `run` would stop early, whatever the cluster contains.
     fn check(&self, _check: &mut SyntaxCheck) -> Result<(), Stop> {
         Ok(())
     }

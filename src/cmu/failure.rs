@@ -5,7 +5,8 @@ use std::fmt::Display;
 use super::Session;
 use client::cluster::Server;
 
-/// Formats the line that names the server on which a command failed. AWS's wording differs from command to command.
+/// A function that takes a command's name and the server on which it failed, and formats the line that names the
+/// server. AWS's wording differs from command to command.
 pub(super) type FailureContext = fn(&str, &Server) -> String;
 
 /// Returns a line such as `listUsers failed on server 0(10.0.0.1)`.

@@ -1,16 +1,19 @@
-//! The commands of `cloudhsm_mgmt_util`. Each has its own file, and an entry in [`COMMANDS`].
+//! The commands of `cloudhsm_mgmt_util` (CMU). Each command has its own file, and an entry in [`COMMANDS`].
 //!
 //! A [`Command`] declares its name, arguments and action. Help, completion, redaction and usage errors are all derived
 //! from that declaration.
 //!
-//! Most commands send one operation to every server in scope. A command that ends early returns a [`Stop`], which
-//! [`Session::run`] prints. The files of this directory are what all commands share; the rest is grouped:
+//! Most commands send one operation to every server *in scope*. In global mode, those are all servers. In server mode,
+//! which `server N` enters, the scope is only that server. A command that ends early returns a [`Stop`], which
+//! [`Session::run`] prints.
+//!
+//! The files of this directory are what all commands share. The rest is in subdirectories:
 //!
 //! | Directory | Contents |
 //! | --- | --- |
 //! | `commands` | one file for each command |
 //! | `arguments` | the arguments that several commands take |
-//! | `fan_out` | the ways to reach every server: read, report and change |
+//! | `fan_out` | sending a command's operation to every server in scope, and reporting the results |
 //! | `advice` | the hints after a failure |
 //! | `compare`, `transfer` | finding the differences between servers, and copying users and keys |
 //! | `json` | the output of `--output json` |

@@ -1,4 +1,5 @@
-//! Finds the faults of a script's commands that need neither an HSM nor a file.
+//! `--syntax-check` for this tool's commands: finds the errors in a script that show without an HSM and without opening
+//! a file.
 
 use std::io::{Read, Sink};
 
@@ -11,12 +12,13 @@ use crate::command::split;
 use crate::console::{Console, Script, Verbosity};
 use crate::session::secret_word;
 
-/// What [`Action::check`](super::Action::check) has in place of a session.
+/// The state of a syntax check, which [`Action::check`](super::Action::check) gets in place of a session.
 pub struct SyntaxCheck {
     pub(crate) script: Script<Box<dyn Read>, Sink>,
     pub(crate) caution: Caution,
     pub(crate) mode: Mode,
-    /// The `-2fa` path of the last command, unless that command has taken the line which names the signed file.
+    /// The path after `-2fa` in the last command, until that command reaches its prompt for the signed file. If the
+    /// command fails before that prompt, the script's next line may still be the answer.
     pub(super) unanswered_path: Option<String>,
 }
 
@@ -25,7 +27,8 @@ pub struct SyntaxCheck {
 pub(crate) enum Mode {
     Global,
     Server,
-    /// A directive may have started a new session, which depends on the cluster.
+    /// The mode is unknown. In server mode, a `#!` directive may have started a new session, which begins in global
+    /// mode. Whether it has done so depends on the cluster.
     Either,
 }
 
@@ -34,9 +37,10 @@ impl SyntaxCheck {
         Self { script, caution: Caution::Asked, mode: Mode::Global, unanswered_path: None }
     }
 
-    /// Checks a command line, takes the lines that answer its prompts, and reports a fault as a real run would.
+    /// Checks a command line, consumes the lines that answer its prompts, and reports an error as a real run would.
     pub(crate) fn check_line(&mut self, line: &str) -> Outcome {
-        // The file name below a faulty command is no second fault.
+        // If a command with `-2fa PATH` has failed before its prompt for the signed file, this line may be the answer
+        // `PATH`. Skip it, so that it is not reported as a second error.
         if self.unanswered_path.take().is_some_and(|path| path == line.trim()) {
             return Outcome::Done;
         }
@@ -81,7 +85,7 @@ impl SyntaxCheck {
         stop.outcome()
     }
 
-    /// Takes the answer to a confirmation prompt.
+    /// Consumes the script's answer to a confirmation prompt, unless `--yes` answers it.
     pub(super) fn confirm(&mut self) -> Result<(), Stop> {
         match self.caution {
             Caution::Taken => Ok(()),
