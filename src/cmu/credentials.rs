@@ -1,4 +1,5 @@
-//! The arguments `<user-type> <user-name> <password |-hpswd |…> [-2fa </path/to/authdata>]`.
+//! The arguments that `loginHSM`, `createUser` and `changePswd` share:
+//! `<user-type> <user-name> <password |-hpswd |…> [-2fa </path/to/authdata>]`.
 
 use super::arguments::password::{PASSWORD, Password};
 use super::arguments::{USER_NAME, USER_TYPE};
@@ -14,7 +15,11 @@ pub(super) const NEW_USER_ARGUMENTS: &[Argument] =
 
 /// A user and the user's password.
 pub(super) struct Credentials {
-    /// The type as typed. As in AWS's CMU, it is the HSM that validates it, after the confirmation prompt.
+    /// The user type as it was entered, which parsing does not validate.
+    ///
+    /// `loginHSM` leaves the validation to the HSMs. `createUser` and `changePswd` reject an invalid type before they
+    /// prompt, unless the input may come from an expect script. Such a script waits for the prompts of AWS's CMU, so
+    /// there the HSMs reject the type after the confirmation.
     pub(super) type_word: String,
     pub(super) name: String,
     pub(super) password: Password,
@@ -32,7 +37,9 @@ impl Credentials {
         })
     }
 
+    /// For `--syntax-check`, consumes the script's line that names the signed file, if the command has `-2fa`.
     pub(super) fn check_second_factor(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        self.second_factor.as_ref().map_or(Ok(()), |file| file.check(check))
+        let Some(file) = &self.second_factor else { return Ok(()) };
+        file.check(check)
     }
 }

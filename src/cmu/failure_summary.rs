@@ -4,18 +4,19 @@ use super::{Stop, Tally};
 use crate::common::without_kind;
 use crate::outcome::Outcome;
 
-/// Returns the summary lines for a command that stopped in this way. There are none if that was not a failure.
+/// Returns the summary lines for a command that has ended with `stop`. There are no lines if the stop is not a failure.
 pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, tally: &Tally) -> Vec<String> {
     match stop {
         Stop::Declined | Stop::Quit => Vec::new(),
         Stop::Different => {
-            [vec![format!("{command} found differences")], on_servers(command, outcome, tally)].concat()
+            [vec![format!("{command} found differences")], server_failure_lines(command, outcome, tally)]
+                .concat()
         }
         Stop::Interrupted => vec![format!("{command} failed: interrupted")],
         Stop::NotExpected => vec![format!("{command} failed: {NOT_CONFIRMED}")],
         Stop::Failed(error) => vec![format!("{command} failed: {}", without_kind(&error.to_string()))],
         Stop::Servers | Stop::Unchanged => {
-            let lines = on_servers(command, outcome, tally);
+            let lines = server_failure_lines(command, outcome, tally);
             if lines.is_empty() { vec![format!("{command} failed")] } else { lines }
         }
     }
@@ -23,7 +24,9 @@ pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, ta
 
 const NOT_CONFIRMED: &str = "not confirmed; put y on the next line, or pass --yes";
 
-fn on_servers(command: &str, outcome: Outcome, tally: &Tally) -> Vec<String> {
+/// Returns one line for each distinct reason, such as `listUsers failed on server 0, server 2: REASON`.
+fn server_failure_lines(command: &str, outcome: Outcome, tally: &Tally) -> Vec<String> {
+    // `Outcome::Without` means that only unreachable servers were left out, as `--allow-unreachable` permits.
     let verb = if outcome == Outcome::Without { "went on without" } else { "failed on" };
     let line = |(reason, numbers): (String, Vec<usize>)| {
         let servers: Vec<String> = numbers.iter().map(|number| format!("server {number}")).collect();

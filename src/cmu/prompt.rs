@@ -25,7 +25,7 @@ struct PromptAnswer<T> {
 /// The reason why a prompt got no answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PromptError {
-    /// The next line of the script is a command.
+    /// The script does not expect the prompt: its next line is not an answer, and so is left to run as a command.
     NotExpected,
     /// Ctrl-C, or a line that is not valid text.
     Interrupted,
@@ -67,7 +67,7 @@ pub(super) const RETRY_IGNORE_ABORT: Prompt<Choice> = Prompt {
 
 pub(super) const RETRY_ROLL_BACK_IGNORE: Prompt<Choice> = Prompt {
     text: "Retry/rollBack/Ignore?(R/B/I):",
-    // A rollback is the same as an abort here, and every other prompt accepts `A`.
+    // The text does not offer `A`, but the prompt accepts it as the one above does: a rollback is the same as an abort.
     answers: &[RETRY, ROLL_BACK, IGNORE, ABORT],
     safe: ROLL_BACK,
     invalid_message: "Invalid option, please type 'R', 'B' or 'I'\n\n",
@@ -91,7 +91,8 @@ impl<T: Copy + PartialEq> Prompt<T> {
         loop {
             match console.choose(self.text, &|line| self.parse(line).is_some()) {
                 None => {
-                    // Print the safe answer as if the script had given it, so that the output can be replayed.
+                    // The script's next line is not an answer. Print the safe answer as if the script had given it, so
+                    // that the output can be replayed.
                     verbosity.print_unless_quiet(console, &format!("{}\n", self.safe.letter));
                     tally.record_prompt(self.text, self.safe.letter, AnswerSource::Nobody);
                     return Err(PromptError::NotExpected);
@@ -107,7 +108,9 @@ impl<T: Copy + PartialEq> Prompt<T> {
                     return Err(self.record_unanswered(tally, PromptError::Interrupted));
                 }
                 Some(Input::Ended) => {
-                    if self.text == CONTINUE.text && console.ended_by().is_none() {
+                    let is_confirmation = self.text == CONTINUE.text;
+                    // `ended_by` returns a signal that has ended the input, in which case the script is not at fault.
+                    if is_confirmation && console.ended_by().is_none() {
                         console.blame("to confirm, put y on the next line, or pass --yes");
                     }
                     return Err(self.record_unanswered(tally, PromptError::Ended));
@@ -116,7 +119,7 @@ impl<T: Copy + PartialEq> Prompt<T> {
         }
     }
 
-    /// Prints the prompt with an answer that an option has given, as if the operator had typed it.
+    /// Prints the prompt with an answer that a command-line option has given, as if the operator had typed it.
     pub(super) fn answer_with(
         &self,
         value: T,
@@ -149,10 +152,10 @@ impl<T: Copy + PartialEq> Prompt<T> {
 /// Returns whether a line is an answer to one of the prompts, and not also a command.
 #[must_use]
 pub fn is_answer(line: &str) -> bool {
-    let answers = CONTINUE.parse(line).is_some()
+    let answers_a_prompt = CONTINUE.parse(line).is_some()
         || RETRY_IGNORE_ABORT.parse(line).is_some()
         || RETRY_ROLL_BACK_IGNORE.parse(line).is_some();
-    answers && COMMANDS.find(line.trim()).is_err()
+    answers_a_prompt && COMMANDS.find(line.trim()).is_err()
 }
 
 #[cfg(test)]

@@ -17,11 +17,12 @@ use protocol::session::Login;
 impl Session<'_> {
     /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
     pub fn run(&mut self, command: &Command, arguments: &str) -> Outcome {
-        // The arguments may have a password.
+        // The span omits the arguments, because they may contain a password.
         let _span = tracing::debug_span!("command", name = %command.name).entered();
         tracing::debug!("started");
 
-        // Any other command may change users, or show that somebody else has.
+        // Only consecutive `syncKey` lines reuse the servers' user lists. Any other command may change users, or reveal
+        // that another client has changed them.
         if command.name != sync_key::COMMAND.name {
             self.recent_users.forget();
         }
@@ -39,20 +40,23 @@ impl Session<'_> {
             unchecked_access: command.permission.map(|permission| permission.access),
         });
 
-        let outcome =
-            action.run(self).err().map_or(Outcome::Done, |stop| self.report_stop(command.name, &stop));
+        let outcome = match action.run(self) {
+            Ok(()) => Outcome::Done,
+            Err(stop) => self.report_stop(command.name, &stop),
+        };
         self.running = None;
         outcome
     }
 
-    /// Explains how to leave limited commands mode, if the session has started in it.
+    /// Explains how to leave limited commands mode, if the session has started in it. A server is in that mode while it
+    /// is connected, but has not proved that it belongs to the cluster.
     pub fn hint_at_limited_mode(&mut self) {
         if let Some(advice) = for_limited_server(self) {
             self.console.hint(&advice);
         }
     }
 
-    /// Appends `-hpswd` to the arguments if only the password is missing and a person is typing.
+    /// If only the password is missing and a person is typing, appends `-hpswd`, which makes the command prompt for it.
     fn with_password_prompt<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
         let may_prompt = self.console.has_person() && missing_type(command, arguments).is_none();
         match COMMANDS.read(command, arguments) {
@@ -65,14 +69,16 @@ impl Session<'_> {
 
     fn report_usage(&mut self, command: &Command, arguments: &str, usage: &UsageError) -> Outcome {
         let name = command.name;
-        let advice = missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
+        let type_advice =
+            missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
         let cause = usage_cause(command, arguments, usage);
-        // Transcripts and expect scripts rely on the error that names the last argument.
+        // If the user type is missing, only a person sees that cause in the output. Transcripts and expect scripts rely
+        // on the parser's own error, which says that the last argument is missing.
         let shown = if self.console.has_person() { cause } else { usage };
 
         self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
         self.fail(ErrorKind::Usage, &format!("{name} failed: {cause}"));
-        if let Some(advice) = advice {
+        if let Some(advice) = type_advice {
             self.console.hint(&advice);
         }
         if let Some(hint) = command.usage_hint(arguments, usage, self.secret_word()) {
@@ -98,7 +104,11 @@ impl Session<'_> {
     }
 }
 
-/// Returns the error to report. Without the user type, the parser misses the last argument instead.
+/// Returns the real cause of a usage error.
+///
+/// If the user type is left out, as in `loginHSM alice secret`, the parser takes `alice` for the type and reports that
+/// the password is missing. This function then returns the error for a missing type. Any other error is returned as it
+/// is.
 pub(super) fn usage_cause<'u>(command: &Command, arguments: &str, usage: &'u UsageError) -> &'u UsageError {
     static MISSING_TYPE: UsageError = UsageError::Missing(USER_TYPE.what);
     let lacks_type = matches!(usage, UsageError::Missing(_)) && missing_type(command, arguments).is_some();

@@ -1,4 +1,7 @@
-//! The `-2fa <authdata>` option for two-factor authentication. The console waits while the user signs elsewhere.
+//! The `-2fa <authdata>` option for two-factor authentication.
+//!
+//! The command gets a digest from each server, and writes the digests to the authentication data file. It then waits at
+//! a prompt while the user signs them, for example in another terminal, and finally reads the signatures from the file.
 
 use std::fmt::Display;
 
@@ -46,25 +49,28 @@ impl AuthFile {
         args.text(argument).map(|path| Self { path })
     }
 
-    /// Returns the option as it was typed.
+    /// Returns the option with a leading space, ready to append to a command line, as in `" -2fa auth.json"`.
     pub(super) fn words(&self) -> String {
         format!(" {OPTION} {}", self.path)
     }
 
-    /// Makes a change that registers a second factor. The user signs only after the servers have accepted a dry run
-    /// without it.
+    /// Makes a change that registers a second factor.
+    ///
+    /// The servers first get a dry run of `operation`, which has no second factor yet. The user then signs the digests
+    /// of the servers that have accepted the dry run, and `add_second_factor` puts the result into the operation.
     pub(super) fn run<O: Operation + Clone>(
         &self,
         session: &mut Session<'_>,
         change: Change,
         mut operation: O,
-        digest: GetDigest,
-        add: impl FnOnce(&mut O, NewSecondFactor),
+        digest_request: GetDigest,
+        add_second_factor: impl FnOnce(&mut O, NewSecondFactor),
     ) -> Result<(), Stop> {
         let command = change.name;
-        change.run_signed(session, operation.clone(), |session, accepting| {
-            let new = self.sign(session, command, accepting, digest, AuthData::new_second_factor)?;
-            add(&mut operation, new);
+        change.run_signed(session, operation.clone(), |session, accepting_servers| {
+            let second_factor =
+                self.sign(session, command, accepting_servers, digest_request, AuthData::new_second_factor)?;
+            add_second_factor(&mut operation, second_factor);
             Ok(operation)
         })
     }
@@ -76,12 +82,12 @@ impl AuthFile {
         session: &mut Session<'_>,
         command: &str,
         scope: &[usize],
-        digest: GetDigest,
+        digest_request: GetDigest,
         read: impl FnOnce(&AuthData) -> Result<R, AuthDataError>,
     ) -> Result<R, Stop> {
         let Self { path } = self;
         self.must_be_free()?;
-        let digests = fetch_digests(session, command, scope, digest)?;
+        let digests = fetch_digests(session, command, scope, digest_request)?;
         AuthData::new(digests).write(path).map_err(|reason| cannot_write(path, &reason))?;
         session.console.print(&format!("Authentication data written to: \"{path}\"\n{HOW_TO_SIGN}"));
         let file = shell_argument(path);
@@ -97,16 +103,19 @@ impl AuthFile {
             }
         };
         let path = if answer.trim().is_empty() { path } else { answer.trim() };
-        // The answer may be a misspelled command that contains a password.
+        // The error quotes the path redacted, because the answer may be a misspelled command that contains a password.
         let failed = |error| Stop::failed(format!("{}: {error}", COMMANDS.redact(path)));
         AuthData::load(path).and_then(|data| read(&data)).map_err(failed)
     }
 
-    /// Takes the line that names the signed file, without opening that.
+    /// For `--syntax-check`, consumes the script's line that names the signed file.
+    ///
+    /// A real run opens the file if a line could be either a path or something else. This check opens no file, so it
+    /// takes such a line for a path only if the line repeats the path of the `-2fa` option.
     pub(super) fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        let is_own = |line: &str| line.trim() == self.path;
-        let is_path = |line: &str| !is_command(line) || is_own(line);
-        let is_leftover = |line: &str| is_answer(line) && !is_own(line);
+        let is_option_path = |line: &str| line.trim() == self.path;
+        let is_path = |line: &str| !is_command(line) || is_option_path(line);
+        let is_leftover = |line: &str| is_answer(line) && !is_option_path(line);
 
         check.unanswered_path = None;
         match check.script.choose_skipping(FILE_PROMPT, &is_path, &is_leftover) {
@@ -127,12 +136,14 @@ pub(super) fn path_in(line: &str) -> Option<&str> {
     line.split_ascii_whitespace().skip_while(|word| *word != OPTION).nth(1)
 }
 
-/// Returns whether a script's line answers a prompt that has not appeared, as `y` does with `--yes`.
+/// Returns whether a script's line answers a prompt that has not appeared, as `y` does with `--yes`. The prompt for the
+/// file name skips such a line, unless the line also names an authentication data file.
 fn is_leftover(line: &str) -> bool {
     is_answer(line) && AuthData::load(line.trim()).is_err()
 }
 
-/// Returns whether a line is empty or a path, and not a command.
+/// Returns whether a line answers the prompt for the file name. Every line does, even an empty one, unless it begins
+/// with the name of a command and does not name an authentication data file.
 fn is_path(line: &str) -> bool {
     !is_command(line) || AuthData::load(line.trim()).is_ok()
 }
@@ -145,15 +156,15 @@ fn cannot_write(path: &str, reason: &impl Display) -> Stop {
     Stop::failed(format!("cannot write {path}: {reason}"))
 }
 
-/// Returns the digests of the servers that supply one. Failures are printed only if all servers fail; otherwise the
-/// command reports them when it reaches those servers.
+/// Returns the HSM ID and the digest of each server that supplies a digest. Failures are printed here only if all
+/// servers fail. Otherwise the command goes on, and reports a failure when it sends its own request to that server.
 fn fetch_digests(
     session: &mut Session<'_>,
     command: &str,
     scope: &[usize],
-    digest: GetDigest,
+    digest_request: GetDigest,
 ) -> Result<Vec<(String, Digest)>, Stop> {
-    let responses = session.query(scope, &PreparedRequest::new(digest)?);
+    let responses = session.query(scope, &PreparedRequest::new(digest_request)?);
     let mut digests = Vec::new();
     let mut failures = Vec::new();
     for (number, response) in scope.iter().copied().zip(responses) {

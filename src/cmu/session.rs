@@ -1,4 +1,7 @@
 //! The session in which commands run: the cluster, the console, and the servers in scope.
+//!
+//! The *scope* is the list of servers that a command goes to, by number. That is all servers in global mode, and only
+//! the selected server in server mode.
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -25,11 +28,11 @@ use files::config::Config;
 use protocol::user::UserType;
 use protocol::{Operation, Secret};
 
-/// The time that requests get to finish after Ctrl-C, which is meant for a hung server. A server that responds in time
-/// keeps its connection and its login.
+/// The time that requests get to finish after Ctrl-C. The operator presses Ctrl-C because one server hangs, and this
+/// delay lets the servers that respond in time keep their connection and their login.
 const INTERRUPT_GRACE: Duration = Duration::from_secs(1);
 
-/// The source of the answer to the confirmation prompt.
+/// The source of the answer to the confirmation prompt, which follows the CAUTION banner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caution {
     /// The operator answers.
@@ -45,8 +48,8 @@ pub enum OnRefusal {
     Ask,
     /// The command ends, and changes nothing.
     Abort,
-    /// The change is made without the servers that reject it. That is not a failure if they already have it. A
-    /// server that another client has reserved ends the command instead.
+    /// The change is made without the servers that reject it. That is not a failure if those servers already have the
+    /// change. But if a server rejects it because another client has reserved the same item, the command ends instead.
     Ignore,
 }
 
@@ -56,11 +59,12 @@ pub(super) struct RunningCommand {
     pub(super) name: &'static str,
     /// The arguments as typed, which may include a password.
     pub(super) arguments: Secret,
-    /// Whether the command logs in, so that an earlier login need not be repeated for it.
+    /// Whether the command itself logs in. If so, a login that a server has lost is not repeated before the command.
     pub(super) is_login: bool,
     /// Whether the advice for its failure has been shown already, before a prompt.
     pub(super) is_advised: bool,
-    /// Who may run the command, until its first prompt has looked for such a login.
+    /// Who may run the command. Before the command's first prompt, the check for a missing login takes this value, so
+    /// that its hint appears only once.
     pub(super) unchecked_access: Option<protocol::Access>,
 }
 
@@ -68,7 +72,7 @@ pub(super) struct RunningCommand {
 pub struct Session<'a> {
     /// The cluster and the console.
     pub core: SessionCore<'a>,
-    /// In server mode, the number of the server that commands go to.
+    /// In server mode, the number of the server that commands go to. `None` in global mode.
     pub pinned: Option<usize>,
     /// The result of the current command on each server.
     pub tally: Tally,
@@ -78,21 +82,23 @@ pub struct Session<'a> {
     pub caution: Caution,
     /// The source of the answer to the prompt after a rejection.
     pub on_refusal: OnRefusal,
-    /// The offset of the next password in each file descriptor.
+    /// The offset of the next password in each file descriptor that `-fd` has named.
     pub(super) fd_offsets: FdOffsets,
-    /// The tokens that this session has obtained, each with the file that was written.
+    /// The quorum tokens that this session has obtained, each with the file that it was written to.
     pub(super) tokens: Vec<IssuedToken>,
     /// A note to show if the current command fails.
     pub(super) remark: Option<String>,
     /// The command in progress, if any.
     pub(super) running: Option<RunningCommand>,
-    /// The members that the operator knows of: those of the configuration, and those that the startup has warned of.
+    /// The cluster's HSMs that the operator knows of: the configured HSMs, and the unconfigured ones that a warning
+    /// named at startup. A change warns of any other HSM that it finds in the cluster.
     pub(super) known_members: Option<Config>,
-    /// The users that the latest `syncKey` lines have fetched.
+    /// The servers' user lists, which consecutive `syncKey` commands reuse.
     pub(crate) recent_users: RecentUsers,
-    /// The servers on which a user's password has proved to differ.
+    /// The servers on which a user's password has proved to differ from that on other servers.
     pub(super) refused_logins: RefusedLogins,
-    /// The words ` -2fa PATH` of each user whose login has needed one, for the logins that advice suggests.
+    /// Each user who has needed a second factor, with the text ` -2fa PATH` to append to the logins that advice
+    /// suggests.
     pub(super) second_factors: Vec<(LoggedInUser, String)>,
     /// Lists keys for Tab.
     key_source: KeySource,
@@ -191,7 +197,8 @@ impl<'a> Session<'a> {
         responses
     }
 
-    /// Sends a preliminary request to these servers. Only failures are recorded as the command's result.
+    /// Sends these servers a request that only prepares the command's own operation. A failure is recorded as the
+    /// command's result on that server, but a success is not.
     pub(super) fn query<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -206,7 +213,7 @@ impl<'a> Session<'a> {
         responses
     }
 
-    /// Like [`query`](Self::query), for a paginated request.
+    /// Like [`query`](Self::query), for a paginated request. `next` returns the request that follows a reply, if any.
     pub(super) fn query_pages<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -222,7 +229,7 @@ impl<'a> Session<'a> {
         Ok(responses)
     }
 
-    /// Connects `known` to this session, so that Tab can complete its servers and keys.
+    /// Makes this session supply `known`, the data that Tab completes from, with its servers and keys.
     pub fn complete_for(&mut self, known: CompletionData) {
         known.servers(self.cluster.servers().len());
         let source = self.key_source.clone();
@@ -235,6 +242,7 @@ impl<'a> Session<'a> {
         self.known.start_line(self.pinned);
         let scope = self.scope();
         let SessionCore { cluster, console, .. } = &mut self.core;
+        // Tab may list keys while the line is typed, and needs the cluster's connections for that.
         self.key_source.lend(cluster, scope, || console.line(prompt))
     }
 
@@ -245,8 +253,10 @@ impl<'a> Session<'a> {
         self.remark = None;
     }
 
-    /// Reconnects to those of these servers that have lost their connection. With line editing, it also logs in again
-    /// as Retry does. Otherwise, or if that fails, it prints who has to log in again.
+    /// Reconnects to each server in `scope` that has lost its connection.
+    ///
+    /// A login ends with its connection. If a person is typing, this function repeats the login. Otherwise, or if that
+    /// fails, it prints who has to log in again.
     pub fn reconnect(&mut self, scope: &[usize]) {
         self.await_tab_requests(scope);
         let lost = self.wait(async |cluster, _| cluster.lost(scope).await);
@@ -255,35 +265,40 @@ impl<'a> Session<'a> {
             outcomes.extend(self.watched(async |cluster| cluster.reconnect(&lost).await));
         }
         for number in scope.iter().copied() {
-            let user = self.log_in_again(number);
-            let how = outcomes.remove(&number).map(|how| match user {
+            let resumed_user = self.log_in_again(number);
+            let outcome = outcomes.remove(&number).map(|outcome| match resumed_user {
+                // `was` names the user who has to log in again, which is no longer necessary.
                 Some(_) => ReconnectOutcome::Trusted { was: None },
-                None => how,
+                None => outcome,
             });
             let Some(server) = self.core.cluster.servers().get(number) else { continue };
-            if let Some(how) = how {
-                report_reconnection(self.core.console, server, how);
+            if let Some(outcome) = outcome {
+                report_reconnection(self.core.console, server, outcome);
             }
-            if let Some(user) = user {
+            if let Some(user) = resumed_user {
                 self.core.console.hint(&logged_in_again(server, &user));
             }
         }
     }
 
-    /// Repeats the kept login on a server that has lost it, if a person is typing. A script expects AWS's error instead.
+    /// Repeats the login that a server has lost, with the credentials that the cluster has kept, and returns the user.
+    ///
+    /// This happens only if a person is typing, because a script expects AWS's error for a missing login. The server
+    /// must also be trusted, which means that it has proved that it belongs to the cluster.
     fn log_in_again(&mut self, number: usize) -> Option<LoggedInUser> {
         let server = self.server(number)?;
-        let is_due = server.is_connected() && server.is_trusted() && server.login().is_none();
+        let awaits_login = server.is_connected() && server.is_trusted() && server.login().is_none();
         let is_wanted =
             self.console.repeats_logins() && self.running.as_ref().is_some_and(|running| !running.is_login);
         let has_kept_login = self.cluster.kept_login(number).is_some();
-        if !has_kept_login || !is_due || !is_wanted || self.interrupt.is_raised() {
+        if !has_kept_login || !awaits_login || !is_wanted || self.interrupt.is_raised() {
             return None;
         }
         self.uncounted(async |cluster| cluster.resume_login(number).await).ok()?
     }
 
-    /// Waits for the requests that Tab has abandoned, because they still hold their servers' connections.
+    /// Waits for the key listings that were too slow for Tab, because those requests still hold their servers'
+    /// connections.
     fn await_tab_requests(&mut self, scope: &[usize]) {
         for request in self.key_source.take_overdue(scope) {
             self.watched(async |cluster| drop(cluster.finish(request.await.unwrap_or_default())));
@@ -302,7 +317,10 @@ impl<'a> Session<'a> {
         self.replies(&[number], operation).pop().map(|(_, reply)| reply)
     }
 
-    /// Runs requests that do not count toward an injected fault, because not every console sends them.
+    /// Runs requests that do not count toward the `after N` of an injected fault, as in `#! server 1 dies after 2`.
+    ///
+    /// Some requests, such as those that only serve a warning, are not sent in every session. N must denote the same
+    /// request with and without them.
     pub(super) fn uncounted<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
         self.watched(async |cluster| cluster.uncounted(work).await)
     }
@@ -334,7 +352,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// The note for failures after which the operator could not tell otherwise.
+/// The note for a failure whose output would otherwise leave open whether any server was changed.
 pub(super) const NOTHING_CHANGED: &str = "Nothing was changed on any server.";
 
 /// Returns the error for a server number that is not in the configuration.
@@ -343,9 +361,9 @@ pub(super) fn no_such_server(session: &Session<'_>, number: usize) -> Stop {
     Stop::failed(format!("there is no server {number}; servers are numbered 0 to {last}"))
 }
 
-/// Reports a new connection. If there is none, the command itself reports that.
-pub(super) fn report_reconnection(console: &mut dyn Console, server: &Server, how: ReconnectOutcome) {
-    let text = match (how, server.limitation()) {
+/// Reports that a server is connected again. If reconnecting has failed, this prints nothing: the command reports that.
+pub(super) fn report_reconnection(console: &mut dyn Console, server: &Server, outcome: ReconnectOutcome) {
+    let text = match (outcome, server.limitation()) {
         (ReconnectOutcome::No, _) => return,
         (ReconnectOutcome::Limited, Some(limitation)) => {
             format!("Reconnected to {server}\n{}", limited_lines(server, limitation))
@@ -353,8 +371,8 @@ pub(super) fn report_reconnection(console: &mut dyn Console, server: &Server, ho
         (ReconnectOutcome::Limited, None) | (ReconnectOutcome::Trusted { was: None }, _) => {
             format!("Reconnected to {server}\n")
         }
-        (ReconnectOutcome::Trusted { was: Some(who) }, _) => {
-            format!("Reconnected to {server}: {who} is no longer logged in; use loginHSM again\n")
+        (ReconnectOutcome::Trusted { was: Some(user) }, _) => {
+            format!("Reconnected to {server}: {user} is no longer logged in; use loginHSM again\n")
         }
     };
     console.print(&text);

@@ -15,7 +15,7 @@ use protocol::Refusal;
 pub enum Stop {
     /// The operator answered no at the confirmation prompt. This is not a failure.
     Declined,
-    /// A script did not answer the confirmation prompt.
+    /// A script did not expect the confirmation prompt: its next line is not an answer.
     NotExpected,
     /// The operator pressed Ctrl-C at a prompt.
     Interrupted,
@@ -32,8 +32,10 @@ pub enum Stop {
 }
 
 /// The reason why a command failed, with an optional hint for the operator.
+///
+/// `Display` gives the first line of the reason, followed by any hint, as in `REASON. HINT`.
 #[derive(Debug, thiserror::Error)]
-#[error("{}{}", one_line(.reason), .hint.as_ref().map(|hint| format!(". {hint}")).unwrap_or_default())]
+#[error("{}{}", first_line(.reason), .hint.as_ref().map(|hint| format!(". {hint}")).unwrap_or_default())]
 pub struct CommandError {
     reason: CommandErrorKind,
     hint: Option<Cow<'static, str>>,
@@ -62,7 +64,8 @@ impl Stop {
         CommandErrorKind::Command(reason.to_string()).into()
     }
 
-    /// Creates a failure for input that no HSM accepts, with the HSM's error text and the rule as a hint.
+    /// Creates a failure for input that no HSM accepts, without asking an HSM. The reason is the text of the error that
+    /// an HSM would return, and the hint is `rule`, which says what input is valid.
     pub(super) fn refused(refusal: Refusal, rule: impl Into<Cow<'static, str>>) -> Self {
         Self::failed(refusal.text()).with_hint(rule)
     }
@@ -81,7 +84,8 @@ impl Stop {
         CommandErrorKind::NotConfirmed(reason).into()
     }
 
-    /// Adds a line below the reason.
+    /// Sets the hint that is printed below the reason. Only [`Failed`](Self::Failed) has a reason; other stops are
+    /// unchanged.
     pub(super) fn with_hint(self, hint: impl Into<Cow<'static, str>>) -> Self {
         match self {
             Self::Failed(CommandError { reason, .. }) => {
@@ -130,7 +134,7 @@ impl Stop {
 }
 
 /// Returns the first line of the reason, which states the problem.
-fn one_line(reason: &CommandErrorKind) -> String {
+fn first_line(reason: &CommandErrorKind) -> String {
     reason.to_string().lines().next().unwrap_or_default().to_owned()
 }
 

@@ -16,10 +16,11 @@ pub struct Tally {
     rows: BTreeMap<usize, Row>,
     /// Additional fields for the command's JSON object.
     extra: Map<String, Value>,
+    /// The command's prompts with their answers, as JSON objects.
     prompts: Vec<Value>,
     /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
     unusable: BTreeMap<usize, String>,
-    /// Whether a server has reported that an identical command made the change earlier.
+    /// Whether a server has rejected the change because an earlier run of the same command had already made it.
     is_repetition: bool,
     retention: Retention,
     unreachable: Unreachable,
@@ -32,7 +33,7 @@ pub enum Unreachable {
     /// server makes a command fail.
     #[default]
     GiveUp,
-    /// Continue without the server, and name it in every command.
+    /// Continue without the server, and name it in every command. `--allow-unreachable` selects this.
     GoOn,
 }
 
@@ -50,7 +51,8 @@ pub enum Retention {
 pub enum Row {
     /// The server succeeded. Its response is included if responses are kept.
     Done(Option<Reply>),
-    /// The server was not contacted, and this is what the console knows about it.
+    /// The server counts as successful, and the command supplies the JSON data itself instead of passing on a reply.
+    /// For example, `info` supplies what the console knows about the server. The data may be null.
     Known(Value),
     /// The server accepted the dry run, but received no commit.
     NotAttempted,
@@ -58,7 +60,7 @@ pub enum Row {
     Failed(ServerError),
     /// The server rejected a change that it already has, which the operator has chosen to count as success.
     Excused(ServerError),
-    /// The server is not connected. The values are what the console knows about it, and the reason.
+    /// The server is not connected. The fields are what the console knows about it, and why it is not connected.
     Missing(Value, String),
 }
 
@@ -73,7 +75,7 @@ impl Tally {
         self.unreachable = Unreachable::GoOn;
     }
 
-    /// Returns whether commands continue despite this failure.
+    /// Returns whether commands continue without a server that has failed in this way.
     pub(super) fn can_skip(&self, failure: &ServerError) -> bool {
         self.unreachable == Unreachable::GoOn && matches!(failure, ServerError::NotReached(_))
     }
@@ -125,7 +127,7 @@ impl Tally {
         self.rows.insert(number, Row::NotAttempted);
     }
 
-    /// Records that a server failed, even if only in a preliminary query.
+    /// Records that a server failed, even if only in a request that prepares the command's own operation.
     pub(super) fn failed(&mut self, number: usize, failure: &ServerError) {
         self.rows.insert(number, Row::Failed(failure.clone()));
     }
@@ -141,18 +143,18 @@ impl Tally {
     }
 
     /// Records a prompt and its answer.
-    pub(super) fn record_prompt(&mut self, prompt: &str, answer: &str, by: AnswerSource) {
-        let by = match by {
+    pub(super) fn record_prompt(&mut self, prompt: &str, answer: &str, source: AnswerSource) {
+        let answered_by = match source {
             AnswerSource::Input => "input",
             AnswerSource::Option => "option",
             AnswerSource::Nobody => "nobody",
         };
         if self.keeps_replies() {
-            self.prompts.push(json!({ "question": prompt, "answer": answer, "answered_by": by }));
+            self.prompts.push(json!({ "question": prompt, "answer": answer, "answered_by": answered_by }));
         }
     }
 
-    /// Records what the console knows about a server.
+    /// Records that a server counts as successful, with JSON data that the command supplies. See [`Row::Known`].
     pub(super) fn known(&mut self, number: usize, data: Value) {
         self.rows.insert(number, Row::Known(data));
     }
@@ -162,7 +164,7 @@ impl Tally {
         self.rows.insert(number, Row::Missing(data, reason.to_owned()));
     }
 
-    /// Adds a field to the command's JSON object, if responses are kept.
+    /// Adds a field to the command's object in `--output json`. Without that option, `value` is not called.
     pub(super) fn report(&mut self, name: &str, value: impl FnOnce() -> Value) {
         if self.keeps_replies() {
             self.extra.insert(name.to_owned(), value());
@@ -198,7 +200,11 @@ impl Tally {
         failures
     }
 
-    /// Refines a failed outcome, depending on whether only some servers failed or none was reached.
+    /// Turns [`Outcome::Failed`] into a more precise outcome, by the results of the servers in `scope`. Any other
+    /// outcome is returned as it is.
+    ///
+    /// The difference matters to a script: it can safely repeat a command that reached no server, but not a command
+    /// that succeeded on some.
     #[must_use]
     pub(super) fn refine(&self, outcome: Outcome, scope: &[usize]) -> Outcome {
         if outcome != Outcome::Failed || self.rows.is_empty() {
@@ -206,11 +212,11 @@ impl Tally {
         }
         let (done, others): (Vec<_>, Vec<_>) =
             scope.iter().map(|number| self.rows.get(number)).partition(|row| row.is_some_and(Row::is_done));
-        // A script can safely repeat a command that reached no server, but not one that succeeded on some.
         match (done.len(), others.len()) {
             (0, _) if self.rows.values().all(Row::is_unreached) => Outcome::Unreached,
             // Either no server succeeded, or all did and a later step failed, such as writing a file.
             (0, _) | (_, 0) => Outcome::Failed,
+            // The command went on without the unreachable servers, as the operator allows, and succeeded on the rest.
             _ if self.unreachable == Unreachable::GoOn
                 && others.iter().all(|row| row.is_some_and(Row::is_unreached)) =>
             {

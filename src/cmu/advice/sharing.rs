@@ -6,13 +6,18 @@ use crate::cmu::arguments::user_ref::UserRef;
 use protocol::key::{DescribeKey, KeyClass, ReadAttributes};
 use protocol::user::{ListUsers, UserType};
 
-/// Returns the reason why the key cannot be shared with these users, or `None` for other commands.
+/// Returns the reason why the failed command's key cannot be shared with the users that the command names. The first of
+/// `servers` is asked about the key and the users. Returns `None` for other commands, or if one of those requests
+/// fails.
 pub(super) fn diagnose(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
     servers: &[usize],
 ) -> Option<String> {
-    let handle = failed.key.filter(|_| !failed.users.is_empty())?;
+    if failed.users.is_empty() {
+        return None;
+    }
+    let handle = failed.key?;
     let server = *servers.first()?;
     let attributes = session.reply(server, ReadAttributes { handle })?;
     let owner = session.reply(server, DescribeKey { handle })?.owner;
@@ -27,11 +32,11 @@ pub(super) fn diagnose(
     } else if let Some(user) = recipients.iter().find(|user| user.id_in(&users) == owner) {
         format!("User {user} owns key {handle}; name only other CUs")
     } else if let Some(user) = recipients.iter().find(|user| !is_crypto_user(user)) {
-        let copy = user
-            .find(&users)
-            .is_none()
-            .then(|| copy_users(session, failed, std::slice::from_ref(user), servers));
-        copy.flatten().unwrap_or_else(|| format!("User {user} is not a CU; listUsers shows the IDs"))
+        // A user whom this server lacks may exist on another server, and can then be copied from there.
+        let is_missing = user.find(&users).is_none();
+        let copy_steps =
+            if is_missing { copy_users(session, failed, std::slice::from_ref(user), servers) } else { None };
+        copy_steps.unwrap_or_else(|| format!("User {user} is not a CU; listUsers shows the IDs"))
     } else {
         format!("Share a key with 8 users at most, and unshare it only from those in getKeyInfo {handle}")
     })

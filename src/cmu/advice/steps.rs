@@ -1,4 +1,7 @@
-//! Builds suggested command lines, with the `server` and `exit` lines that the current mode requires.
+//! Builds the command lines that advice suggests, with the `server` and `exit` lines that the current mode requires.
+//!
+//! In global mode, a command goes to all servers. `server 1` enters server mode, in which commands go to server 1 only,
+//! and `exit` returns to global mode.
 
 use crate::cmu::Session;
 use client::cluster::{LoggedInUser, Server};
@@ -6,7 +9,8 @@ use protocol::user::UserType;
 
 /// A sequence of lines to enter, which ends in the mode in which it began.
 pub(in crate::cmu) struct Steps {
-    start: Option<usize>,
+    /// The selected server before the first line, or `None` in global mode.
+    initial_mode: Option<usize>,
     /// The selected server after the lines so far, or `None` in global mode.
     mode: Option<usize>,
     lines: Vec<String>,
@@ -14,7 +18,7 @@ pub(in crate::cmu) struct Steps {
 
 impl Steps {
     pub(in crate::cmu) fn new(session: &Session<'_>) -> Self {
-        Self { start: session.pinned, mode: session.pinned, lines: Vec::new() }
+        Self { initial_mode: session.pinned, mode: session.pinned, lines: Vec::new() }
     }
 
     /// Appends a line that runs in the server mode of `server`, or in global mode for `None`.
@@ -25,6 +29,9 @@ impl Steps {
     }
 
     /// Appends a line that must reach these servers, and is harmless on others.
+    ///
+    /// The line runs in global mode, unless it is for a single server and the earlier lines end in server mode. In that
+    /// case, it runs in the server mode of that single server.
     pub(in crate::cmu) fn reaching(self, servers: &[usize], line: impl Into<String>) -> Self {
         let server = match servers {
             [only] if self.mode.is_some() => Some(*only),
@@ -33,9 +40,9 @@ impl Steps {
         self.in_mode(server, line)
     }
 
-    /// Returns all lines.
+    /// Returns all lines, including any last line that returns to the initial mode.
     pub(in crate::cmu) fn lines(mut self) -> Vec<String> {
-        self.switch(self.start);
+        self.switch(self.initial_mode);
         self.lines
     }
 
@@ -44,6 +51,7 @@ impl Steps {
         self.lines().join(", then ")
     }
 
+    /// Appends the line that selects `server`, or `exit` for `None`, unless that is already the mode.
     fn switch(&mut self, server: Option<usize>) {
         if server != self.mode {
             self.lines.push(server.map_or_else(|| "exit".to_owned(), |number| format!("server {number}")));
@@ -52,7 +60,7 @@ impl Steps {
     }
 }
 
-/// Returns steps that begin with the login of a CO, unless these servers have one.
+/// Returns steps that begin with the login of a CO, unless a CO is already logged in on each of these servers.
 pub(in crate::cmu) fn as_officer(session: &Session<'_>, servers: &[usize]) -> Steps {
     let lacking: Vec<_> =
         servers.iter().copied().filter(|number| !has_login(session, *number, UserType::Co)).collect();
@@ -63,9 +71,10 @@ pub(in crate::cmu) fn as_officer(session: &Session<'_>, servers: &[usize]) -> St
     Steps::new(session).reaching(&lacking, login_line(session, officer.as_ref(), Some(UserType::Co)))
 }
 
-/// Returns the steps that run these lines on these servers and on no other.
+/// Returns the steps that run these lines on these servers and on no other, joined for use in a sentence.
 pub(in crate::cmu) fn on_each(session: &Session<'_>, servers: &[usize], lines: &[String]) -> String {
     let modes = if servers == session.scope() {
+        // The current mode reaches exactly these servers, so the lines are needed only once.
         vec![session.pinned]
     } else {
         servers.iter().copied().map(Some).collect()
@@ -86,20 +95,20 @@ pub(in crate::cmu) fn has_login(session: &Session<'_>, number: usize, user_type:
     current_user(session, number).is_some_and(|user| user.user_type == user_type)
 }
 
-/// Returns a user, of this type if one is given, who is logged in on some server or was until its connection was lost.
-/// Servers in scope are preferred.
+/// Returns a user to name in a suggested login, of this type if a type is given. The user is logged in on some server,
+/// or was until that server's connection was lost. The servers that commands currently go to are searched first.
 pub(in crate::cmu) fn suitable_user(
     session: &Session<'_>,
     user_type: Option<UserType>,
 ) -> Option<LoggedInUser> {
     let numbers = session.scope().into_iter().chain(session.cluster.server_numbers());
-    let user =
+    let user_on =
         |number| session.server(number)?.login().cloned().or_else(|| session.cluster.kept_login(number));
-    numbers.filter_map(user).find(|user| user_type.is_none_or(|user_type| user.user_type == user_type))
+    numbers.filter_map(user_on).find(|user| user_type.is_none_or(|user_type| user.user_type == user_type))
 }
 
-/// Returns the login line for a user, or with placeholders for any user of a type. It prompts for the password, which
-/// advice never shows.
+/// Returns the `loginHSM` line for `user`. Without a user, the line has a placeholder for the name, and also for the
+/// type unless `user_type` is given. Advice never shows a password, so the line has `-hpswd`, which prompts for it.
 pub(in crate::cmu) fn login_line(
     session: &Session<'_>,
     user: Option<&LoggedInUser>,
@@ -116,6 +125,7 @@ pub(in crate::cmu) fn login_line(
     }
 }
 
+/// Returns whether `user` has this type and this name, in any letter case.
 pub(in crate::cmu) fn is_user(user: &LoggedInUser, user_type: UserType, name: &str) -> bool {
     user.user_type == user_type && user.name.eq_ignore_ascii_case(name)
 }

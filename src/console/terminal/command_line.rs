@@ -1,4 +1,5 @@
-//! Reads a command line, which begins as plain typing and may continue in the line editor.
+//! Reads a command line. The line begins as plain typing, in which characters are only echoed, and continues in the
+//! line editor after an editing key, or when a person pauses.
 
 use std::mem;
 use std::time::Duration;
@@ -28,9 +29,11 @@ impl Terminal {
                 TypingEnd::HangUp => return Input::Ended,
                 // If the whole line is already buffered, the Tab was pasted rather than pressed.
                 TypingEnd::Control(TAB) if self.keyboard.has_complete_line() => line.push(' '),
-                // A late reply to `query_terminal`, over a slow connection.
+                // Over a slow connection, the reply to `query_terminal` may arrive only now. Its ESC has just been
+                // read.
                 TypingEnd::Control(ESCAPE)
-                    if self.can_edit() && self.keyboard.await_reply(b"[0n", Duration::ZERO) =>
+                    if self.can_edit()
+                        && self.keyboard.await_reply(STATUS_REPLY_AFTER_ESCAPE, Duration::ZERO) =>
                 {
                     self.reader = Audience::Person;
                 }
@@ -50,7 +53,8 @@ impl Terminal {
         }
     }
 
-    /// Writes a command prompt, and the state beside it unless the line is already complete.
+    /// Writes a command prompt. A person also sees the session's state beside it, unless a whole line has been typed
+    /// ahead.
     fn write_prompt(&mut self, prompt: &str) {
         self.notice_marked_paste();
         let columns = self.tty.screen().columns;
@@ -62,17 +66,19 @@ impl Terminal {
     }
 
     /// Sends the terminal one status query (DSR) after a line has been typed by hand. A real terminal replies, which
-    /// confirms a person. A program does not, so a wrong guess costs it only this one escape sequence.
+    /// confirms a person. A program does not reply, so if the guess was wrong, the program has only
+    /// received this one escape sequence.
     fn query_terminal(&mut self) {
         if self.reader == Audience::Unknown && self.can_edit() && self.detector.detects_person() {
-            self.tty.write("\x1b[5n");
-            if self.keyboard.await_reply(b"\x1b[0n", QUERY_TIMEOUT) {
+            self.tty.write(STATUS_QUERY);
+            if self.keyboard.await_reply(STATUS_REPLY, QUERY_TIMEOUT) {
                 self.reader = Audience::Person;
             }
         }
     }
 
-    /// Hands the line over to the editor, if there is one.
+    /// Hands the line over to the editor, and returns the finished line. `key` is the editing key that was pressed, or
+    /// `None` after a pause. Returns `None` if there is no editor or it fails, in which case plain typing continues.
     fn edit(&mut self, prompt: &str, line: &TypedLine, key: Option<u8>) -> Option<Input<String>> {
         let editor = self.editor.as_mut()?;
         self.reader = Audience::Person;
@@ -88,7 +94,13 @@ impl Terminal {
     }
 }
 
-/// The pause in typing after which the hint is shown. It is longer than the gap between the bytes of one key.
+/// The Device Status Report query, and the reply of a terminal that works.
+const STATUS_QUERY: &str = "\x1b[5n";
+const STATUS_REPLY: &[u8] = b"\x1b[0n";
+const STATUS_REPLY_AFTER_ESCAPE: &[u8] = b"[0n";
+
+/// The pause in a person's typing after which the editor takes over the line, to show the remaining arguments as a
+/// hint. The pause is longer than the gap between the bytes of one key.
 const HINT_PAUSE: Duration = Duration::from_millis(60);
 
 /// The time that the terminal has to reply to a status query.

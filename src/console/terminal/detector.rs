@@ -27,7 +27,7 @@ pub(super) struct HumanDetector {
 enum Guess {
     /// No line has been conclusive so far.
     Undecided,
-    /// A program. This is final, because a script that works only sometimes is the hardest to debug.
+    /// A program. Later lines do not change this guess, because their timing would make a script work only sometimes.
     Program,
     /// A person, unless the terminal fails to reply to the status query.
     Person,
@@ -52,15 +52,17 @@ impl HumanDetector {
         }
     }
 
-    /// Evaluates the line since the last prompt, and returns whether it reveals a person. It returns `true` at most
-    /// once.
+    /// Evaluates the line that was typed since the last prompt, and returns whether it reveals a person. The result is
+    /// `true` at most once in a session.
     pub(super) fn detects_person(&mut self) -> bool {
         if self.guess != Guess::Undecided {
             return false;
         }
-        let times = [self.prompted_at].into_iter().chain(self.key_times.iter().copied());
-        let gaps: Vec<Duration> =
-            times.zip(&self.key_times).map(|(before, key)| key.duration_since(before)).collect();
+        let previous_times = [self.prompted_at].into_iter().chain(self.key_times.iter().copied());
+        let gaps: Vec<Duration> = previous_times
+            .zip(&self.key_times)
+            .map(|(previous, time)| time.duration_since(previous))
+            .collect();
         self.guess = classify_by_delays(&gaps);
         self.guess == Guess::Person
     }
@@ -68,22 +70,26 @@ impl HumanDetector {
 
 /// Returns whether a shell with job control started this process. Such a shell gives each job its own process group.
 pub(crate) fn is_job_of_a_shell() -> bool {
-    // A group or a session outside a container has the ID 0 there, for which rustix has no value.
+    // Inside a container, a process group or session that began outside it has the ID 0. rustix cannot represent that
+    // ID, so these calls come from nix.
     getsid(None).is_ok_and(|session| session != getpgrp())
 }
 
-/// Classifies a line by the delay before each of its characters.
+/// Classifies a line by the delay before each of its characters. The first delay is the time since the prompt.
 fn classify_by_delays(gaps: &[Duration]) -> Guess {
-    let Some((reaction, between)) = gaps.split_first() else { return Guess::Undecided };
+    let Some((reaction, key_gaps)) = gaps.split_first() else { return Guess::Undecided };
     if *reaction < MIN_REACTION_TIME {
         return Guess::Program;
     }
-    let mut between = between.to_vec();
-    between.sort_unstable();
-    let (Some(shortest), Some(longest)) = (between.first(), between.last()) else { return Guess::Undecided };
-    let median = between.get(between.len() / 2);
-    let is_by_hand =
-        between.len() >= MIN_GAPS && median >= Some(&MIN_KEY_GAP) && *longest >= shortest.saturating_mul(2);
+    let mut key_gaps = key_gaps.to_vec();
+    key_gaps.sort_unstable();
+    let (Some(shortest), Some(longest)) = (key_gaps.first(), key_gaps.last()) else {
+        return Guess::Undecided;
+    };
+    let median = key_gaps.get(key_gaps.len() / 2);
+    let is_slow = median.is_some_and(|median| *median >= MIN_KEY_GAP);
+    let is_uneven = *longest >= shortest.saturating_mul(2);
+    let is_by_hand = key_gaps.len() >= MIN_GAPS && is_slow && is_uneven;
     if is_by_hand { Guess::Person } else { Guess::Undecided }
 }
 

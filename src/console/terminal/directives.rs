@@ -1,4 +1,7 @@
-//! Handles `#!` directives that are typed at any prompt.
+//! Handles directives that are typed at a prompt.
+//!
+//! A directive is a line that begins with `#!`, and instructs a test cluster instead of the tool, as in
+//! `#! server 1 is down`. The terminal passes it to a *listener*, which runs it.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -13,13 +16,15 @@ pub struct DirectiveSupport {
     pub summary: String,
     /// Completes the text after `#!`.
     pub complete: Complete,
-    /// Set by the listener when a directive has failed, and the session continues.
+    /// Set when a directive has failed but the session continues. The terminal then drops the rest of a paste, and
+    /// clears this flag.
     pub has_failed: Rc<Cell<bool>>,
 }
 
-/// The receiver of typed directives.
+/// The terminal's state for directives.
 #[derive(Default)]
 pub(super) struct Directives {
+    /// Runs a directive, and returns whether the session continues.
     pub(super) listener: Option<OnComment>,
     /// `None` unless this is a test cluster.
     pub(super) support: Option<DirectiveSupport>,
@@ -27,7 +32,7 @@ pub(super) struct Directives {
     pub(super) is_halted: bool,
 }
 
-const MARK: &str = "#!";
+const PREFIX: &str = "#!";
 
 impl Terminal {
     /// Passes the input to the listener if it is a directive, and returns whether it was one.
@@ -35,7 +40,7 @@ impl Terminal {
         let (Input::Given(line), Some(listener)) = (input, &mut self.directives.listener) else {
             return false;
         };
-        let is_directive = line.trim_start().starts_with(MARK);
+        let is_directive = line.trim_start().starts_with(PREFIX);
         self.directives.is_halted = is_directive && !listener(line);
         if self.directives.support.as_ref().is_some_and(|support| support.has_failed.take()) {
             self.stop_paste();
@@ -47,13 +52,14 @@ impl Terminal {
 /// Extends the completion of a tool's commands with that of directives.
 pub(super) fn with_directive_completion(commands: Complete, directives: Complete) -> Complete {
     Rc::new(move |line| {
-        let start = line.trim_start();
-        if let Some(text) = start.strip_prefix(MARK).filter(|text| text.starts_with(' ')) {
+        let typed = line.trim_start();
+        if let Some(text) = typed.strip_prefix(PREFIX).filter(|text| text.starts_with(' ')) {
             return directives(text);
         }
         match commands(line) {
-            Completion::Words(mut words) if MARK.starts_with(start) => {
-                words.push(Candidate { word: MARK.to_owned(), description: "directives".to_owned() });
+            // While the line is empty or may still become `#!`, offer `#!` along with the commands.
+            Completion::Words(mut words) if PREFIX.starts_with(typed) => {
+                words.push(Candidate { word: PREFIX.to_owned(), description: "directives".to_owned() });
                 Completion::Words(words)
             }
             other => other,

@@ -1,4 +1,10 @@
-//! The line editor, which takes over a line when a person first presses an editing key.
+//! The line editor, which takes over a line when a person presses an editing key or pauses.
+//!
+//! rustyline reads descriptor 0. While it edits a line, that descriptor is the socket of a [`Pump`]: a thread that
+//! forwards the terminal's input one byte at a time, so that whatever was typed beyond the end of the line can be
+//! recovered.
+//!
+//! A *secret* is a word of the line that is displayed as stars, such as a password.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -14,6 +20,7 @@ use rustyline::{Cmd, ColorMode, CompletionType, Config, Editor, Event, EventHand
 use signal_hook::consts::SIGINT;
 use unicode_width::UnicodeWidthChar;
 
+use super::ERASE_TO_END_OF_SCREEN;
 use super::helper::{EditorHelper, LabelEraser, LabelRevealer, YankGuard};
 use super::history::{HistoryFile, MAX_ENTRIES};
 use super::paste::PromptEraser;
@@ -26,12 +33,12 @@ use crate::console::tty::Tty;
 use crate::console::tty_modes::TtyPhase;
 use crate::console::{Complete, Input, Language};
 
-/// A rustyline editor with this session's history. The history file is added once a person has been detected.
+/// A rustyline editor with this session's history. The history file is opened only once a person has been detected.
 pub(super) struct LineEditor {
     rustyline: Editor<EditorHelper, MemHistory>,
     language: Language,
     /// The path of the history file, until it is opened.
-    history: Option<PathBuf>,
+    history_path: Option<PathBuf>,
     /// The lines to save when the history file is opened.
     unwritten: Vec<String>,
     file: Option<HistoryFile>,
@@ -49,7 +56,7 @@ impl LineEditor {
         Some(Self {
             rustyline: new_editor(&language, history_of(&[]))?,
             language,
-            history: history.map(Path::to_owned),
+            history_path: history.map(Path::to_owned),
             unwritten: Vec::new(),
             file: None,
             secrets: Secrets::default(),
@@ -60,7 +67,7 @@ impl LineEditor {
         &self.language
     }
 
-    /// Replaces the function that Tab calls with one that is made from it.
+    /// Replaces the completion function that Tab calls. `extend` gets the current function, and returns the new one.
     pub(super) fn extend_completion(&mut self, extend: impl FnOnce(Complete) -> Complete) {
         self.language.complete = extend(Rc::clone(&self.language.complete));
         self.renew();
@@ -69,20 +76,24 @@ impl LineEditor {
     /// Adds the line to the session's history without its secrets. The line is also saved in the history file if it
     /// contained no secret at any time while it was edited.
     pub(super) fn add_to_history(&mut self, line: &str) {
+        // `recall` removes the secrets that the command's syntax reveals.
         let recalled = (self.language.recall)(line);
         let secrets = mem::take(&mut self.secrets);
-        let has_a_secret = |word| secrets.contains(word) || (recalled == line && secrets.contains_part(word));
-        if recalled.split_ascii_whitespace().any(has_a_secret) {
+        // A word that was a secret earlier may remain, for example because the command before it was erased. Such a
+        // line stays out of the history. If `recall` has found no secret, a part of an earlier secret counts too.
+        let is_secret = |word| secrets.contains(word) || (recalled == line && secrets.contains_part(word));
+        if recalled.split_ascii_whitespace().any(is_secret) {
             return;
         }
         // An in-memory history cannot fail. It may skip a line, such as a duplicate, which is fine.
         let _ = self.rustyline.history_mut().add(&recalled);
-        if !secrets.is_empty() || !(self.language.is_kept)(line) {
+        let may_be_saved = secrets.is_empty() && (self.language.is_kept)(line);
+        if !may_be_saved {
             return;
         }
         match &mut self.file {
             Some(file) => file.append(line),
-            None if self.history.is_some() => self.unwritten.push(line.to_owned()),
+            None if self.history_path.is_some() => self.unwritten.push(line.to_owned()),
             None => {}
         }
     }
@@ -90,7 +101,7 @@ impl LineEditor {
     /// Loads the history file, and appends this session's lines so far. This is deferred until a person is detected, so
     /// that lines sent by a program stay out of the file.
     pub(super) fn open_history(&mut self) {
-        let Some(path) = self.history.take() else { return };
+        let Some(path) = self.history_path.take() else { return };
         let unwritten = mem::take(&mut self.unwritten);
         let Some(mut file) = HistoryFile::open(&path) else { return };
         let session = &mem::take(self.rustyline.history_mut());
@@ -118,9 +129,9 @@ impl LineEditor {
         let pump = Pump::start(tty, keys)?;
         self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty, label))?;
 
-        let eraser = LabelEraser(label.clone(), Arc::clone(tty));
+        let eraser = LabelEraser { label: label.clone(), tty: Arc::clone(tty) };
         self.rustyline.bind_sequence(KeyEvent::from('\t'), EventHandler::Conditional(Box::new(eraser)));
-        let revealer = LabelRevealer(label.clone());
+        let revealer = LabelRevealer { label: label.clone() };
         self.rustyline.bind_sequence(Event::Any, EventHandler::Conditional(Box::new(revealer)));
         if let Some((key, eraser)) = PromptEraser::binding(prompt) {
             self.rustyline.bind_sequence(key, eraser);
@@ -135,17 +146,18 @@ impl LineEditor {
         dup2_stdin(tty.input())?;
         tty.enter(TtyPhase::Prompting);
         // Stop the pump last, so that it returns every key typed up to now.
-        let (interrupted, unread) = pump.stop();
-        let input = to_input(line, interrupted, tty);
+        let (has_interrupt_key, unread) = pump.stop();
+        let input = to_input(line, has_interrupt_key, tty);
 
-        // Erase the hint and the state from the line, which is now in the row above, and print `^C` after an abandoned
-        // line. The editor leaves such a line with its hint and without a mark, which a copy of the session needs.
+        // The cursor is now at the start of the row below the line. Go back to erase the session's state beside the
+        // line. After Ctrl-C, rustyline also leaves the hint there, and prints nothing to show that the line was
+        // abandoned. So replace the hint with `^C`, or a copy of the screen would look as if the line had run.
         let label_column = label.take_column();
-        if let (Input::Interrupted, Some((rows, column))) = (&input, self.way_to_end()) {
-            let up = "\x1b[A".repeat(rows);
-            tty.write(&format!("{up}\x1b[{column}C\x1b[J^C\n"));
+        if let (Input::Interrupted, Some((rows_up, column))) = (&input, self.line_end_position()) {
+            let up = CURSOR_UP.repeat(rows_up);
+            tty.write(&format!("{up}{}{ERASE_TO_END_OF_SCREEN}^C\n", cursor_right(column)));
         } else if let Some(column) = label_column {
-            tty.write(&format!("\x1b[A\x1b[{column}C\x1b[J\n"));
+            tty.write(&format!("{CURSOR_UP}{}{ERASE_TO_END_OF_SCREEN}\n", cursor_right(column)));
         }
         self.secrets = self.reset_after_secrets();
         Ok((input, unread))
@@ -155,8 +167,8 @@ impl LineEditor {
         self.rustyline.helper_mut().map_or(Ok(()), change)
     }
 
-    fn way_to_end(&self) -> Option<(usize, usize)> {
-        self.rustyline.helper().and_then(EditorHelper::way_to_end)
+    fn line_end_position(&self) -> Option<(usize, usize)> {
+        self.rustyline.helper().and_then(EditorHelper::line_end_position)
     }
 
     /// Takes the secrets of the last line. If there were any, the editor is replaced, because Ctrl-Y must not paste
@@ -210,12 +222,19 @@ fn new_editor(language: &Language, history: MemHistory) -> Option<Editor<EditorH
     Some(editor)
 }
 
-/// Returns the escape sequence that moves up to the prompt's row if the line has wrapped. The editor paints from the
-/// cursor's row.
+const CURSOR_UP: &str = "\x1b[A";
+
+/// Returns the escape sequence that moves the cursor to the right.
+fn cursor_right(columns: usize) -> String {
+    format!("\x1b[{columns}C")
+}
+
+/// The editor paints the prompt and the line from the cursor's row. If the typed line has wrapped, this function
+/// returns the escape sequence that moves up to the prompt's row and erases the line.
 fn back_to_prompt(prompt: &str, visible: &str, columns: usize) -> String {
     match rows_below(prompt.chars().chain(visible.chars()), columns) {
         0 => String::new(),
-        rows => format!("\x1b[{rows}A\r\x1b[J"),
+        rows => format!("\x1b[{rows}A\r{ERASE_TO_END_OF_SCREEN}"),
     }
 }
 
@@ -229,10 +248,11 @@ fn rows_below(text: impl Iterator<Item = char>, columns: usize) -> usize {
     rows
 }
 
-fn to_input(line: Result<String, ReadlineError>, interrupted: bool, tty: &Tty) -> Input<String> {
+/// Converts rustyline's result. `has_interrupt_key` tells whether the pump has forwarded a key such as Ctrl-C.
+fn to_input(line: Result<String, ReadlineError>, has_interrupt_key: bool, tty: &Tty) -> Input<String> {
     match line {
         Ok(line) => Input::Given(line),
-        Err(ReadlineError::Interrupted) if interrupted => Input::Interrupted,
+        Err(ReadlineError::Interrupted) if has_interrupt_key => Input::Interrupted,
         Err(ReadlineError::Interrupted) => {
             // No key was pressed, so another process has sent SIGINT.
             exit_by_signal(SIGINT, tty);

@@ -1,4 +1,7 @@
 //! The line editor's display: it redacts secrets however the line is edited, and shows hints and completions.
+//!
+//! To *redact* a secret, such as a password, is to show `*` for each of its characters. The *hint* is the dimmed list
+//! of the remaining arguments after the line. The *label* shows the session's state at the right end of the row.
 
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -29,15 +32,16 @@ use crate::console::tty::Tty;
 /// The rustyline helper, which highlights, hints and completes.
 pub(super) struct EditorHelper {
     language: Language,
+    /// The words that have been secrets at any time while the current line was edited.
     secrets: RefCell<Secrets>,
     /// Set once any line has contained a secret.
     has_seen_secret: Arc<AtomicBool>,
-    /// The descriptor that is about to replace the terminal as descriptor 0.
+    /// The socket from which the editor is to read, until the first call of `hint` puts it on descriptor 0.
     redirect: RefCell<Option<OwnedFd>>,
     position: Option<LinePosition>,
     /// The widths of the line and of its hint.
     widths: Cell<Option<(usize, usize)>>,
-    /// The width of a search's prompt, while that has replaced the usual one.
+    /// During a history search (Ctrl-R), the width of the search's prompt, which replaces the command prompt.
     search_width: Cell<Option<usize>>,
 }
 
@@ -89,15 +93,16 @@ impl EditorHelper {
         self.secrets.take()
     }
 
-    /// Returns the end of the line, as rows up from the row below its hint, and a column.
-    pub(super) fn way_to_end(&self) -> Option<(usize, usize)> {
+    /// Returns where the line ends, once the editor has left the cursor in the row below the hint: the number of rows
+    /// to go up from there, and the column.
+    pub(super) fn line_end_position(&self) -> Option<(usize, usize)> {
         let LinePosition { tty, prompt, .. } = self.position.as_ref()?;
-        let (line, hint) = self.widths.get()?;
-        let end = self.search_width.get().unwrap_or(prompt.width()).saturating_add(line);
+        let (line_width, hint_width) = self.widths.get()?;
+        let end = self.search_width.get().unwrap_or(prompt.width()).saturating_add(line_width);
         let columns = tty.screen().columns;
         let column = end.checked_rem(columns)?;
         // The longer prompt of a search can push the hint into the next row.
-        let hint_rows = column.saturating_add(hint).checked_div(columns)?;
+        let hint_rows = column.saturating_add(hint_width).checked_div(columns)?;
         Some((hint_rows.saturating_add(1), column))
     }
 
@@ -124,16 +129,18 @@ impl EditorHelper {
         format!("{}{}", line.strip_suffix(command).unwrap_or_default(), (self.language.redact)(command))
     }
 
+    /// Returns a word as it is displayed, and records the word if it is a secret. `word` includes the space that
+    /// follows it, and `shown` is the same part of the redacted line.
     fn redact_word(&self, word: &str, shown: &str, line_has_a_secret: bool) -> String {
-        let name = word.trim_end_matches(' ');
+        let bare_word = word.trim_end_matches(' ');
         if word != shown {
             self.has_seen_secret.store(true, Ordering::SeqCst);
-            self.secrets.borrow_mut().insert(name);
+            self.secrets.borrow_mut().insert(bare_word);
             return widen_stars(word, shown.chars());
         }
         let secrets = self.secrets.borrow();
-        if secrets.contains(name) || (!line_has_a_secret && secrets.contains_part(name)) {
-            widen_stars(word, name.chars().map(|_| '*').chain(" ".chars()))
+        if secrets.contains(bare_word) || (!line_has_a_secret && secrets.contains_part(bare_word)) {
+            widen_stars(word, bare_word.chars().map(|_| '*').chain(" ".chars()))
         } else {
             word.to_owned()
         }
@@ -167,8 +174,11 @@ impl Completer for EditorHelper {
 
 impl Validator for EditorHelper {}
 
-/// rustyline first sets the modes of descriptor 0, which must then be the terminal. Next it requests a hint, and only
-/// then does it read. The first hint is therefore our one chance to put the pump's socket on descriptor 0.
+/// Besides giving hints, this redirects the editor's input to the socket of the pump, the thread that forwards the
+/// keys.
+///
+/// rustyline first sets the modes of descriptor 0, which must at that time be the terminal. Next it requests a hint,
+/// and only then does it read. The first hint is therefore the only chance to put the socket on descriptor 0.
 impl Hinter for EditorHelper {
     type Hint = ArgumentHint;
 
@@ -177,23 +187,27 @@ impl Hinter for EditorHelper {
             // Both descriptors are open, so this cannot fail.
             let _ = dup2_stdin(input);
         }
-        let hint = self.fitted_hint(line).filter(|_| pos == line.len());
+        let is_cursor_at_end = pos == line.len();
+        let hint = self.fitted_hint(line).filter(|_| is_cursor_at_end);
         self.widths.set(Some((line.width(), hint.as_deref().map_or(0, str::width))));
         hint.map(ArgumentHint)
     }
 }
 
 impl EditorHelper {
-    /// Returns as much of the hint as fits between the line and the state, or else leaves one column for the cursor.
-    /// Without colours there is none, because it would look like typed text.
+    /// Returns as much of the hint as fits between the line and the label. If no label is shown, the hint may fill the
+    /// row except for one column for the cursor. Without colours there is no hint, because it would look like typed
+    /// text.
     fn fitted_hint(&self, line: &str) -> Option<String> {
         let hint = (self.language.hint)(line).filter(|_| has_colours())?;
         let (label, end, columns) = self.layout(line)?;
-        let available = label.margin(end, columns).unwrap_or(columns.saturating_sub(1)).checked_sub(end)?;
-        (available >= MIN_HINT_WIDTH.min(hint.width())).then(|| truncate(&hint, available))
+        let limit = label.margin(end, columns).unwrap_or(columns.saturating_sub(1));
+        let available = limit.checked_sub(end)?;
+        let is_worth_showing = available >= MIN_HINT_WIDTH.min(hint.width());
+        is_worth_showing.then(|| truncate(&hint, available))
     }
 
-    /// Returns the state's label, the column after the line, and the width of the screen.
+    /// Returns the label, the column after the line, and the width of the screen.
     fn layout(&self, line: &str) -> Option<(&StateLabel, usize, usize)> {
         let LinePosition { tty, label, .. } = self.position.as_ref()?;
         Some((label, self.end_of(line)?, tty.screen().columns))
@@ -223,14 +237,15 @@ impl Hint for ArgumentHint {
 impl Highlighter for EditorHelper {
     fn highlight<'l>(&self, line: &'l str, _pos: usize) -> Cow<'l, str> {
         let label = self.layout(line).map(|(label, end, columns)| {
-            // A search needs the whole row.
+            // A history search needs the whole row. The label is not drawn then, because it does not fit in 0 columns.
             label.draw(end, if self.search_width.get().is_some() { 0 } else { columns })
         });
         Cow::Owned(self.redact_keeping_width(line) + &label.unwrap_or_default())
     }
 
-    fn highlight_prompt<'b, 's: 'b, 'p: 'b>(&'s self, prompt: &'p str, default: bool) -> Cow<'b, str> {
-        self.search_width.set((!default).then(|| prompt.width()));
+    fn highlight_prompt<'b, 's: 'b, 'p: 'b>(&'s self, prompt: &'p str, is_default: bool) -> Cow<'b, str> {
+        // Any prompt but the default one is that of a history search.
+        self.search_width.set((!is_default).then(|| prompt.width()));
         Cow::Borrowed(prompt)
     }
 
@@ -238,34 +253,44 @@ impl Highlighter for EditorHelper {
         Cow::Owned(dim(hint))
     }
 
-    /// Returns whether the line must be repainted. Otherwise rustyline echoes an appended character unredacted, and
-    /// erases the state along with a deleted one. It also repaints after the first `false`.
+    /// Returns whether the whole line must be repainted, which is so if it has a secret or the label is shown.
+    ///
+    /// Without a repaint, rustyline would echo an appended character unredacted, and would erase the label along with a
+    /// deleted character. rustyline also repaints once when the result changes from `true` to `false`.
     fn highlight_char(&self, line: &str, _pos: usize, _kind: CmdKind) -> bool {
         self.redact_keeping_width(line) != line
             || self.layout(line).is_some_and(|(label, end, columns)| label.margin(end, columns).is_some())
     }
 }
 
-/// Erases the state before Tab takes effect, because a list of choices leaves the row behind.
-pub(super) struct LabelEraser(pub(super) StateLabel, pub(super) Arc<Tty>);
+/// A key handler that erases the label before Tab takes effect. Tab may list the choices and continue in a new row, and
+/// the label would then remain in the old row.
+pub(super) struct LabelEraser {
+    pub(super) label: StateLabel,
+    pub(super) tty: Arc<Tty>,
+}
 
 impl ConditionalEventHandler for LabelEraser {
     fn handle(&self, _: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
-        self.0.reveal();
-        self.1.write(&self.0.erase());
+        self.label.reveal();
+        self.tty.write(&self.label.erase());
         None
     }
 }
 
-/// Reveals the state at an editing key. A pause in typing opens the editor too, and a program may pause.
-pub(super) struct LabelRevealer(pub(super) StateLabel);
+/// A key handler that lets the label be drawn once an editing key is pressed, because only a person presses such a key.
+/// That the editor is open does not prove a person: a pause in typing opens it too, and a program may pause.
+pub(super) struct LabelRevealer {
+    pub(super) label: StateLabel,
+}
 
 impl ConditionalEventHandler for LabelRevealer {
     fn handle(&self, event: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
         match event.get(0)? {
+            // A program sends these keys too. Ctrl-J is a line feed.
             KeyEvent(KeyCode::Char(_) | KeyCode::Enter, Modifiers::NONE)
             | KeyEvent(KeyCode::Char('C' | 'D' | 'J'), Modifiers::CTRL) => {}
-            _ => self.0.reveal(),
+            _ => self.label.reveal(),
         }
         None
     }

@@ -1,5 +1,7 @@
-//! Formats advice for its reader. An unknown one may be a person who pastes from a guide, or an expect script that must
-//! not react to it.
+//! Formats advice, such as the hint after a failure, for whoever reads the terminal.
+//!
+//! Until a person has been detected, the reader may be a person who pastes from a guide, or an expect script. The
+//! advice is still shown, but in a form to which such a script does not react.
 
 use std::env;
 
@@ -8,11 +10,12 @@ use super::{Audience, Terminal};
 use crate::console::diagnostics::split_triggers_for_stderr;
 use crate::sanitize::{PASSWORD_PROMPT, printed};
 
-/// Words that expect scripts commonly wait for. A hint can contain them only through a name, a label or a path.
+/// Words that expect scripts commonly wait for. Advice is worded without them, but a name, a label or a path
+/// in the advice may contain one.
 const TRIGGER_WORDS: [&str; 6] = ["success", "failed", "error", "y/n", PASSWORD_PROMPT, "command:"];
 
 impl Terminal {
-    /// Returns the lines of advice for a person, which with line editing are laid out for the screen.
+    /// Returns the advice as a person sees it. With line editing, it is wrapped, and each command gets its own line.
     pub(super) fn for_person(&self, advice: &str) -> String {
         let advice = printed(advice);
         match &self.editor {
@@ -24,7 +27,8 @@ impl Terminal {
     }
 }
 
-/// Returns whether hints are enabled: for a person or a capable terminal, unless `CLOUDHSM_HINTS` is `off`.
+/// Returns whether hints are enabled. They are for a person, and for any reader if `TERM` is neither empty nor `dumb`.
+/// `CLOUDHSM_HINTS=off` disables them in both cases.
 pub(super) fn are_enabled(reader: Audience) -> bool {
     let has_terminal =
         env::var("TERM").is_ok_and(|term| !term.is_empty() && !term.eq_ignore_ascii_case("dumb"));
@@ -37,14 +41,21 @@ pub(super) fn lines(advice: &str) -> impl Iterator<Item = String> {
     advice.lines().map(|line| format!("hint: {}", make_safe_for_expect(line)))
 }
 
-/// Rewrites `<user-name>` as `USER-NAME`, because many scripts take any `>` for the prompt, and splits the words that
-/// they wait for.
+/// Rewrites a line so that an expect script does not react to it.
+///
+/// Many scripts take any `>` for the prompt, so `<user-name>` becomes `USER-NAME`. Each of the [`TRIGGER_WORDS`] is
+/// split by a backslash, so `error` becomes `er\ror`. Control characters are dropped.
 pub(super) fn make_safe_for_expect(line: &str) -> String {
-    let mut is_placeholder = false;
-    let convert = |character: char| {
-        is_placeholder = character == '<' || (is_placeholder && character != '>');
-        let is_kept = !(character.is_control() || matches!(character, '<' | '>'));
-        is_kept.then(|| if is_placeholder { character.to_ascii_uppercase() } else { character })
-    };
-    split_triggers_for_stderr(&line.chars().filter_map(convert).collect::<String>(), &TRIGGER_WORDS)
+    let mut is_in_placeholder = false;
+    let mut converted = String::new();
+    for character in line.chars() {
+        match character {
+            '<' => is_in_placeholder = true,
+            '>' => is_in_placeholder = false,
+            _ if character.is_control() => {}
+            _ if is_in_placeholder => converted.push(character.to_ascii_uppercase()),
+            _ => converted.push(character),
+        }
+    }
+    split_triggers_for_stderr(&converted, &TRIGGER_WORDS)
 }

@@ -10,16 +10,16 @@ use rustix::process::geteuid;
 use rustyline::Config;
 use rustyline::history::{FileHistory, History};
 
-/// Returns the path of a program's history file, under `$XDG_STATE_HOME` or `~/.local/state`. Returns `None` if there
-/// is no home directory, or if it belongs to another user, as under sudo.
+/// Returns the path of a program's history file, under `$XDG_STATE_HOME`, or else under `~/.local/state`. In the second
+/// case, returns `None` if there is no home directory, or if that directory belongs to another user, as under sudo.
 #[must_use]
 pub fn history_file(program: &str) -> Option<PathBuf> {
-    let absolute = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let absolute_path_in = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let is_own =
         |directory: &PathBuf| fs::metadata(directory).is_ok_and(|found| found.uid() == geteuid().as_raw());
-    let state = absolute("XDG_STATE_HOME")
-        .or_else(|| absolute("HOME").filter(is_own).map(|home| home.join(".local/state")))?;
-    Some(state.join("cloudhsm").join(format!("{program}_history")))
+    let state_directory = absolute_path_in("XDG_STATE_HOME")
+        .or_else(|| absolute_path_in("HOME").filter(is_own).map(|home| home.join(".local/state")))?;
+    Some(state_directory.join("cloudhsm").join(format!("{program}_history")))
 }
 
 /// A rustyline history file. It has mode 0600, is locked during access, and holds at most [`MAX_ENTRIES`] lines.
@@ -75,21 +75,24 @@ fn create_parent(path: &Path) -> io::Result<()> {
     }
 }
 
+const LOCK_ATTEMPTS: usize = 20;
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(5);
+
 /// Waits up to 100 ms for the file to be unlocked. rustyline would wait forever, and freeze the prompt. A lock taken
 /// between this check and rustyline's belongs to another session, which releases it at once.
 fn await_lock(path: &Path) -> io::Result<()> {
     let Ok(file) = File::open(path) else { return Ok(()) };
-    for _ in 0..20 {
+    for _ in 0..LOCK_ATTEMPTS {
         if file.try_lock().is_ok() {
             return Ok(());
         }
-        thread::sleep(Duration::from_millis(5));
+        thread::sleep(LOCK_RETRY_DELAY);
     }
     Err(io::ErrorKind::WouldBlock.into())
 }
 
 /// Returns whether the file exists. Anything but a regular file is an error, because a link could lead to /dev/null or
-/// to another user's file.
+/// to another user's file. A file that exceeds the size limit for scripts is an error too.
 fn is_file(path: &Path) -> io::Result<bool> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.len() > files::limit::SCRIPT => Err(io::ErrorKind::FileTooLarge.into()),

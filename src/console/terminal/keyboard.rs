@@ -1,4 +1,7 @@
 //! Decodes the terminal's bytes into keystrokes, including those typed ahead of the prompt.
+//!
+//! This module also tracks the *rest of a paste*: the pasted input that follows the line just read. A terminal with
+//! bracketed paste *marks* the start and the end of a paste. Without those marks, a paste is recognized by its speed.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -23,24 +26,31 @@ pub(super) enum Keystroke {
     HangUp,
 }
 
-/// A time in which nobody presses another key after Enter.
+/// Input that arrives within this time after Enter belongs to a paste, because nobody presses the next key so soon.
 const KEY_GAP: Duration = Duration::from_millis(15);
 
 /// The longest pause within a paste that the terminal has not marked.
 const PASTE_GAP: Duration = Duration::from_millis(100);
 
+/// The maximum length of a character in UTF-8.
+const MAX_CHARACTER_BYTES: usize = 4;
+
 /// A queue of keystrokes. Consumed bytes are zeroed, because they may be part of a password.
 pub(super) struct Keyboard {
     tty: Arc<Tty>,
+    /// The bytes that have been read from the terminal, but not yet consumed.
     ahead: VecDeque<u8>,
-    character: Zeroizing<Vec<u8>>,
+    /// The bytes so far of an incomplete UTF-8 character.
+    partial_character: Zeroizing<Vec<u8>>,
+    /// Set if the last byte was CR, so that an LF after it belongs to the same line ending.
     after_return: bool,
     /// Set while `ahead` holds only what has arrived together with the last line.
     is_pasting: bool,
-    /// Set if only the terminal's marks make a paste. A program that has created the terminal sends its lines as fast.
+    /// Set if input counts as a paste only when the terminal has marked it. That is so unless a shell has started this
+    /// process, because a program that has created the terminal, such as expect, sends its lines as fast as a paste.
     needs_marks: bool,
     /// The rest of a paste, which is set aside while a person answers a command's prompts.
-    waiting: Zeroizing<String>,
+    held_paste: Zeroizing<String>,
 }
 
 impl Keyboard {
@@ -48,11 +58,11 @@ impl Keyboard {
         Self {
             tty,
             ahead: VecDeque::with_capacity(CHUNK),
-            character: Zeroizing::new(Vec::with_capacity(4)),
+            partial_character: Zeroizing::new(Vec::with_capacity(MAX_CHARACTER_BYTES)),
             after_return: false,
             is_pasting: false,
             needs_marks: !is_job_of_a_shell(),
-            waiting: Zeroizing::default(),
+            held_paste: Zeroizing::default(),
         }
     }
 
@@ -78,7 +88,7 @@ impl Keyboard {
 
     /// Returns whether anything has been typed or pasted ahead.
     pub(super) fn has_keys(&self) -> bool {
-        !self.ahead.is_empty() || !self.waiting.is_empty() || self.tty.has_input(Duration::ZERO)
+        !self.ahead.is_empty() || !self.held_paste.is_empty() || self.tty.has_input(Duration::ZERO)
     }
 
     /// Waits for the terminal's reply to a query, and removes it from the typed input. Returns whether it arrived in
@@ -117,11 +127,13 @@ impl Keyboard {
         self.ahead.iter().any(|byte| matches!(byte, b'\r' | b'\n'))
     }
 
-    /// Marks the input that has arrived together with a line as the rest of a paste. Call it when the line has ended.
+    /// Treats the input that has arrived together with a line as the rest of a paste. Call this when the line has
+    /// ended.
     ///
-    /// Not every terminal marks pastes, so in a job of a shell they are recognized by their speed.
+    /// Not every terminal marks pastes. So unless `needs_marks` is set, this function reads on until the input pauses.
     pub(super) fn gather_paste(&mut self) {
-        if mem::replace(&mut self.is_pasting, true) || self.needs_marks {
+        let is_already_gathered = mem::replace(&mut self.is_pasting, true);
+        if is_already_gathered || self.needs_marks {
             return;
         }
         let gap = |ahead: &VecDeque<u8>| if ahead.is_empty() { KEY_GAP } else { PASTE_GAP };
@@ -137,8 +149,9 @@ impl Keyboard {
     pub(super) fn rest_of_paste(&mut self) -> &str {
         while self.tty.is_in_paste() && self.tty.read(&mut self.ahead) {}
         let length = self.pasted_bytes();
-        // The buffer holds whole characters.
+        // Decoding cannot fail, because the terminal's input is buffered only as whole, valid characters.
         let text = str::from_utf8(self.ahead.make_contiguous().split_at(length).0).unwrap_or_default();
+        // If the last line ended in CR LF, the LF is still buffered, and is not part of the rest.
         text.strip_prefix('\n').filter(|_| self.after_return).unwrap_or(text)
     }
 
@@ -152,32 +165,36 @@ impl Keyboard {
     /// Sets the rest of a paste aside, so that no prompt reads it.
     pub(super) fn hold_paste(&mut self) {
         let rest = Zeroizing::new(self.rest_of_paste().to_owned());
-        self.waiting.push_str(&rest);
+        self.held_paste.push_str(&rest);
         self.discard_paste();
     }
 
     /// Returns the text that has been set aside.
-    pub(super) fn waiting(&self) -> &str {
-        &self.waiting
+    pub(super) fn held_paste(&self) -> &str {
+        &self.held_paste
     }
 
     /// Makes the text that has been set aside the next input, as a paste.
     pub(super) fn resume_paste(&mut self) {
-        if self.waiting.is_empty() {
+        if self.held_paste.is_empty() {
             return;
         }
-        // The LF of the last answer must not end an unfinished last line of the paste.
+        // If the last answer ended in CR LF, its LF is still buffered. Drop the LF, because it would follow the paste,
+        // and would enter a last line that was pasted without a line ending.
         if mem::take(&mut self.after_return) && self.ahead.front() == Some(&b'\n') {
             self.ahead.pop_front();
         }
-        // The answers were read after the paste, but do not follow it in the buffer.
+        // `pasted_bytes` takes all bytes that were read since the paste to be at the end of the buffer. The answers
+        // were read since then but have been consumed, so count only the bytes that are still buffered.
         self.tty.limit_unmarked_bytes(self.ahead.len());
-        for byte in mem::take(&mut self.waiting).bytes().rev() {
+        for byte in mem::take(&mut self.held_paste).bytes().rev() {
             self.ahead.push_front(byte);
         }
         self.is_pasting = true;
     }
 
+    /// Returns how many bytes at the front of the buffer belong to a paste. If a paste needs marks, the unmarked bytes
+    /// that have arrived after it are left out.
     fn pasted_bytes(&self) -> usize {
         let unmarked = if self.needs_marks { self.tty.unmarked_bytes() } else { 0 };
         self.ahead.len().saturating_sub(unmarked)
@@ -198,7 +215,8 @@ impl Keyboard {
         }
         self.ahead.pop_front();
         while let Some(byte) = self.ahead.pop_front() {
-            if matches!(byte, b'@'..=b'~') {
+            let is_final_byte = matches!(byte, b'@'..=b'~');
+            if is_final_byte {
                 return;
             }
         }
@@ -230,6 +248,7 @@ impl Keyboard {
 
     /// Reads into the empty buffer. Returns `false` if the terminal is gone.
     fn fill(&mut self) -> bool {
+        // The rest of a paste has been consumed, unless the end of a marked paste is still to come.
         self.is_pasting &= self.tty.is_in_paste();
         !self.tty.is_lost() && self.tty.read(&mut self.ahead)
     }
@@ -248,9 +267,9 @@ impl Keyboard {
     /// Returns the character that this byte completes, if any. Unicode control characters are dropped, because the
     /// terminal would interpret their echo.
     fn decode_character(&mut self, byte: u8) -> Option<Keystroke> {
-        self.character.push(byte);
-        let character = str::from_utf8(&self.character).ok()?.chars().next();
-        self.character.zeroize();
+        self.partial_character.push(byte);
+        let character = str::from_utf8(&self.partial_character).ok()?.chars().next();
+        self.partial_character.zeroize();
         character.filter(|character| !character.is_control()).map(Keystroke::Text)
     }
 }

@@ -1,6 +1,13 @@
 //! Lays out advice for a screen: prose is wrapped at words, and each command gets a line of its own, ready to paste.
 //!
-//! Advice is written as sentences, as scripts get it. A sentence may end in steps: `PURPOSE: STEP, then STEP`.
+//! Advice is written with one sentence on each line, which is the form that scripts get. A sentence may end in steps,
+//! as in `Next: server 1, then exit`. On a screen, that becomes:
+//!
+//! ```text
+//! Next:
+//!   server 1
+//!   exit
+//! ```
 
 use unicode_width::UnicodeWidthStr;
 
@@ -27,7 +34,10 @@ pub(super) fn lay_out(advice: &str, language: &Language, columns: usize) -> Stri
     text
 }
 
-/// Splits off the last steps of a sentence, as far as they are commands.
+/// Splits a sentence into its prose and the commands at its end.
+///
+/// The steps are examined from the last one backwards, up to a colon or to a step that is not a command. For example,
+/// `Abort: A, then server 1` has the prose `Abort: A, then` and the command `server 1`.
 fn split_commands(sentence: &str, is_command: impl Fn(&str) -> bool) -> (&str, Vec<&str>) {
     let mut prose = sentence;
     let mut commands = Vec::new();
@@ -36,7 +46,9 @@ fn split_commands(sentence: &str, is_command: impl Fn(&str) -> bool) -> (&str, V
         && is_command(step)
     {
         commands.push(step);
-        prose = sentence.split_at(before.len().saturating_add(separator.trim_end().len())).0;
+        // The prose keeps the separator, without its final space.
+        let prose_end = before.len().saturating_add(separator.trim_end().len());
+        (prose, _) = sentence.split_at(prose_end);
         if separator != THEN {
             break;
         }
@@ -46,7 +58,8 @@ fn split_commands(sentence: &str, is_command: impl Fn(&str) -> bool) -> (&str, V
     (prose, commands)
 }
 
-/// Returns the text before the last step, the separator, and that step.
+/// Splits the text at its last `: ` or `, then `. Returns the text before that separator, the separator, and the last
+/// step.
 fn last_step(text: &str) -> Option<(&str, &'static str, &str)> {
     let split = |separator| text.rsplit_once(separator).map(|(before, step)| (before, separator, step));
     [": ", THEN].into_iter().filter_map(split).max_by_key(|(before, ..)| before.len())
@@ -54,23 +67,27 @@ fn last_step(text: &str) -> Option<(&str, &'static str, &str)> {
 
 /// Returns whether a step can be entered at this tool's prompt, once its placeholders are filled in.
 fn is_command(step: &str, language: &Language) -> bool {
-    // A name alone may only say which command to look at.
+    // A single word may only mention a command that needs arguments, as in `The owner can: shareKey`. So it counts only
+    // if it is a valid command line by itself, which `is_kept` tests.
     let Some((name, _)) = step.split_once(' ') else { return (language.is_kept)(step) };
+    // The completions of an empty line are the names of all commands.
     let Completion::Words(commands) = (language.complete)("") else { return false };
-    // A list is no command, and no part of a label, which advice quotes, may be offered as one.
-    let is_prose = ["; ", ", ", "\""].iter().any(|mark| step.contains(mark));
+    // A list, such as `server 0; server 1`, is not a command. Nor is text with a quotation mark: advice quotes key
+    // labels, and a label such as `"a: shareKey 6 eve 1"` must not be offered as a command.
+    let is_prose = ["; ", ", ", "\""].iter().any(|punctuation| step.contains(punctuation));
     !is_prose && commands.iter().any(|command| command.word == name)
 }
 
-/// Wraps prose at words. A final command for a shell stays in one piece, because a copy would include the line break.
+/// Wraps prose at words. If the prose ends in a command for a shell, that command is not wrapped, because whoever
+/// copies it would also copy the line break.
 fn wrap(prose: &str, columns: usize) -> String {
     let is_for_shell = |(_, step): &(&str, &str)| PROGRAMS.iter().any(|program| step.starts_with(program));
     let Some((purpose, command)) = prose.split_once(": ").filter(is_for_shell) else {
         return fold(prose, columns, 0);
     };
     let purpose = fold(&format!("{purpose}:"), columns, 0);
-    let end = purpose.lines().next_back().unwrap_or_default().width();
-    let gap = if end.saturating_add(command.width()) < columns { ' ' } else { '\n' };
+    let last_row_width = purpose.lines().next_back().unwrap_or_default().width();
+    let gap = if last_row_width.saturating_add(command.width()) < columns { ' ' } else { '\n' };
     format!("{purpose}{gap}{command}")
 }
 

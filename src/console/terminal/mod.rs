@@ -8,10 +8,13 @@
 //! Only a person presses an arrow key, Tab or Backspace. The first such key in a line hands the line over to rustyline,
 //! which repaints it in place. Answers to prompts, including passwords, are never handed over.
 //!
-//! After such a key, a marked paste or human-like typing (see `detector`), the user counts as a person for the rest of
-//! the session. Lines are then saved in the history, a pause in typing shows a hint, wide tables are narrowed, long
-//! lists go through a pager, and a slow command shows which servers it is waiting for. The session's state stands
-//! beside the prompt, and a paste stops after a failure. A [`TerminalMode`] overrides the detection.
+//! The user counts as a *person* for the rest of the session after any of these: such a key, human-like typing (see
+//! `detector`), or a *marked paste*, which is text that the terminal has enclosed in the escape sequences of bracketed
+//! paste. A [`TerminalMode`] overrides the detection.
+//!
+//! For a person, lines are saved in the history, a pause in typing shows the remaining arguments, wide tables are
+//! narrowed, long lists go through a pager, and a slow command shows which servers it is waiting for. The session's
+//! *state*, such as who is logged in, appears beside the prompt, and the rest of a paste is dropped after a failure.
 
 mod command_line;
 mod detector;
@@ -61,19 +64,21 @@ pub struct Terminal {
     tty: Arc<Tty>,
     keyboard: Keyboard,
     redact: Redact,
+    /// `None` if the terminal cannot repaint a line.
     editor: Option<LineEditor>,
     mode: TerminalMode,
     reader: Audience,
     detector: HumanDetector,
     /// The status line of a waiting command, as currently shown in the cursor's row.
     status: String,
-    /// The session's state, until the next command prompt shows it in `label`.
+    /// The session's state, such as `admin(CO)`, until the next command prompt moves it into `label`.
     state: String,
     label: StateLabel,
     directives: Directives,
     pasted_commands: PastedCommands,
     /// Set once a hint has named the servers that the current command is waiting for.
     has_reported_wait: bool,
+    /// Set once the input has ended. No later prompt is shown.
     ended: bool,
 }
 
@@ -88,7 +93,8 @@ enum Audience {
 
 impl Terminal {
     /// Takes over the terminal for a session. A program should do this first, because until then the kernel echoes
-    /// everything that is typed, including passwords. A background job takes it over at its first prompt.
+    /// everything that is typed, including passwords. A background job takes the terminal over only at its first
+    /// prompt.
     ///
     /// Until the first prompt, Ctrl-C ends the program. Afterwards it raises `interrupt` while a command runs.
     ///
@@ -133,7 +139,8 @@ impl Terminal {
         Ok(terminal)
     }
 
-    /// Runs `read` with the terminal in its prompting modes, and discards input typed before a Ctrl-C.
+    /// Runs `read` with the terminal modes for a prompt, and then switches to the modes for a running command. If
+    /// Ctrl-C was pressed since the last prompt, the input that was typed ahead of it is discarded first.
     fn with_prompt_modes(&mut self, read: impl FnOnce(&mut Self) -> Input<String>) -> Input<String> {
         if self.ended || self.directives.is_halted {
             return Input::Ended;
@@ -147,10 +154,11 @@ impl Terminal {
             self.keyboard.clear();
         }
         if self.has_screen() {
+            // Make the terminal mark pastes.
             self.tty.enable_brackets();
         }
         let input = read(self);
-        self.label.set("", 0, 0);
+        self.label.clear();
         if self.has_screen() && matches!(input, Input::Given(_)) {
             self.keyboard.gather_paste();
         }
@@ -159,8 +167,8 @@ impl Terminal {
         self.reject_invalid_text(input)
     }
 
-    /// Rejects a line that was not valid UTF-8, because lossy decoding would map different passwords to the same
-    /// string.
+    /// Rejects a line that was not valid UTF-8. Decoding has replaced its invalid bytes with U+FFFD, so different
+    /// passwords would otherwise become the same string.
     fn reject_invalid_text(&mut self, input: Input<String>) -> Input<String> {
         match input {
             Input::Given(line) if line.contains(char::REPLACEMENT_CHARACTER) => {
@@ -171,7 +179,7 @@ impl Terminal {
         }
     }
 
-    /// Reads the answer to a prompt, and runs the directives that come before it.
+    /// Reads the answer to a prompt. If a `#!` directive is typed instead, runs the directive and repeats the prompt.
     fn read_past_directives(&mut self, prompt: &str) -> Input<String> {
         loop {
             // Redact the answer, because the line may have been meant as a command with a password.
@@ -184,6 +192,7 @@ impl Terminal {
         }
     }
 
+    /// Returns whether the terminal and the mode allow line editing, whoever the reader is.
     fn can_edit(&self) -> bool {
         self.editor.is_some() && self.mode != TerminalMode::Plain
     }
@@ -193,10 +202,10 @@ impl Terminal {
         self.has_person() && self.can_edit()
     }
 
-    /// Replaces the status line in the cursor's row.
+    /// Replaces the status line in the cursor's row. An empty status erases the line.
     fn show_status(&mut self, status: String) {
         if status != self.status {
-            self.tty.write(&format!("\r\x1b[K{status}"));
+            self.tty.write(&format!("\r{ERASE_TO_END_OF_ROW}{status}"));
             self.status = status;
         }
     }
@@ -207,9 +216,11 @@ impl Console for Terminal {
         prompt.clone_into(&mut self.pasted_commands.prompt);
         self.keyboard.resume_paste();
         let input = match self.with_prompt_modes(|terminal| terminal.read_command(prompt)) {
-            // A pasted prompt is still there if it was echoed already, or inserted before other text.
+            // A line that was copied from a session may begin with the prompt. That copy is usually removed as it
+            // arrives, but not if it was already echoed, or was pasted before other text.
             Input::Given(mut line) if self.has_screen() => {
-                line.drain(..line.len().saturating_sub(without_prompt(&line, prompt).len()));
+                let command_start = line.len().saturating_sub(without_prompt(&line, prompt).len());
+                line.drain(..command_start);
                 Input::Given(line)
             }
             other => other,
@@ -239,7 +250,8 @@ impl Console for Terminal {
 
     fn expect_pastes(&mut self, is_command: fn(&str) -> bool) {
         self.pasted_commands.is_command = Some(is_command);
-        // A program that types into a shell has to put up with this sequence already, because bash sends it too.
+        // Asking the terminal to mark pastes takes an escape sequence, and the reader may still be a program. But a
+        // program that types into a shell has to put up with this sequence already, because bash sends it too.
         if self.can_edit() && is_job_of_a_shell() {
             self.tty.enable_brackets();
         }
@@ -322,8 +334,10 @@ impl Console for Terminal {
     }
 
     fn hint(&mut self, message: &str) {
+        if !hints::are_enabled(self.reader) {
+            return;
+        }
         match self.reader {
-            _ if !hints::are_enabled(self.reader) => {}
             Audience::Unknown => hints::lines(message).for_each(|line| super::report(&line)),
             Audience::Person => self.advise(message),
         }
@@ -354,7 +368,10 @@ impl Console for Terminal {
         self.reader == Audience::Person
     }
 
-    /// Shows a status line, but only to a person: it consumes Enter, which a program may have typed ahead.
+    /// Shows which servers a slow command is waiting for.
+    ///
+    /// A person sees a status line, and can press Enter to have it printed as a lasting line. Any other reader gets a
+    /// single hint instead, because a program may have typed that Enter ahead, and it must not be consumed.
     fn still_waiting(&mut self, waited: Duration, pending: &mut dyn FnMut() -> Vec<String>) {
         let is_due = if self.has_screen() { waited >= STATUS_DELAY } else { waited >= WAIT_HINT_DELAY };
         if !is_due || self.has_reported_wait {
@@ -390,6 +407,9 @@ impl Drop for Terminal {
         self.tty.close();
     }
 }
+
+const ERASE_TO_END_OF_ROW: &str = "\x1b[K";
+const ERASE_TO_END_OF_SCREEN: &str = "\x1b[J";
 
 /// The time after which a person sees which servers a command is waiting for.
 const STATUS_DELAY: Duration = Duration::from_secs(1);

@@ -1,8 +1,10 @@
 //! The rules for pasted lines, which apply only with line editing.
 //!
-//! Whoever pastes several lines expects each to find the state that the earlier ones were meant to leave. So the rest of
-//! a paste is dropped after a failure, and at any prompt whose answer cannot have been known in advance. But a password
-//! or a confirmation is no surprise: the commands that follow wait until the person has answered.
+//! Whoever pastes several lines expects each line to run only if the earlier lines have done their work. So the rest of
+//! a paste is dropped after a failure, and at any prompt whose answer cannot have been known in advance.
+//!
+//! A prompt for a password or a confirmation is expected, though. There the rest of the paste is *held*: it is set
+//! aside while the person answers, and runs once the command has succeeded.
 
 use rustyline::{
     Cmd, ConditionalEventHandler, Event, EventContext, EventHandler, KeyEvent, Movement, RepeatCount,
@@ -13,20 +15,21 @@ use crate::console::line_rules::is_spaced_comment;
 use crate::console::tty_modes::TtyPhase;
 use crate::console::{Console, Input};
 
-/// The text by which a confirmation is told from other prompts.
+/// The text that distinguishes a confirmation prompt from other prompts.
 const CONFIRMATION: &str = "(y/n)";
 
-/// Tells a pasted command from a line that could be a password.
+/// What is needed to distinguish a pasted command from a pasted line that could be a password.
 #[derive(Default)]
 pub(super) struct PastedCommands {
-    /// `None` outside an interactive session, where no command follows.
+    /// Returns whether a line is a command. `None` outside an interactive session, because no further command runs
+    /// there.
     pub(super) is_command: Option<fn(&str) -> bool>,
     /// The last command prompt, with which a pasted line may start.
     pub(super) prompt: String,
 }
 
 impl PastedCommands {
-    /// Returns whether the first line that is not a comment is a command, if there is such a line.
+    /// Returns whether the first line that is not a comment is a command. A text with only comments counts too.
     fn begins_with_command(&self, text: &str) -> bool {
         let Some(is_command) = self.is_command else { return false };
         let mut lines = lines_with_text(text).map(|line| without_prompt(line, &self.prompt));
@@ -35,7 +38,8 @@ impl PastedCommands {
 }
 
 impl Terminal {
-    /// Takes a marked paste for a person's, because only a real terminal marks one.
+    /// Concludes that a person is typing if the terminal has marked a paste with the escape sequences of bracketed
+    /// paste. Only a real terminal sends those.
     pub(super) fn notice_marked_paste(&mut self) {
         if self.can_edit() && self.tty.has_marked_a_paste() {
             self.reader = Audience::Person;
@@ -43,8 +47,8 @@ impl Terminal {
         }
     }
 
-    /// Discards the rest of a paste, also if it waits, and says how many lines it had. Their text is not shown, because
-    /// it may be a password.
+    /// Discards the rest of a paste, including any held lines, and prints how many lines were dropped. Their text is
+    /// not shown, because it may be a password.
     pub(super) fn stop_paste(&mut self) {
         self.keyboard.resume_paste();
         let Some(count) = self.rest_of_paste().map(|rest| lines_with_text(rest).count()) else { return };
@@ -56,8 +60,9 @@ impl Terminal {
         }
     }
 
-    /// Keeps the rest of a paste from the prompt that follows. It waits for the end of the command if it goes on with
-    /// another command, and is dropped otherwise.
+    /// Keeps the next prompt from reading the rest of a paste. If the rest begins with a command and contains no
+    /// Ctrl-C, it is held until the current command ends. Otherwise it is dropped, because it may begin with a
+    /// password.
     pub(super) fn hold_paste(&mut self) {
         if !self.has_pasted_line() {
             return;
@@ -67,31 +72,36 @@ impl Terminal {
             return self.stop_paste();
         }
         self.keyboard.hold_paste();
-        let count = lines_with_text(self.keyboard.waiting()).count();
+        let count = lines_with_text(self.keyboard.held_paste()).count();
         let lines = if count == 1 { "line" } else { "lines" };
         self.print(&format!("The paste waits here: {count} {lines} will run if this command succeeds.\n"));
     }
 
-    /// Reads the answer to a prompt with fixed answers. Only a confirmation takes it from a paste, or lets one wait.
+    /// Reads the answer to a prompt with fixed answers.
+    ///
+    /// A confirmation takes its answer from a paste if the paste's next line is an answer, and otherwise holds the
+    /// paste. Any other prompt drops the rest of the paste.
     pub(super) fn read_choice(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
-        let answers = |rest: &str| {
+        let begins_with_answer = |rest: &str| {
             rest.split(LINE_ENDS).next().is_some_and(|line| is_answer(without_prompt(line, prompt)))
         };
         if !prompt.contains(CONFIRMATION) {
             self.stop_paste();
-        } else if !self.rest_of_paste().is_some_and(answers) {
+        } else if !self.rest_of_paste().is_some_and(begins_with_answer) {
             self.hold_paste();
         }
         let input = self.read_past_directives(prompt);
         let Input::Given(line) = &input else { return input };
-        let stops = if is_answer(line) {
-            // A declined command has not failed, but the lines that wait were pasted on the assumption that it runs.
-            line.trim_start().starts_with(['n', 'N']) && !self.keyboard.waiting().is_empty()
+        let must_stop_paste = if is_answer(line) {
+            // A declined command has not failed, but the held lines were pasted on the assumption that it runs.
+            let is_declined = line.trim_start().starts_with(['n', 'N']);
+            is_declined && !self.keyboard.held_paste().is_empty()
         } else {
-            // A paste that began at this prompt has failed, and its next line must not answer the repeated prompt.
+            // The line is not an answer, so the prompt will be repeated. If the line was the start of a paste, the next
+            // pasted line must not answer that prompt.
             self.has_pasted_line()
         };
-        if stops {
+        if must_stop_paste {
             self.stop_paste();
         }
         input
@@ -112,9 +122,11 @@ impl Terminal {
         if !self.keyboard.is_pasting() {
             return None;
         }
-        // In these modes, Ctrl-C is a key, and ends the wait.
+        // The last call below waits for the end of a marked paste. With the terminal modes for a prompt, Ctrl-C is read
+        // as a byte, which ends that wait.
         self.tty.enter(TtyPhase::Prompting);
-        // Until now it was a signal, after which the end of the paste never arrives.
+        // Until now, Ctrl-C was a signal. It made the kernel discard the queued input, so that the end of the paste
+        // would never arrive. Let the signal thread record any such Ctrl-C first.
         self.tty.await_signal_thread();
         Some(self.keyboard.rest_of_paste())
     }
@@ -124,16 +136,20 @@ const CTRL_C: char = '\x03';
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
 
 fn lines_with_text(text: &str) -> impl Iterator<Item = &str> {
-    text.split(LINE_ENDS).filter(|line| line.contains(|it: char| !it.is_whitespace() && !it.is_control()))
+    text.split(LINE_ENDS)
+        .filter(|line| line.contains(|character: char| !character.is_whitespace() && !character.is_control()))
 }
 
-/// Takes a pasted prompt out of the editor's line as soon as its last character arrives, so that it is not shown twice.
+/// A key handler for a line that was copied from a session together with its prompt. When the last character of that
+/// prompt arrives, the handler clears the editor's line, so that the prompt is not shown twice.
 pub(super) struct PromptEraser {
-    /// The prompt without that character.
+    /// The prompt without its last character, such as `aws-cloudhsm`.
     beginning: String,
 }
 
 impl PromptEraser {
+    /// Returns the key of the prompt's last character, and its handler. Returns `None` if the prompt has no other
+    /// character.
     pub(super) fn binding(prompt: &str) -> Option<(KeyEvent, EventHandler)> {
         let mut beginning = prompt.trim().to_owned();
         let last = beginning.pop().filter(|_| !beginning.is_empty())?;
@@ -148,7 +164,7 @@ impl ConditionalEventHandler for PromptEraser {
 }
 
 /// Removes this prompt from the start of a line that was copied from a session. Any other prompt stays, and makes the
-/// line invalid: a command for one server must not run on all.
+/// line invalid. For example, a command that was copied with `server0>` must not run on all servers at `aws-cloudhsm>`.
 pub(super) fn without_prompt<'l>(line: &'l str, prompt: &str) -> &'l str {
     line.trim_start().strip_prefix(prompt.trim()).map_or(line, str::trim_start)
 }

@@ -1,8 +1,10 @@
-//! Tracks the secrets that a line has contained while it was edited, wherever they have moved since.
+//! Tracks the secrets, such as passwords, that a line has contained while it was edited. The editor can then keep
+//! hiding such a word after it has moved, or after the command before it has been erased.
 
 use zeroize::Zeroizing;
 
-/// The longest form of each secret. The strings are zeroized on drop.
+/// The longest form of each secret: of `a`, `ad` and `admin`, which appear as a word is typed, only `admin` is kept.
+/// The strings are zeroized on drop.
 #[derive(Default)]
 pub(super) struct Secrets(Vec<Zeroizing<String>>);
 
@@ -29,9 +31,9 @@ impl Secrets {
     /// Returns whether the word occurs within a secret. Letter case is ignored, because the editor can change it.
     pub(super) fn contains_part(&self, word: &str) -> bool {
         let word = Zeroizing::new(word.to_lowercase());
-        let holds =
+        let contains_word =
             |secret: &Zeroizing<String>| Zeroizing::new(secret.to_lowercase()).contains(word.as_str());
-        !word.is_empty() && self.0.iter().any(holds)
+        !word.is_empty() && self.0.iter().any(contains_word)
     }
 }
 

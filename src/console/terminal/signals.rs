@@ -16,7 +16,8 @@ use client::interrupt::Interrupt;
 /// Starts the signal thread. Once the terminal is closed, signals terminate the program as usual.
 pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
     restore_on_panic(Arc::clone(tty));
-    // Register the flag first, so that it is set before the thread below sees the signal.
+    // The flag shows that a SIGINT has arrived, until the thread below has handled it. Register the flag first, so that
+    // it is set before that thread sees the signal.
     flag::register(SIGINT, Arc::clone(tty.sigint_pending()))?;
     let mut signals = SignalsInfo::<WithRawSiginfo>::new([SIGINT, SIGTERM, SIGHUP, SIGQUIT])?;
     let tty = Arc::clone(tty);
@@ -48,11 +49,13 @@ enum Sender {
 
 fn handle_signal(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
     match (signal, tty.phase(), sender) {
+        // A child process, such as a pager, is using the terminal, and the key is meant for that child.
         (SIGINT | SIGQUIT, TtyPhase::Delegated, Sender::Keyboard) => {}
         // A Ctrl-C pressed just as a command ends arrives at the next prompt, and must not end the program.
         (SIGINT, TtyPhase::Running, _) | (SIGINT, TtyPhase::Prompting, Sender::Keyboard) => {
             tty.interrupt();
-            // Only for the key does the kernel flush its queue, and with it the end of any paste.
+            // When Ctrl-C is pressed, the kernel discards the queued input, including the sequence that ends a
+            // bracketed paste. So stop waiting for that sequence. A signal from another process discards nothing.
             if sender == Sender::Keyboard {
                 tty.end_paste();
             }
@@ -65,11 +68,11 @@ fn handle_signal(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) 
 /// Restores the modes on a panic, so that its message is readable. The terminal stays open, because a panic in another
 /// thread need not end the program, and the next prompt sets its modes again.
 fn restore_on_panic(tty: Arc<Tty>) {
-    let report = panic::take_hook();
+    let previous_hook = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
         if tty.phase() != TtyPhase::Closed {
             tty.restore();
         }
-        report(info);
+        previous_hook(info);
     }));
 }

@@ -1,4 +1,4 @@
-//! A line that is typed without the line editor.
+//! The buffer for a line that is typed without the line editor, which also works out what to echo.
 
 use std::mem;
 
@@ -12,6 +12,7 @@ use crate::console::Redact;
 pub(super) struct TypedLine {
     text: Zeroizing<String>,
     echo: Echo,
+    /// The number of characters that have been echoed.
     echoed: usize,
 }
 
@@ -24,10 +25,12 @@ pub(super) enum Echo {
     Nothing,
 }
 
+/// Enough bytes for any password that an HSM accepts. A string that had to grow would leave a copy in memory.
+const RESERVED_BYTES: usize = 512;
+
 impl TypedLine {
     pub(super) fn new(echo: Echo) -> Self {
-        // Reserve enough for any password that an HSM accepts, because a growing string would leave a copy in memory.
-        Self { text: Zeroizing::new(String::with_capacity(512)), echo, echoed: 0 }
+        Self { text: Zeroizing::new(String::with_capacity(RESERVED_BYTES)), echo, echoed: 0 }
     }
 
     pub(super) fn push(&mut self, character: char) {
@@ -49,12 +52,13 @@ impl TypedLine {
     /// Returns the part that has not been echoed yet, and marks it as echoed.
     pub(super) fn take_unechoed(&mut self) -> String {
         let visible = self.visible();
-        let take_unechoed = visible.chars().skip(self.echoed).collect();
+        let unechoed = visible.chars().skip(self.echoed).collect();
         self.echoed = visible.chars().count();
-        take_unechoed
+        unechoed
     }
 
-    /// Empties the line if it is a copy of the prompt that has not been echoed, and returns whether it was.
+    /// Removes a prompt that was pasted along with a command. If the line so far is exactly the prompt, and none of it
+    /// has been echoed, empties the line and returns `true`.
     pub(super) fn take_prompt(&mut self, prompt: &str) -> bool {
         let is_prompt = self.echoed == 0 && self.text.trim_start() == prompt.trim();
         if is_prompt {
@@ -74,6 +78,7 @@ impl TypedLine {
         self.text.pop();
         self.echoed = self.echoed.saturating_sub(1);
         let width = visible.chars().next_back().and_then(char::width).unwrap_or(0);
+        // Move back with backspaces, overwrite the character with spaces, and move back again.
         ["\u{8}", " ", "\u{8}"].map(|step| step.repeat(width)).concat()
     }
 
@@ -83,8 +88,8 @@ impl TypedLine {
 
     /// Removes the last word, and the blanks after it, from a line that has no echo.
     pub(super) fn erase_hidden_word(&mut self) {
-        let kept = self.text.trim_end_matches(' ').trim_end_matches(|it| it != ' ').len();
-        self.text.truncate(kept);
+        let word_start = self.text.trim_end_matches(' ').trim_end_matches(|character| character != ' ').len();
+        self.text.truncate(word_start);
     }
 
     /// Returns the whole line as it appears on the screen.

@@ -32,10 +32,12 @@ impl Terminal {
                 TypingEnd::Enter => return Input::Given(line.into_text()),
                 TypingEnd::Interrupt => return Input::Interrupted,
                 TypingEnd::CtrlD if self.has_screen() => {
-                    // Otherwise a copy of the session could not tell it from Enter.
+                    // Without `^D`, a copy of the screen would look as if Enter had been pressed.
                     self.tty.write("^D\n");
-                    // Whoever gives up on a password does not want to lose the session, or a cluster that lives in it.
-                    return if matches!(echo, Echo::Nothing) { Input::Interrupted } else { Input::Ended };
+                    // At a password prompt, Ctrl-D only cancels the command. Whoever gives up on a password does not
+                    // want to lose the session, or a test cluster that runs inside this program.
+                    let is_password = matches!(echo, Echo::Nothing);
+                    return if is_password { Input::Interrupted } else { Input::Ended };
                 }
                 TypingEnd::CtrlD => return self.end_input(),
                 TypingEnd::HangUp => return Input::Ended,
@@ -45,7 +47,8 @@ impl Terminal {
         }
     }
 
-    /// Appends typed characters to the line, until a control key or a pause in typing.
+    /// Appends typed characters to the line, until Enter or a control key. If `pause` is given, typing also ends when
+    /// the line is not empty and no key arrives for that long.
     pub(super) fn read_keys(
         &mut self,
         prompt: &str,
@@ -67,6 +70,7 @@ impl Terminal {
                 Keystroke::Text(character) => {
                     self.detector.key_pressed();
                     line.push(character);
+                    // A pasted line may begin with a copy of the prompt. Drop that copy, and the spaces after it.
                     if self.has_screen() && !self.keyboard.is_empty() && line.take_prompt(prompt) {
                         self.keyboard.skip_spaces();
                     }
@@ -80,7 +84,7 @@ impl Terminal {
         }
     }
 
-    /// Echoes the new characters, and first erases the state if they would reach it.
+    /// Echoes the new characters. If they would reach the label with the session's state, erases that label first.
     fn echo(&mut self, prompt: &str, line: &mut TypedLine) {
         let end = prompt.width().saturating_add(line.text().width());
         if self.label.margin(end, self.tty.screen().columns).is_none() {
@@ -95,6 +99,8 @@ impl Terminal {
         Input::Ended
     }
 
+    /// Echoes the line ending for a key that has ended plain typing, and returns what the key means. The key is never
+    /// text.
     fn typing_end(&mut self, key: Keystroke, line: &TypedLine) -> TypingEnd {
         let (line_end, end) = match key {
             Keystroke::Enter => ("\n", TypingEnd::Enter),
