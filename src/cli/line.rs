@@ -38,17 +38,18 @@ pub enum LineCommand {
 ///
 /// # Errors
 ///
-/// Returns the text to print if the line is not a command. The flag is `true` if that text is requested help.
+/// If the line is not a command to run, returns a flag and the text to print. The flag is `true` if the line asks for
+/// help, and `false` if the text is an error message.
 pub fn read(line: &str) -> Result<Line, (bool, String)> {
     parse(line).map_err(|error| (error.is_help, error.text))
 }
 
-/// A line is not a command to run.
+/// The reason why a line is not a command to run: the line is invalid, or asks for help.
 pub(crate) struct LineError {
-    /// Whether the line asked for the help that `text` is.
+    /// Whether the line asked for help. If so, `text` is the help, and otherwise an error message.
     pub(crate) is_help: bool,
     pub(crate) text: String,
-    /// The command that replaces a command of the older tools.
+    /// If the line has a command of the Client SDK 3 tools, the tip that says what to use in its place.
     pub(crate) successor: Option<String>,
     kind: outcome::ErrorKind,
 }
@@ -70,7 +71,8 @@ pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
     if let Some(parsed) = grammar::parse(&words) {
         return Ok(parsed);
     }
-    // A new grammar words the error, because clap's usage text depends on the lines that it has parsed.
+    // The line is invalid, or asks for help. Parse it again with a newly built grammar to get the text, because the
+    // usage text of the shared grammar depends on which lines it has parsed before.
     Line::try_parse_from(words).map_err(|error| {
         let is_unknown = error.kind() == ErrorKind::InvalidSubcommand;
         LineError {
@@ -82,13 +84,13 @@ pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
     })
 }
 
-/// Returns whether the line is a `login` whose password `CLOUDHSM_PIN` has.
+/// Returns whether the line is a `login` without a password, for the user whom `CLOUDHSM_PIN` names.
 pub(crate) fn is_login_by_pin(line: &str) -> bool {
     let Ok(Line { command: LineCommand::Command(command), .. }) = parse(line) else { return false };
     matches!(&*command, Command::Login(login) if login.pin().is_some())
 }
 
-/// Adds a tip to the error for an unknown command, if that is a command of the old tools.
+/// Adds a tip to the error for an unknown command, if that is a command of the Client SDK 3 tools.
 #[must_use]
 pub fn with_successor(mut error: clap::Error) -> clap::Error {
     if let Some(tip) = successor_tip(&error) {

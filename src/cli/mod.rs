@@ -3,6 +3,9 @@
 //!
 //! A command is a struct that `clap` parses, with a `run` method. Each top-level command has a file or directory.
 //! `response` formats the results, `session` holds the connections, and `language` supports the terminal.
+//!
+//! A *single command* is given as the program's arguments, and takes its login from environment variables. The *older
+//! tools* are those of Client SDK 3, `cloudhsm_mgmt_util` and `key_mgmt_util`.
 
 #![expect(private_interfaces, reason = "a program only passes commands from clap to a session")]
 
@@ -88,7 +91,7 @@ impl Command {
     ///
     /// # Errors
     ///
-    /// Fails if the command had no effect, or missed an HSM.
+    /// Fails if the command had no effect, or if it has made its change on only some HSMs.
     pub fn run(self, session: &mut Session<'_>) -> CliResult {
         match self {
             Self::Cluster(command) => command.run(session),

@@ -1,15 +1,16 @@
-//! The quotation marks and backslashes of a line that is split as a shell splits it.
+//! Tracks quotation marks and backslashes through a line, by the rules with which a shell splits it into words.
 
-/// What is open at some place in a line.
+/// The state of quoting at one position in a line. The default is that nothing is quoted or escaped.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Quoting {
     /// The quotation mark that has not been closed.
     pub(crate) mark: Option<char>,
-    /// Whether a backslash takes the meaning from the next character.
+    /// Whether the next character is escaped by a backslash, and so has no special meaning.
     pub(crate) is_escaped: bool,
 }
 
 impl Quoting {
+    /// Returns the state after one more character of the line.
     pub(crate) fn after(self, character: char) -> Self {
         match (self.mark, character) {
             _ if self.is_escaped => Self { is_escaped: false, ..self },

@@ -1,7 +1,8 @@
 //! What the warnings of `user replicate` and `key replicate` share.
 //!
-//! Both commands replace a user or key that the destination already has, without a prompt. If the source is the older
-//! cluster, that undoes a revocation. So both read the destination before the copy, and afterwards say what has changed.
+//! Both commands replace a user or key that the destination already has, without a prompt. If the source's version is
+//! out of date, the copy undoes a revocation: it brings back an old password, for example. So both commands read the
+//! destination before the copy, and afterwards say what has changed.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +10,14 @@ use super::session::Session;
 use protocol::compare::{PrintUsers, UserDetails, UserFingerprint};
 use protocol::user::UserType;
 
-/// The users of each HSM of a cluster, by the HSM's number, with the fingerprints of their credentials.
+/// The users of each HSM of a cluster, by the HSM's number, with the fingerprints of their credentials. A
+/// fingerprint is a keyed hash, by which credentials can be compared without being revealed.
 #[derive(Default)]
 pub(super) struct UsersByHsm(BTreeMap<usize, Vec<UserFingerprint>>);
 
 impl UsersByHsm {
-    /// Reads the users of the selected cluster. The result is empty if nobody would see a warning, or if a crypto user is
-    /// logged in, to whom HSMs show no fingerprints.
+    /// Reads the users of the selected cluster. The result only serves warnings, so it is empty if the console shows
+    /// none. It is also empty if a crypto user is logged in, because HSMs show that role no fingerprints.
     pub(super) fn read(session: &mut Session<'_>) -> Self {
         if !session.wants_diagnostics() || session.is_crypto_user() {
             return Self::default();
@@ -43,7 +45,8 @@ impl UsersByHsm {
     }
 }
 
-/// Collects what is to be said about each HSM of the destination, so that HSMs with the same text share one warning.
+/// The numbers of the destination's HSMs, grouped by what a comparison has found on them. HSMs with the same finding
+/// share one warning.
 pub(super) struct HsmsByFinding<T>(BTreeMap<T, Vec<usize>>);
 
 impl<T: Ord> HsmsByFinding<T> {

@@ -7,7 +7,8 @@ use crate::signing::cli_file::{CliFileError, DigestFile};
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::UserType;
 
-/// Writes the digests of all HSMs to a file, and waits until they are signed. Returns the path of the signed file.
+/// Gets a digest from each HSM, which the user must sign as a second factor (MFA), and writes the digests to `path`.
+/// Then waits at a prompt while the user signs them, and returns the path of the signed file.
 pub(super) fn prompt_for_signatures(
     session: &mut Session<'_>,
     path: &str,
@@ -22,7 +23,6 @@ pub(super) fn prompt_for_signatures(
     }
 }
 
-/// Prompts for a path.
 pub(super) fn prompt_for_path(session: &mut Session<'_>, prompt: &str) -> Result<String, CliError> {
     match session.console.answer(prompt) {
         Input::Given(path) => Ok(path.trim().to_owned()),

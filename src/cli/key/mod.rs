@@ -59,6 +59,7 @@ pub enum Command {
 
 impl Command {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        // `replicate` selects its two clusters itself, and connects to each.
         if let Self::Replicate(replicate) = self {
             return replicate.run(session);
         }
@@ -89,6 +90,7 @@ pub(super) struct KeyFilter {
 }
 
 impl KeyFilter {
+    /// Returns the only matching key, as [`Condition::available`] does.
     fn find(&self, session: &mut Session<'_>) -> Result<Key, CliError> {
         Condition::available(session, &self.filter)
     }
