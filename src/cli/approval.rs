@@ -26,7 +26,7 @@ impl ApprovalOption {
     }
 }
 
-/// Submits the signatures in a token file.
+/// Submits the signatures in a token file. Fails if one is invalid, or if the operation needs more of them.
 pub(super) fn submit(session: &mut Session<'_>, path: &str) -> Result<(), CliError> {
     let file = QuorumFile::load(path)?;
     if file.signatures.is_empty() {
@@ -34,22 +34,23 @@ pub(super) fn submit(session: &mut Session<'_>, path: &str) -> Result<(), CliErr
     }
     let tokens = file.tokens()?;
     for approval in &file.signatures {
-        let by = Role::from_str(&approval.role, true).map_err(|_| {
+        let approver_role = Role::from_str(&approval.role, true).map_err(|_| {
             CliError(format!("{path}: the role of {} must be admin or crypto-user", approval.username))
         })?;
         let tokens = tokens.clone();
         let name = approval.username.clone();
-        let user_type = by.user_type();
+        let user_type = approver_role.user_type();
         let approve = ApproveToken { tokens, user_type, name, signature: approval.signature()? };
         session.wait(async |cluster| cluster.approve(approve).await).map_err(|error| match error {
-            Error::Refused(refusal) => invalid(refusal, &approval.username, role(user_type)),
+            Error::Refused(refusal) => approval_error(refusal, &approval.username, role(user_type)),
             other => other.into(),
         })?;
     }
     check_approval_count(session, &tokens)
 }
 
-fn invalid(refusal: Refusal, name: &str, role: &str) -> CliError {
+/// Returns the error for an approver's signature that an HSM has refused.
+fn approval_error(refusal: Refusal, name: &str, role: &str) -> CliError {
     let CliError(reason) = refusal.into();
     match refusal {
         Refusal::SignatureInvalid => {
@@ -61,11 +62,12 @@ fn invalid(refusal: Refusal, name: &str, role: &str) -> CliError {
     }
 }
 
+/// Fails if a token has too few approvals on the HSM that issued it. `tokens` has the encoded tokens of all HSMs.
 fn check_approval_count(session: &mut Session<'_>, tokens: &[u8]) -> Result<(), CliError> {
     let tokens = Token::parse_file(tokens).unwrap_or_default();
     for (_, rows) in session.send_to_all(ListTokens)? {
-        let own = rows.iter().find(|row| tokens.iter().any(|token| token.about == row.about));
-        if let Some(row) = own.filter(|row| row.approvers.len() < usize::from(row.required)) {
+        let submitted = rows.iter().find(|row| tokens.iter().any(|token| token.about == row.about));
+        if let Some(row) = submitted.filter(|row| row.approvers.len() < usize::from(row.required)) {
             return Err(CliError(format!(
                 "Too few quorum approvals: currently {} approvals, but {} approvals required",
                 row.approvers.len(),

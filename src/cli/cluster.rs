@@ -48,10 +48,12 @@ impl Command {
     }
 }
 
+/// Changes the password of the first admin. That user has the type `PreCo` until then, and `Co` afterwards.
 fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
     let users = session.send_to_all(ListUsers)?;
-    let first = users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
-    let Some(name) = first.map(|user| user.name.clone()) else {
+    let unactivated =
+        users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
+    let Some(name) = unactivated.map(|user| user.name.clone()) else {
         let responded: Vec<_> = users.iter().map(|(number, _)| *number).collect();
         let missed = session.cluster().missed_besides(&responded);
         return Err(
@@ -61,11 +63,12 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
 
     let password = password::new(session, password)?;
 
-    // A repeated command applies only to the HSMs that it missed, because the others no longer have this user.
-    let is_done =
+    // An earlier run of this command may have activated only some HSMs. They have no `PreCo` any more, so the change
+    // leaves them out. Their admin must already have the new password, or the HSMs would end up with different ones.
+    let is_activated =
         |(_, users): &&(usize, Vec<UserRow>)| users.iter().all(|user| user.user_type != UserType::PreCo);
-    let activated: Vec<_> = users.iter().filter(is_done).map(|(number, _)| *number).collect();
-    for (number, users) in users.iter().filter(is_done) {
+    let activated: Vec<_> = users.iter().filter(is_activated).map(|(number, _)| *number).collect();
+    for (number, users) in users.iter().filter(is_activated) {
         let is_admin =
             |user: &&UserRow| user.user_type == UserType::Co && user.name.eq_ignore_ascii_case(&name);
         if let Some(admin) = users.iter().find(is_admin) {
@@ -75,10 +78,16 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
 
     session.result.record_user_effect(Effect::PasswordChanged, UserType::PreCo, &name, &password);
     let user_type = UserType::PreCo;
-    let first = Secret::new(FIRST_PASSWORD.to_owned());
-    session.send_to_all(Login { user_type, name: name.clone(), password: first, second_factor: None })?;
+    let first_password = Secret::new(FIRST_PASSWORD.to_owned());
+    session.send_to_all(Login {
+        user_type,
+        name: name.clone(),
+        password: first_password,
+        second_factor: None,
+    })?;
     let changed =
         session.change(&activated, ChangePassword { user_type, name, password, second_factor: None });
+    // The login above ends even if the change has failed.
     session.run(async |cluster| cluster.log_out().await)?;
     changed?;
     success("Cluster activation successful")
@@ -112,14 +121,15 @@ fn hsm_info(session: &mut Session<'_>) -> CliResult {
 
 impl Hsm {
     fn new(hsm: HsmDescription, cluster_type: protocol::ClusterType) -> Self {
+        let (firmware_major, firmware_minor) = hsm.firmware;
         Self {
             vendor: "Marvell Semiconductors, Inc.",
             model: cluster_type.model(),
             serial_number: hsm.serial_number,
             hardware_version_major: "3",
             hardware_version_minor: "0",
-            firmware_version_major: hsm.firmware.0.to_string(),
-            firmware_version_minor: hsm.firmware.1.to_string(),
+            firmware_version_major: firmware_major.to_string(),
+            firmware_version_minor: firmware_minor.to_string(),
             firmware_build_number: hsm.build.to_string(),
             firmware_id: concat!("hsmd-", env!("CARGO_PKG_VERSION")),
             fips_state: cluster_type.fips_state(),

@@ -1,4 +1,7 @@
-//! `crypto`: signatures.
+//! `crypto sign` and `crypto verify`.
+//!
+//! Both commands have the same mechanisms as subcommands. The type parameter `T` holds the options that only one
+//! command has: it is `SignOptions` or `VerifyOptions`.
 
 use std::sync::Arc;
 
@@ -176,6 +179,9 @@ const MAX_DATA: u64 = 256 * 1024 * 1024;
 /// The size limit for a signature, in bytes.
 const MAX_SIGNATURE: u64 = 8192;
 
+/// The length of ML-DSA's µ value, in bytes.
+const MU_LENGTH: usize = 64;
+
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct Signed {
@@ -206,36 +212,40 @@ struct SignatureInput {
 }
 
 impl<T: Args> Mechanism<T> {
+    /// Checks the options and reads the data. Also returns the options that are only for signing or for verifying.
     fn parse(self) -> Result<(SignatureInput, T), CliError> {
         let (input, (algorithm, data), operation) = match self {
             Self::Ecdsa(Hashed { input, hashing, operation }) => {
-                let hashed = hashing.hashed(&input, SignScheme::Ecdsa)?;
-                (input, hashed, operation)
+                let algorithm_and_data = hashing.read_data(&input, SignScheme::Ecdsa)?;
+                (input, algorithm_and_data, operation)
             }
             Self::RsaPkcs(Hashed { input, hashing, operation }) => {
-                let hashed = hashing.hashed(&input, SignScheme::RsaPkcs)?;
-                (input, hashed, operation)
+                let algorithm_and_data = hashing.read_data(&input, SignScheme::RsaPkcs)?;
+                (input, algorithm_and_data, operation)
             }
             Self::RsaPkcsPss(Pss { input, hashing, mgf, salt_length, operation }) => {
-                mgf.with(hashing.hash_function)?;
-                let hashed = hashing.hashed(&input, SignScheme::RsaPssWithSalt(salt_length))?;
-                (input, hashed, operation)
+                mgf.matching_hash(hashing.hash_function)?;
+                let algorithm_and_data =
+                    hashing.read_data(&input, SignScheme::RsaPssWithSalt(salt_length))?;
+                (input, algorithm_and_data, operation)
             }
             Self::Ed25519(Pure { input, operation }) => {
-                let message = input.message(SignScheme::Ed25519, "ed25519ph signs")?;
-                (input, message, operation)
+                let algorithm_and_data = input.read_message(SignScheme::Ed25519, "ed25519ph signs")?;
+                (input, algorithm_and_data, operation)
             }
             Self::Ed25519ph(Prehashed { input, hash_function: Sha512::Sha512, data_type, operation }) => {
                 let hashing = Hashing { hash_function: HashFunction::Sha512, data_type };
-                let hashed = hashing.hashed(&input, SignScheme::Ed25519ph)?;
-                (input, hashed, operation)
+                let algorithm_and_data = hashing.read_data(&input, SignScheme::Ed25519ph)?;
+                (input, algorithm_and_data, operation)
             }
             Self::MlDsa(MlDsa { input, hash_function: Shake256::Shake256, data_type, operation }) => {
-                let message = match data_type {
-                    MlDsaData::Raw => input.message(SignScheme::MlDsa, "--data-type external-mu is for")?,
-                    MlDsaData::ExternalMu => (SignatureAlgorithm::Raw(SignScheme::MlDsaMu), input.mu()?),
+                let algorithm_and_data = match data_type {
+                    MlDsaData::Raw => {
+                        input.read_message(SignScheme::MlDsa, "--data-type external-mu is for")?
+                    }
+                    MlDsaData::ExternalMu => (SignatureAlgorithm::Raw(SignScheme::MlDsaMu), input.read_mu()?),
                 };
-                (input, message, operation)
+                (input, algorithm_and_data, operation)
             }
         };
         Ok((SignatureInput { key_filter: input.key_filter, algorithm, data }, operation))
@@ -247,8 +257,9 @@ impl Input {
         read_bytes(self.data.as_deref(), self.data_path.as_deref(), MAX_DATA)
     }
 
-    /// Reads a message that an HSM gets unhashed. `alternative` names the alternative for longer data.
-    fn message(
+    /// Reads a message that is sent to an HSM unhashed, which limits its length. The error for a longer message ends
+    /// with `alternative` and "longer data", as in "ed25519ph signs longer data".
+    fn read_message(
         &self,
         scheme: SignScheme,
         alternative: &str,
@@ -263,20 +274,28 @@ impl Input {
         Ok((SignatureAlgorithm::Raw(scheme), data))
     }
 
-    fn mu(&self) -> Result<Vec<u8>, CliError> {
+    fn read_mu(&self) -> Result<Vec<u8>, CliError> {
         let mu = self.read()?;
-        if mu.len() == 64 { Ok(mu) } else { Err(CliError(format!("µ has 64 bytes, not {}", mu.len()))) }
+        if mu.len() == MU_LENGTH {
+            Ok(mu)
+        } else {
+            Err(CliError(format!("µ has 64 bytes, not {}", mu.len())))
+        }
     }
 }
 
 impl Hashing {
     /// Reads a message or its digest, and returns it with the matching algorithm.
-    fn hashed(&self, input: &Input, scheme: SignScheme) -> Result<(SignatureAlgorithm, Vec<u8>), CliError> {
+    fn read_data(
+        &self,
+        input: &Input,
+        scheme: SignScheme,
+    ) -> Result<(SignatureAlgorithm, Vec<u8>), CliError> {
         let data = input.read()?;
         let hash = Hash::from(self.hash_function);
         match (self.data_type, scheme) {
             (DataType::Raw, _) => Ok((SignatureAlgorithm::Hashed(scheme, hash), data)),
-            // The DigestInfo names the hash function itself.
+            // For this scheme the data is a whole DigestInfo, which already names the hash function.
             (DataType::Digest, SignScheme::RsaPkcs) => Ok((SignatureAlgorithm::Raw(scheme), data)),
             (DataType::Digest, _) if data.len() == hash.bytes() => {
                 Ok((SignatureAlgorithm::Prehashed(scheme, hash), data))
@@ -299,6 +318,7 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<SignOptions>) -> CliResu
     | SignatureAlgorithm::Prehashed(scheme, _)
     | SignatureAlgorithm::Raw(scheme) = algorithm
     {
+        // Record what the signature depends on, for comparing the output with a transcript.
         session.result.signs(scheme, key.key.handle);
     }
     let signature = session.run(async |cluster| cluster.sign(key.signer(algorithm)?, &data).await)?;
@@ -321,7 +341,8 @@ fn verify(session: &mut Session<'_>, mechanism: Mechanism<VerifyOptions>) -> Cli
 
 fn load_key(session: &mut Session<'_>, filter: &[Condition]) -> Result<LoadedKey, CliError> {
     let key = Condition::available(session, filter)?;
-    // An admin can read the attributes, but the error must name the role and not an attribute.
+    // An admin can read the key's attributes, but cannot use the key. Refuse here, so that the error is about the
+    // admin's role, and not about an attribute that forbids the operation.
     if !session.is_crypto_user() {
         return Err(Refusal::NotAuthorized.into());
     }

@@ -1,4 +1,6 @@
-//! The grammar of a session's lines. It is built once, because that takes ten times as long as parsing a line.
+//! Parses and classifies the lines of a session by the grammar, which is clap's definition of the commands.
+//!
+//! The grammar is built only once, because building it takes ten times as long as parsing a line.
 
 use std::collections::HashSet;
 use std::iter;
@@ -8,20 +10,21 @@ use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Subcommand};
 
 use super::{Line, LineCommand};
 
-/// Parsing needs `&mut`: clap completes each subcommand when it is first used.
+/// The grammar is in a mutex because parsing changes it: clap finishes building each subcommand on its first use.
 static GRAMMAR: LazyLock<Mutex<Command>> = LazyLock::new(|| Mutex::new(Line::command()));
 
-/// Parses the words of a valid line.
+/// Parses the words of a line, or returns `None` if the line is invalid.
 pub(super) fn parse(words: &[String]) -> Option<Line> {
     Line::from_arg_matches_mut(&mut matches(words)?).ok()
 }
 
-/// Returns the [`command_name`] of a valid line.
+/// Returns the [`command_name`] of a line, which is empty if the line is invalid.
 pub(crate) fn command_name_in(line: &str) -> String {
     command_name(&shlex::split(line).and_then(|words| matches(&words)).unwrap_or_default())
 }
 
-/// Returns the declared name of a parsed command, such as `user list`. It has nothing else that was typed.
+/// Returns the declared name of a parsed command, such as `user list`. The name has none of the arguments, so it
+/// is safe to log.
 pub(crate) fn command_name(matches: &ArgMatches) -> String {
     let levels = iter::successors(matches.subcommand(), |(_, matches)| matches.subcommand());
     levels.map(|(name, _)| name).collect::<Vec<_>>().join(" ")
@@ -34,17 +37,20 @@ fn matches(words: &[String]) -> Option<ArgMatches> {
 /// Returns whether the line is a command with valid arguments.
 pub(crate) fn accepts(line: &str) -> bool {
     let first = line.split_ascii_whitespace().next().unwrap_or_default();
-    // Lines of the other tools should not cost a grammar.
-    let is_other = first.chars().all(|it| it.is_ascii_alphabetic()) && !is_command(first);
-    !is_other && shlex::split(line).and_then(|words| parse(&words)).is_some()
+    // This is also called for lines of the older tools. If the first word is only letters and no command, the answer is
+    // known without building the grammar.
+    let is_unknown_command = first.chars().all(|it| it.is_ascii_alphabetic()) && !is_command(first);
+    !is_unknown_command && shlex::split(line).and_then(|words| parse(&words)).is_some()
 }
 
-/// Returns whether a command begins with this word. Unlike [`parse`], it takes no time.
+/// Returns whether a command begins with this word. Unlike [`parse`], this does not build the grammar.
 pub(crate) fn is_command(word: &str) -> bool {
+    // `has_subcommand` ignores aliases, and `exit` is an alias of `quit`.
     <LineCommand as Subcommand>::has_subcommand(word) || word == "exit"
 }
 
-/// Returns whether a line begins with a command, or with an option that may stand before one. So may a blank line.
+/// Returns whether a line begins with a command, or with an option that may stand before a command. A blank
+/// line also counts.
 pub(crate) fn names_command(line: &str) -> bool {
     let first = line.split_ascii_whitespace().next().unwrap_or("help").trim_matches(['"', '\'']);
     is_command(first)
@@ -52,7 +58,8 @@ pub(crate) fn names_command(line: &str) -> bool {
         || ["help", "-h", "--help", "--allow-unreachable"].contains(&first)
 }
 
-/// Returns whether a word is the name of a command, that of an option without its dashes, or one of an option's choices.
+/// Returns whether a word is part of the grammar: a command such as `login`, an option without its dashes such as
+/// `role`, or a choice of an option such as `admin`.
 pub(super) fn knows(word: &str) -> bool {
     static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| vocabulary(&Line::command()));
     word == "help" || word == "h" || WORDS.contains(word)

@@ -22,23 +22,26 @@ pub fn language() -> Language {
     }
 }
 
-/// Returns the words that may follow, from clap's definition of the commands.
+/// Returns what Tab offers at the end of `line`, from clap's definition of the commands.
 fn complete(line: &str) -> Completion {
     let typed = words(line);
     let is_partial_word = typed.last().is_some_and(|word| word.blanks.is_empty());
-    let whole = typed.get(..typed.len().saturating_sub(usize::from(is_partial_word))).unwrap_or_default();
+    let finished_words =
+        typed.get(..typed.len().saturating_sub(usize::from(is_partial_word))).unwrap_or_default();
 
+    // Descend to the innermost subcommand that the line names, and note the last word after that name.
     let mut command = Line::command();
     command.build();
-    let mut before = None;
-    for Word { text, .. } in whole {
+    let mut last_argument = None;
+    for Word { text, .. } in finished_words {
         match command.find_subcommand(text).cloned() {
-            Some(next) => (command, before) = (next, None),
-            None => before = Some(*text),
+            Some(next) => (command, last_argument) = (next, None),
+            None => last_argument = Some(*text),
         }
     }
 
-    let option = before.and_then(|word| word.strip_prefix("--"));
+    // After an option that takes a value, offer its values.
+    let option = last_argument.and_then(|word| word.strip_prefix("--"));
     let option =
         option.and_then(|name| command.get_arguments().find(|argument| argument.get_long() == Some(name)));
     if let Some(option) = option.filter(|option| option.get_action().takes_values()) {
@@ -46,7 +49,8 @@ fn complete(line: &str) -> Completion {
             return Completion::Path;
         }
         let values = option.get_possible_values();
-        if !values.is_empty() || option.get_num_args().is_none_or(|count| count.min_values() > 0) {
+        let needs_value = option.get_num_args().is_none_or(|count| count.min_values() > 0);
+        if !values.is_empty() || needs_value {
             return values.iter().map(|value| value.get_name().to_owned()).collect();
         }
     }

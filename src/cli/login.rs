@@ -1,4 +1,4 @@
-//! `login` and `logout`.
+//! `login` and `logout`, and the login from environment variables that precedes a single command.
 
 use std::env;
 
@@ -88,7 +88,8 @@ enum SecondFactor {
 }
 
 impl Login {
-    /// Returns the password in `CLOUDHSM_PIN`, if the line has none and the variable is this user's.
+    /// Returns the password in `CLOUDHSM_PIN`, whose form is `user:password`. Returns `None` if the command has a
+    /// `--password`, or if the variable names another user.
     pub(super) fn pin(&self) -> Option<Secret> {
         let pin = Secret::new(env::var("CLOUDHSM_PIN").ok()?);
         let (name, password) = pin.expose().split_once(':')?;
@@ -120,11 +121,13 @@ impl Session<'_> {
         self.account().map(|account| format!("{}({})", account.name, role(account.user_type)))
     }
 
-    /// Logs in as a single command needs it. If the variables are unset, the command itself reports the missing login.
+    /// Logs in from environment variables, on each cluster on which `command` needs a login. `selected` is the cluster
+    /// for a command that names none. If the variables are unset, the command itself reports the missing login.
     pub(crate) fn log_in_for(&mut self, command: &Command, selected: Option<&str>) -> Result<(), CliError> {
         if command.is_public() {
             return Ok(());
         }
+        // Only a `replicate` command has a second cluster, whose variables begin with `DESTINATION_`.
         for (prefix, cluster) in ["", "DESTINATION_"].into_iter().zip(command.clusters()) {
             self.log_in_by_environment(prefix, cluster.as_deref().or(selected))?;
         }
@@ -139,12 +142,12 @@ impl Session<'_> {
     pub fn log_in_by_environment(&mut self, prefix: &str, cluster: Option<&str>) -> Result<(), CliError> {
         let variable = |name: &str| {
             let name = format!("{prefix}{name}");
-            let own = self
+            let overriding = self
                 .variables
                 .iter()
-                .find(|(own, _)| *own == name)
+                .find(|(variable, _)| *variable == name)
                 .map(|(_, value)| value.expose().to_owned());
-            own.or_else(|| env::var(name).ok()).filter(|value| !value.is_empty())
+            overriding.or_else(|| env::var(name).ok()).filter(|value| !value.is_empty())
         };
         let Some((role, pin)) = variable("CLOUDHSM_ROLE").zip(variable("CLOUDHSM_PIN")) else {
             return Ok(());
@@ -157,7 +160,7 @@ impl Session<'_> {
     ///
     /// # Errors
     ///
-    /// Fails if they name no user who can log in.
+    /// Fails if the values are malformed, or if the login fails.
     pub fn log_in_by(&mut self, role: &str, pin: &Secret) -> Result<(), CliError> {
         let role = Role::from_str(role, false)
             .map_err(|_| CliError(format!("CLOUDHSM_ROLE is {role:?}, and must be admin or crypto-user")))?;
@@ -177,7 +180,7 @@ pub(super) fn log_in(
     password: Secret,
     second_factor: Option<SignedDigests>,
 ) -> Result<(), CliError> {
-    // No user has an empty password, so it would only count as a failed login.
+    // No user has an empty password. Sending one would only add a failed login toward the user's lockout.
     if password.expose().is_empty() {
         return Err(CliError::new("No password was given"));
     }
@@ -191,9 +194,9 @@ pub(super) fn log_in(
 
 /// Shows a hint with the number of login attempts that the user has left.
 fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str) {
-    let hsms = session.send_to_all(ListUsers).unwrap_or_default();
-    let hsms: Vec<_> = hsms.into_iter().map(|(_, users)| users).collect();
-    let user = nearest_to_lockout(&hsms, user_type, name).map(|(_, user)| user);
+    let replies = session.send_to_all(ListUsers).unwrap_or_default();
+    let users_by_hsm: Vec<_> = replies.into_iter().map(|(_, users)| users).collect();
+    let user = nearest_to_lockout(&users_by_hsm, user_type, name).map(|(_, user)| user);
     let who = format!("{} {}", role(user_type), shown(name));
     if let Some(advice) = user.and_then(|user| tries_left(user, &who)) {
         session.console.hint(&advice);

@@ -1,4 +1,6 @@
 //! `cluster mtls`: the CAs whose clients may connect, and whether clients need a certificate.
+//!
+//! Such a CA is a *trust anchor*. Its *reference* is the number by which commands name it, such as `0x01`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -45,7 +47,7 @@ pub(super) struct Register {
 #[derive(Args)]
 pub(super) struct Deregister {
     /// Certificate reference, as shown by list-trust-anchors
-    #[arg(long, required = true, num_args = 1.., value_parser = number)]
+    #[arg(long, required = true, num_args = 1.., value_parser = parse_reference)]
     certificate_reference: Vec<u32>,
     #[command(flatten)]
     approval_option: ApprovalOption,
@@ -106,7 +108,7 @@ impl Mtls {
         match self {
             Self::RegisterTrustAnchor(register) => register.run(session),
             Self::ListTrustAnchors => {
-                let trust_anchors = list(session)?.into_iter().map(|(_, shown)| shown).collect();
+                let trust_anchors = list(session)?.into_iter().map(|(_, view)| view).collect();
                 success(TrustAnchorList { trust_anchors })
             }
             Self::DeregisterTrustAnchor(deregister) => deregister.run(session),
@@ -117,7 +119,7 @@ impl Mtls {
 }
 
 /// Parses a certificate reference: hexadecimal with the prefix `0x`, or decimal.
-fn number(word: &str) -> Result<u32, String> {
+fn parse_reference(word: &str) -> Result<u32, String> {
     let number = match word.strip_prefix("0x") {
         Some(digits) => u32::from_str_radix(digits, 16),
         None => word.parse(),
@@ -125,29 +127,30 @@ fn number(word: &str) -> Result<u32, String> {
     number.map_err(|_| "not a number such as 0x01".to_owned())
 }
 
+/// Returns the mutual TLS configuration of each HSM that responds, with the HSM's number.
 fn describe(session: &mut Session<'_>) -> Result<Vec<(usize, MutualTls)>, CliError> {
     session.send_to_all(DescribeMutualTls)
 }
 
-/// Returns each trust anchor that any HSM has.
+/// Returns each trust anchor that any HSM has, as the CA's certificate and its entry in the output.
 fn list(session: &mut Session<'_>) -> Result<Vec<(Certificate, TrustAnchorView)>, CliError> {
-    let mut counts = BTreeMap::<_, usize>::new();
+    let mut hsm_counts = BTreeMap::<_, usize>::new();
     for anchor in describe(session)?.into_iter().flat_map(|(_, found)| found.trust_anchors) {
         if let Some(Certificate(ca)) = anchor.chain.into_iter().next() {
-            *counts.entry((anchor.reference, ca)).or_default() += 1;
+            *hsm_counts.entry((anchor.reference, ca)).or_default() += 1;
         }
     }
-    let hsms = session.cluster().members().len();
-    let shown = |((reference, ca), count): ((u32, Vec<u8>), usize)| {
+    let member_count = session.cluster().members().len();
+    let with_view = |((reference, ca), count): ((u32, Vec<u8>), usize)| {
         let certificate = Certificate(ca);
-        let shown = TrustAnchorView {
+        let view = TrustAnchorView {
             certificate_reference: format!("{reference:#04x}"),
             certificate: certificate.pem(),
-            cluster_coverage: if count == hsms { "full" } else { "inconsistent" },
+            cluster_coverage: if count == member_count { "full" } else { "inconsistent" },
         };
-        (certificate, shown)
+        (certificate, view)
     };
-    Ok(counts.into_iter().map(shown).collect())
+    Ok(hsm_counts.into_iter().map(with_view).collect())
 }
 
 impl Register {
@@ -160,18 +163,21 @@ impl Register {
         let chain: Vec<_> = chain.into_iter().map(|der| Certificate(der.to_vec())).collect();
 
         approval_option.submit(session)?;
-        let found: Vec<_> =
+        // An anchor appears here once for each HSM that has it.
+        let registered: Vec<_> =
             describe(session)?.into_iter().flat_map(|(_, found)| found.trust_anchors).collect();
         if content.len() > MAX_CHAIN {
             session.enforce(Rule::TrustAnchorSize)?;
         }
-        // A command that missed an HSM is repeated for that one.
-        if found.iter().filter(|anchor| anchor.chain == chain).count() >= session.cluster().members().len() {
+        // An earlier run of this command may have missed an HSM. So the anchor is a duplicate only if all HSMs have it.
+        let copies = registered.iter().filter(|anchor| anchor.chain == chain).count();
+        if copies >= session.cluster().members().len() {
             return Err(CliError::new("Invalid Certificate: Trust anchor already exists."));
         }
 
-        let known = found.iter().find(|anchor| anchor.chain == chain).map(|anchor| anchor.reference);
-        let is_free = |reference: &u32| found.iter().all(|anchor| anchor.reference != *reference);
+        // An anchor that some HSMs have keeps its reference. A new anchor gets the lowest free one.
+        let known = registered.iter().find(|anchor| anchor.chain == chain).map(|anchor| anchor.reference);
+        let is_free = |reference: &u32| registered.iter().all(|anchor| anchor.reference != *reference);
         let reference = known.or_else(|| (1..).find(is_free)).unwrap_or_default();
         let anchor = TrustAnchor { reference, chain: chain.clone() };
 
@@ -180,11 +186,12 @@ impl Register {
         );
         let too_many =
             format!("A cluster has at most {MAX_TRUST_ANCHORS} trust anchors: deregister one first");
-        let words =
+        let messages =
             [(Refusal::TrustAnchorInvalid, invalid.as_str()), (Refusal::TooManyTrustAnchors, &too_many)];
         let register = RegisterTrustAnchor { anchor };
         let coverage = session.coverage;
-        session.run_with_messages(&words, async |cluster| cluster.change(&[], register, coverage).await)?;
+        session
+            .run_with_messages(&messages, async |cluster| cluster.change(&[], register, coverage).await)?;
 
         let trust_anchor = list(session)?.into_iter().find(|(ca, _)| Some(ca) == chain.first());
         let (_, trust_anchor) =
@@ -204,7 +211,8 @@ impl Deregister {
             let lacks = |(_, found): &&(usize, MutualTls)| {
                 found.trust_anchors.iter().all(|anchor| anchor.reference != reference)
             };
-            // A command that missed an HSM is repeated for that one.
+            // An earlier run of this command may have missed an HSM. So the reference is unknown only if all HSMs lack
+            // it. Otherwise the change leaves out the HSMs that do.
             let lacking: Vec<_> = found.iter().filter(lacks).map(|(number, _)| *number).collect();
             if lacking == session.cluster().members() {
                 return Err(CliError(format!("No trust anchor has the reference {name}")));
@@ -223,7 +231,9 @@ fn get_enforcement(session: &mut Session<'_>) -> CliResult {
         return Err(Refusal::NotLoggedIn.into());
     }
     let enforced: Vec<_> = describe(session)?.into_iter().map(|(_, found)| found.is_enforced).collect();
-    let mtls_enforcement_level = match (enforced.contains(&true), enforced.contains(&false)) {
+    let any_enforces = enforced.contains(&true);
+    let any_does_not = enforced.contains(&false);
+    let mtls_enforcement_level = match (any_enforces, any_does_not) {
         (true, true) => "inconsistent",
         (true, false) => "cluster",
         (false, _) => "none",
@@ -237,13 +247,13 @@ impl SetEnforcement {
         let is_enforced = self.level == Level::Cluster;
         let no_certificate = "Only a client with a certificate can do this, so that you do not lock yourself out. \
             Give this program one: configure-cli --client-cert-hsm-tls-file FILE --client-key-hsm-tls-file FILE";
-        let words = [
+        let messages = [
             (Refusal::NotAuthorized, "Only the user admin can do this"),
             (Refusal::ClientCertificateNeeded, no_certificate),
         ];
         let set = SetMutualTls { is_enforced };
         let coverage = session.coverage;
-        session.run_with_messages(&words, async |cluster| cluster.change(&[], set, coverage).await)?;
+        session.run_with_messages(&messages, async |cluster| cluster.change(&[], set, coverage).await)?;
         let level = if is_enforced { "Cluster" } else { "None" };
         success(Message { message: format!("Mtls enforcement level set to {level} successfully") })
     }

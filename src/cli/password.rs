@@ -1,4 +1,4 @@
-//! Passwords from the command line, the environment or a prompt.
+//! Passwords from the command line or a prompt, and the rules for a new password.
 
 use std::convert::Infallible;
 
@@ -34,9 +34,9 @@ pub(super) fn new(session: &mut Session<'_>, given: Option<Secret>) -> Result<Se
         }
     };
     files::warn_of_line_break(password.expose());
-    // HSMs also accept seven characters, and a colon, which `CLOUDHSM_PIN` could not carry.
-    let is_long = (8..=32).contains(&password.expose().chars().count());
-    if is_long && !password.expose().contains(':') {
+    // This tool is stricter than the HSMs, which also accept a password of seven characters, or with a colon.
+    let has_valid_length = (8..=32).contains(&password.expose().chars().count());
+    if has_valid_length && !password.expose().contains(':') {
         Ok(password)
     } else {
         Err(CliError::new("A password has 8 to 32 characters, and none of them is a colon"))

@@ -1,4 +1,8 @@
 //! `quorum token-sign`: quorum tokens and quorum values.
+//!
+//! A *service* is a class of operations that can require approvals, such as user management. Its *quorum value*, or M
+//! value, is the number of approvals required. A *token* stands for one operation, and is what the approvers sign.
+//! The protocol's name for the service `quorum`, which covers changes to quorum values, is `Service::MiscCo`.
 
 use std::collections::BTreeMap;
 
@@ -128,10 +132,13 @@ struct Written {
     path: String,
 }
 
+/// The handle in a request for a token whose operation concerns no key.
+const NO_KEY: KeyHandle = KeyHandle(0);
+
 impl Generate {
     fn run(self, session: &mut Session<'_>) -> CliResult {
-        let (service, name) = match self.service {
-            TokenService::Registration => return register(session, self.token),
+        let (service, service_name) = match self.service {
+            TokenService::Registration => return write_registration_file(session, self.token),
             TokenService::Cluster => (Service::Cluster, "cluster-management"),
             TokenService::User => (Service::UserManagement, "user-management"),
             TokenService::Quorum => (Service::MiscCo, "quorum-management"),
@@ -139,23 +146,24 @@ impl Generate {
             TokenService::KeyManagement => (Service::ManageKey, "key-management"),
         };
         let user = session.account().map(|account| account.name).ok_or(Refusal::NotLoggedIn)?;
-        let key = match (service.is_of_key(), self.filter.is_empty()) {
-            (true, true) => {
+        let key = if service.is_of_key() {
+            if self.filter.is_empty() {
                 return Err(CliError::new("A token for a key needs --filter, which chooses the key"));
             }
-            (true, false) => Some(Condition::single(session, &self.filter)?),
-            (false, _) => None,
+            Some(Condition::single(session, &self.filter)?)
+        } else {
+            None
         };
-        let request =
-            GetToken { service, name: user, key: key.as_ref().map_or(KeyHandle(0), |key| key.handle) };
+        let request = GetToken { service, name: user, key: key.as_ref().map_or(NO_KEY, |key| key.handle) };
         let tokens = session.run(async |cluster| cluster.tokens(key.as_ref().as_slice(), &request).await)?;
         let key = key.map(|key| reference(key.handle));
-        QuorumFile::write(&self.token, name, key, &tokens)?;
+        QuorumFile::write(&self.token, service_name, key, &tokens)?;
         success(Written { path: self.token })
     }
 }
 
-fn register(session: &Session<'_>, path: String) -> CliResult {
+/// Writes a file with random data, which a user signs in order to register a public key. No HSM issues a token for it.
+fn write_registration_file(session: &Session<'_>, path: String) -> CliResult {
     if session.account().is_none() {
         return Err(Refusal::NotLoggedIn.into());
     }
@@ -186,7 +194,9 @@ enum Row {
     Key { username: String, service: &'static str, key_reference: String, minimum_token_count: usize },
 }
 
+/// Lists the unexpired tokens. Each HSM issues its own, so one row sums up all tokens for a user, service and key.
 fn list(session: &mut Session<'_>) -> CliResult {
+    // The remaining time differs from run to run, which a comparison with a transcript must allow for.
     session.result.measured("token-timeout-seconds");
     let mut found: BTreeMap<_, BTreeMap<usize, Vec<TokenRow>>> = BTreeMap::new();
     for (number, rows) in session.send_to_all(ListTokens)? {
@@ -204,12 +214,11 @@ fn list(session: &mut Session<'_>) -> CliResult {
                 username,
                 service: if service == Service::UseKey { "key-usage" } else { "key-management" },
                 key_reference: reference(key),
-                minimum_token_count: by_hsm
-                    .values()
-                    .map(Vec::len)
-                    .min()
-                    .filter(|_| is_everywhere)
-                    .unwrap_or(0),
+                minimum_token_count: if is_everywhere {
+                    by_hsm.values().map(Vec::len).min().unwrap_or(0)
+                } else {
+                    0
+                },
             },
             _ => Row::Admin {
                 username,
@@ -230,6 +239,7 @@ fn list(session: &mut Session<'_>) -> CliResult {
 }
 
 fn delete(session: &mut Session<'_>, scope: Scope) -> CliResult {
+    // `DeleteTokens::All` means all of the caller's own tokens.
     let whose = if scope == Scope::All { DeleteTokens::OfEverybody } else { DeleteTokens::All };
     session.run(async |cluster| cluster.change(&[], whose, Coverage::Reachable).await)?;
     success("Deletion of quorum token(s) successful")
@@ -239,11 +249,12 @@ fn delete(session: &mut Session<'_>, scope: Scope) -> CliResult {
 struct Values {
     user: u8,
     quorum: u8,
-    /// HSMs of earlier releases have no such service.
+    /// `None` if no HSM has reported a value. HSMs of earlier releases of this project have no service `cluster`.
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster: Option<u8>,
 }
 
+/// Lists the quorum value of each service. If the HSMs disagree, this lists the highest value, and warns.
 fn list_values(session: &mut Session<'_>) -> CliResult {
     let partitions = session.send_to_all(DescribePartition)?;
     let mutual_tls = match session.wait(async |cluster| cluster.send_to_all(&[], DescribeMutualTls).await) {
@@ -253,6 +264,7 @@ fn list_values(session: &mut Session<'_>) -> CliResult {
 
     let user = values_of(Service::UserManagement, &partitions);
     let quorum = values_of(Service::MiscCo, &partitions);
+    // Both 0 and 1 mean that no approval is required, and the output has 1 for that.
     let cluster: ValueByHsm =
         mutual_tls.iter().flatten().map(|(number, found)| (*number, found.m_value.max(1))).collect();
 
@@ -279,8 +291,11 @@ fn list_values(session: &mut Session<'_>) -> CliResult {
 /// A service's quorum value on each HSM that has responded.
 type ValueByHsm = BTreeMap<usize, u8>;
 
+/// Returns a service's quorum value on each HSM. The value is 1 if the HSM lists none for the service.
 fn values_of(service: Service, partitions: &[(usize, PartitionDescription)]) -> ValueByHsm {
-    let value = |all: &[(Service, u8)]| all.iter().find(|(of, _)| *of == service).map_or(1, |(_, m)| *m);
+    let value = |m_values: &[(Service, u8)]| {
+        m_values.iter().find(|(listed, _)| *listed == service).map_or(1, |(_, m)| *m)
+    };
     partitions.iter().map(|(number, partition)| (*number, value(&partition.m_values))).collect()
 }
 

@@ -3,38 +3,51 @@
 use super::{Quoting, grammar};
 use crate::console::{is_password_flag, redact_complete_line, redact_unknown_words};
 
-/// The words that name a command with a password, here or in the older tools.
+/// The words that name a command with a password, in this tool or in those of Client SDK 3.
 const WITH_PASSWORD: [&str; 6] =
     ["login", "activate", "create", "change-password", "change-mfa", "changepswd"];
 
 /// The minimum length of a password that an HSM accepts.
-const SHORTEST: usize = 7;
+const MIN_PASSWORD_LENGTH: usize = 7;
 
-/// Replaces passwords with asterisks. Of a complete line that is invalid and resembles a command with a password, only the
-/// known words stay.
+/// The number of words at the start of a line in which a command's name is sought. Global options and their values may
+/// come before the name.
+const LEADING_WORDS: usize = 5;
+
+/// The result of [`visible_length`] for a word that has no password in it.
+const WHOLE_WORD: usize = usize::MAX;
+
+/// Replaces passwords with asterisks, as in `login --password ******`. The line may still be being typed.
+///
+/// A line is complete once it ends with a newline that no backslash escapes. If a complete line is invalid and
+/// resembles a command with a password, the password may be anywhere in it. Then the words that the grammar does not
+/// know are replaced too.
 pub(crate) fn redact(line: &str) -> String {
     let mut redacted = String::with_capacity(line.len());
     let mut before = None;
     for Word { text, blanks } in words(line) {
-        let shown = shown(text, before);
-        redacted
-            .extend(text.chars().enumerate().map(|(at, character)| if at < shown { character } else { '*' }));
+        let visible = visible_length(text, before);
+        redacted.extend(
+            text.chars().enumerate().map(|(at, character)| if at < visible { character } else { '*' }),
+        );
         redacted.push_str(blanks);
         before = Some(text);
     }
     let is_complete = line.ends_with('\n') && !line.ends_with("\\\n");
-    if is_complete && resembles_secret(line) && !grammar::accepts(line) {
+    if is_complete && may_have_password(line) && !grammar::accepts(line) {
         return redact_unknown_words(&redacted, grammar::knows);
     }
     redacted
 }
 
-/// Returns the message about an invalid line, without the quoted words that may be its password.
+/// An error message about an invalid line may quote words of that line. This function returns the message with
+/// asterisks in place of each word that redaction hides in the line, and that is long enough to be a password.
 pub(crate) fn without_quoted_secrets(message: &str, line: &str) -> String {
     let redacted = redact_complete_line(redact, line);
     let is_separator = |it: char| it.is_whitespace() || matches!(it, '=' | '"' | '\'');
-    let is_secret = |word: &&str| word.len() >= SHORTEST && !redacted.contains(word);
-    // A misspelt option is what the message is about.
+    let is_secret = |word: &&str| word.len() >= MIN_PASSWORD_LENGTH && !redacted.contains(word);
+    // Redaction also hides a misspelt option, such as `--usernme`, as an unknown word. The message is about that
+    // option, so it stays, unless it has a digit or stands in the place of a password.
     let is_option = |word: &str| {
         word.starts_with("--")
             && !word.contains(|it: char| it.is_ascii_digit())
@@ -53,7 +66,7 @@ pub(crate) fn without_quoted_secrets(message: &str, line: &str) -> String {
 pub(super) fn without_secrets(line: &str) -> String {
     let (mut kept, mut before): (Vec<&str>, _) = (Vec::new(), None);
     for Word { text, .. } in words(line) {
-        let is_secret = shown(text, before) != usize::MAX;
+        let is_secret = visible_length(text, before) != WHOLE_WORD;
         before = Some(text);
         if !is_secret && !is_password_flag(text) {
             kept.push(text);
@@ -62,47 +75,54 @@ pub(super) fn without_secrets(line: &str) -> String {
     kept.join(" ")
 }
 
-/// Returns whether the line resembles a command with a password, and has none.
+/// Returns whether the line resembles a command with a password, but has no password in it.
 pub(crate) fn lacks_password(line: &str) -> bool {
-    let words: Vec<&str> = [""].into_iter().chain(line.split_whitespace().take(5)).collect();
-    let has_value =
+    // Each word is tested together with the word before it, which is empty for the first word.
+    let words: Vec<&str> = [""].into_iter().chain(line.split_whitespace().take(LEADING_WORDS)).collect();
+    let takes_next_word =
         |option: &str| option.starts_with("--") && option != "--allow-unreachable" && !option.contains('=');
-    let is_name = |pair: &[&str]| matches!(pair, [before, word] if !has_value(before) && names_secret(word));
-    words.windows(2).any(is_name) && redact(line) == line
+    let ends_in_command_name = |pair: &[&str]| match pair {
+        [before, word] => !takes_next_word(before) && resembles_password_command(word),
+        _ => false,
+    };
+    words.windows(2).any(ends_in_command_name) && redact(line) == line
 }
 
-/// Returns whether a word resembles the name of a command with a password.
-fn names_secret(word: &str) -> bool {
+/// Returns whether a word resembles the name of a command with a password: it begins with the name, or has one typo.
+fn resembles_password_command(word: &str) -> bool {
     let word = word.to_ascii_lowercase();
     // Every line is tested, so the costly comparison comes last.
     WITH_PASSWORD.iter().any(|name| {
-        let is_near = word.len().abs_diff(name.len()) <= 1 && word.get(..1) == name.get(..1);
-        word.starts_with(name) || is_near && strsim::osa_distance(&word, name) <= 1
+        let may_be_typo = word.len().abs_diff(name.len()) <= 1 && word.get(..1) == name.get(..1);
+        word.starts_with(name) || (may_be_typo && strsim::osa_distance(&word, name) <= 1)
     })
 }
 
-fn resembles_secret(line: &str) -> bool {
-    // Global options and their values may come first.
-    line.split_whitespace().take(5).any(names_secret)
+/// Returns whether the line has something like the name of a command with a password, or like a password option.
+fn may_have_password(line: &str) -> bool {
+    line.split_whitespace().take(LEADING_WORDS).any(resembles_password_command)
         || line.split(|it: char| it.is_whitespace() || it == '=').any(is_password_flag)
 }
 
-/// Returns how many characters of a word are shown, which depends on the word before it. A non-breaking space does not
-/// separate words for a command, but its author thought that it did.
-fn shown(word: &str, before: Option<&str>) -> usize {
+/// Returns how many characters at the start of a word stay visible. That is none if the word `before` it is a password
+/// option, the 11 characters up to the value in `--password=secret`, and otherwise [`WHOLE_WORD`].
+///
+/// A space outside ASCII, such as a non-breaking space, does not separate words for the parser. Whoever wrote the line
+/// meant it to, so a password option is also recognized next to such a space.
+fn visible_length(word: &str, before: Option<&str>) -> usize {
     let is_unusual_space = |it: char| it.is_whitespace() && !it.is_ascii_whitespace();
     if before.and_then(|before| before.rsplit(is_unusual_space).next()).is_some_and(is_password_flag) {
         return 0;
     }
     let is_separator = |it: char| it == '=' || is_unusual_space(it);
-    let mut shown = 0;
+    let mut length = 0;
     for piece in word.split_inclusive(is_separator) {
-        shown += piece.chars().count();
+        length += piece.chars().count();
         if piece.strip_suffix(is_separator).is_some_and(is_password_flag) {
-            return shown;
+            return length;
         }
     }
-    usize::MAX
+    WHOLE_WORD
 }
 
 /// A word of a line, with its quotation marks, and the blanks after it.
@@ -111,19 +131,21 @@ pub(super) struct Word<'a> {
     pub(super) blanks: &'a str,
 }
 
+/// Splits a line at the blanks that are neither quoted nor escaped. The line may end inside quotation marks.
 pub(super) fn words(line: &str) -> Vec<Word<'_>> {
     let mut words = Vec::new();
     let mut rest = line;
     while !rest.is_empty() {
         let mut quoting = Quoting::default();
         let is_end = |character: char| {
-            let is_bare = quoting == Quoting::default();
+            let is_unquoted = quoting == Quoting::default();
             quoting = quoting.after(character);
-            is_bare && character.is_ascii_whitespace()
+            is_unquoted && character.is_ascii_whitespace()
         };
         let (text, after) = rest.split_at(rest.find(is_end).unwrap_or(rest.len()));
-        let next = after.find(|character: char| !character.is_ascii_whitespace()).unwrap_or(after.len());
-        let (blanks, next) = after.split_at(next);
+        let blanks_end =
+            after.find(|character: char| !character.is_ascii_whitespace()).unwrap_or(after.len());
+        let (blanks, next) = after.split_at(blanks_end);
         words.push(Word { text, blanks });
         rest = next;
     }

@@ -22,12 +22,14 @@ impl CliError {
         Self(reason.into())
     }
 
-    /// Returns the error of a change that only `done` HSMs have made.
+    /// Returns the error of a change that only some HSMs have made. `done` is their number, and `missed` has the
+    /// others.
     pub(super) fn partial(done: usize, missed: &Missed, advice: &str) -> Self {
         Self(format!("Done on {done} of {} HSMs only. {missed}. {advice}", done + missed.0.len()))
     }
 
-    /// Returns this error, which says that `what` does not exist, unless an HSM has missed the search.
+    /// Call this on an error which says that a search has not found `what`. If some HSMs have `missed` the search, they
+    /// may have the object, so the error is replaced by one that says that the answer is unknown.
     pub(super) fn unless_missed(self, what: &str, missed: &Missed) -> Self {
         if missed.0.is_empty() {
             return self;
@@ -46,17 +48,17 @@ impl From<PrepareError> for CliError {
 }
 
 /// AWS's message for a key that too few HSMs have.
-const TOO_FEW: &str = "Cannot perform the requested key operation as the key must be available on at least 2 HSMs. \
+const TOO_FEW_COPIES: &str = "Cannot perform the requested key operation as the key must be available on at least 2 HSMs. \
     Either increase the number of HSMs in the cluster, or disable the key availability check.";
 
 impl From<Error> for CliError {
     fn from(error: Error) -> Self {
         match error {
             Error::Refused(refusal) => refusal.into(),
-            // The messages do not depend on whether the client or an HSM has found the fault.
+            // The client finds some faults before it asks an HSM. These get the same message as the HSM's refusal.
             Error::Input(InputError::KeyType | InputError::NotPermitted(_)) => Refusal::KeyUnfit.into(),
             Error::Input(InputError::DataLength) => Refusal::InvalidInput.into(),
-            Error::Unavailable | Error::TooFewCopies(_) => Self::new(TOO_FEW),
+            Error::Unavailable | Error::TooFewCopies(_) => Self::new(TOO_FEW_COPIES),
             Error::NotStarted(missed) => Self(format!(
                 "Nothing was changed, as not every HSM answers. {missed}. Repeat the command when all HSMs can be reached; \
                  --allow-unreachable changes only the others"
@@ -70,7 +72,8 @@ impl From<Error> for CliError {
 }
 
 impl From<Refusal> for CliError {
-    /// Uses AWS's wording where scripts depend on it, and otherwise the consoles' text without its prefix.
+    /// Uses AWS's wording where scripts depend on it, and this tool's own for some other refusals. The rest get the
+    /// text of the Client SDK 3 tools, without a prefix such as `HSM Error: `.
     fn from(refusal: Refusal) -> Self {
         let reason = match refusal {
             Refusal::Busy => "Received error response code from Server. Response Code: 187",

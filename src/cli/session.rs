@@ -1,4 +1,5 @@
-//! The session of the commands: the configured clusters, the selected one, and a login on each.
+//! The state that commands run in: a connection to each configured cluster, with its own login, and which of the
+//! clusters is selected.
 
 use std::mem::swap;
 use std::rc::Rc;
@@ -32,14 +33,17 @@ pub struct Session<'a> {
     pub(crate) interrupt: Interrupt,
     /// The HSMs that must be reachable to change users, quorum values or mutual TLS.
     pub coverage: Coverage,
-    /// Whether `CLOUDHSM_PIN` has the password for a `login` of its user.
+    /// Whether a `login` without `--password` takes the password from `CLOUDHSM_PIN`, if that names the same user.
     pub(crate) takes_pin: bool,
-    /// Login variables that override the environment's. With any, each line logs in as a single command does.
+    /// The names and values of login variables, such as `CLOUDHSM_PIN`, that override those of the environment. If
+    /// there are any, each line first logs in from the variables, as a command on the program's command line does.
     pub(crate) variables: Vec<(String, protocol::Secret)>,
     /// The IDs of the clusters for which the configuration file has the port 2223. A single cluster may have no ID.
+    /// The client connects to port 2225 in its place, so the advice after a failure to connect mentions that.
     pub(crate) clusters_with_port_2223: Vec<Option<String>>,
-    /// The effects of the current command so far.
+    /// What the current command has recorded so far: its effects, and the printed values that differ from run to run.
     pub(crate) result: CommandResult,
+    /// The selected cluster.
     current: ClusterEntry,
     others: Vec<ClusterEntry>,
     runtime: Rc<Runtime>,
@@ -64,12 +68,12 @@ impl<'a> Session<'a> {
     /// Fails if there is no cluster, or none with that ID.
     pub fn new(
         console: &'a mut dyn Console,
-        members: Vec<ClusterConfig>,
+        configs: Vec<ClusterConfig>,
         default_id: Option<String>,
         interrupt: Interrupt,
         runtime: Rc<Runtime>,
     ) -> Result<Self, CliError> {
-        let clusters = members.into_iter().map(|ClusterConfig { id, dials, needs_two_copies }| {
+        let clusters = configs.into_iter().map(|ClusterConfig { id, dials, needs_two_copies }| {
             let mut settings = Settings::new(dials);
             settings.copies = if needs_two_copies { 2 } else { 1 };
             (id, settings)
@@ -114,11 +118,11 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
-    /// Selects the cluster of the next command.
+    /// Selects the cluster of the next command. `None` selects the default cluster, or the only one.
     ///
     /// # Errors
     ///
-    /// Fails if there is no such cluster, or several and none is named.
+    /// Fails if no cluster has the ID, or if there are several clusters and neither an ID nor a default.
     pub fn choose(&mut self, id: Option<&str>) -> Result<(), CliError> {
         let Some(id) = id.map(str::to_owned).or_else(|| self.default_id.clone()) else {
             if self.others.is_empty() {
@@ -166,13 +170,15 @@ impl<'a> Session<'a> {
         &self.current.cluster
     }
 
-    /// Handles a command that violates a rule: it fails if the type of the connected cluster has the rule.
+    /// Call this when a command violates `rule`. Which rules apply depends on the type of the selected cluster, and
+    /// this function fails only if `rule` does.
     pub(super) fn enforce(&self, rule: protocol::restriction::Rule) -> Result<(), CliError> {
         let restrictions =
             client::Restrictions::new(self.cluster().settings(), self.cluster().cluster_type());
         restrictions.enforce(rule).map_err(|error| CliError::new(error.to_string()))
     }
 
+    /// Returns the user who is logged in to the selected cluster.
     pub(super) fn account(&self) -> Option<Account> {
         self.cluster().user()
     }
@@ -186,12 +192,14 @@ impl<'a> Session<'a> {
         self.console.has_diagnostics() && !self.interrupt.is_raised()
     }
 
-    /// Runs `work` on the selected cluster, and tells an operator which HSMs are slow.
+    /// Runs `work` on the selected cluster, and blocks until it ends. Meanwhile the console can show which HSMs have
+    /// not responded yet.
     pub(crate) fn wait<T>(&mut self, work: impl AsyncFnOnce(&mut Connection) -> T) -> T {
         let pending = self.cluster().pending();
-        let mut names = || pending.names(|number, dial| format!("server {number}({})", dial.hostname));
+        let mut pending_names =
+            || pending.names(|number, dial| format!("server {number}({})", dial.hostname));
         watched(&self.runtime, work(&mut self.current.cluster), |waited| {
-            self.console.still_waiting(waited, &mut names);
+            self.console.still_waiting(waited, &mut pending_names);
         })
     }
 
@@ -233,7 +241,7 @@ impl<'a> Session<'a> {
         Err(CliError(format!("Failed to initialize hsm1 context: {error}")))
     }
 
-    /// Sends a request to all HSMs, and returns the responses.
+    /// Sends a request to all HSMs, and returns the responses that arrive, each with the number of its HSM.
     pub(super) fn send_to_all<O: Operation>(
         &mut self,
         operation: O,
@@ -241,13 +249,13 @@ impl<'a> Session<'a> {
         self.run(async |cluster| cluster.send_to_all(&[], operation).await)
     }
 
-    /// Makes a change on all HSMs but those in `except`.
+    /// Makes a change on all HSMs. `except` has the numbers of those that are known to have the change already.
     pub(super) fn change<O: Operation>(&mut self, except: &[usize], operation: O) -> Result<(), CliError> {
         let coverage = self.coverage;
         self.run(async |cluster| cluster.change(except, operation, coverage).await)
     }
 
-    /// Inserts a copy on all HSMs of the selected cluster. `what` names the object in an error.
+    /// Inserts a replicated user or key on all HSMs of the selected cluster. `what` is `User` or `Key`, for the error.
     pub(super) fn insert<O: Operation>(
         &mut self,
         what: &str,

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use super::view::{ATTRIBUTE_NAMES, bytes};
+use super::view::{ATTRIBUTE_NAMES, parse_hex};
 use crate::cli::response::CliError;
 use crate::common::length_advice;
 use client::ops::{NewKey, Usage};
@@ -32,7 +32,8 @@ impl FromStr for Setting {
     }
 }
 
-/// Returns the attributes of a new key. A secret key may sign and verify by default, and every other use must be named.
+/// Returns the attributes of a new key. A secret key may sign and verify by default. Every other use must be
+/// turned on by a setting, such as `encrypt=true`.
 pub(super) fn new_key(
     class: KeyClass,
     label: &str,
@@ -47,36 +48,35 @@ pub(super) fn new_key(
     let flags = Flags { destroyable: true, sign: is_secret, verify: is_secret, ..Flags::default() };
     let label = label.to_owned();
     let id = String::new();
-    let mut new = KeyTemplate { label, id, flags, extractable: true, lifetime };
+    let mut template = KeyTemplate { label, id, flags, extractable: true, lifetime };
 
     for Setting { name, value } in settings {
-        let fixed = || cannot_be_set(name, value);
+        let not_settable = || cannot_be_set(name, value);
         if name == "id" {
-            new.id = self::id(value)?;
+            template.id = parse_id(value)?;
             continue;
         }
-        let is_set = flag(value).ok_or_else(fixed)?;
+        let is_set = parse_flag(value).ok_or_else(not_settable)?;
         if name == "extractable" && class != KeyClass::Public {
-            new.extractable = is_set;
+            template.extractable = is_set;
         } else if name == "token" {
-            new.lifetime = if is_set { Lifetime::Token } else { Lifetime::Session };
-        } else if let Some(target) = settable_flag(&mut new.flags, name, class) {
+            template.lifetime = if is_set { Lifetime::Token } else { Lifetime::Session };
+        } else if let Some(target) = settable_flag(&mut template.flags, name, class) {
             *target = is_set;
         } else if name != "modifiable" && fixed_value(name, class) != Some(is_set) {
-            return Err(fixed());
+            return Err(not_settable());
         }
     }
 
+    // The loop has skipped `modifiable`, which is a property and not part of the template. Its last setting counts.
     let modifiable = settings.iter().rfind(|setting| setting.name == "modifiable");
-    let is_unmodifiable = modifiable.and_then(|setting| flag(&setting.value)) == Some(false);
-    Ok(NewKey {
-        template: new,
-        properties: Vec::from_iter(is_unmodifiable.then_some(Property::Unmodifiable)),
-    })
+    let is_unmodifiable = modifiable.and_then(|setting| parse_flag(&setting.value)) == Some(false);
+    Ok(NewKey { template, properties: Vec::from_iter(is_unmodifiable.then_some(Property::Unmodifiable)) })
 }
 
-fn id(value: &str) -> Result<String, CliError> {
-    let id = bytes(value).map(|id| key_id::text(&id));
+/// Parses a key's ID, such as `0x01`.
+fn parse_id(value: &str) -> Result<String, CliError> {
+    let id = parse_hex(value).map(|id| key_id::text(&id));
     id.ok_or_else(|| CliError(format!("id is {value:?}, and must be 0x and hexadecimal digits")))
 }
 
@@ -84,7 +84,7 @@ fn cannot_be_set(name: &str, value: &str) -> CliError {
     CliError(format!("Attribute {name} cannot be set to the value {value} by the user for this operation"))
 }
 
-fn flag(value: &str) -> Option<bool> {
+fn parse_flag(value: &str) -> Option<bool> {
     match value.to_ascii_lowercase().as_str() {
         "true" => Some(true),
         "false" => Some(false),
@@ -92,7 +92,10 @@ fn flag(value: &str) -> Option<bool> {
     }
 }
 
-/// Returns the flag that a setting names. Other uses that the class lacks are left to the cluster's restrictions.
+/// Returns the flag that a setting names, or `None` if that is no flag which the user may set.
+///
+/// `wrap` cannot be set for a private key, nor `unwrap` for a public key. Any other use that does not fit the class,
+/// such as `sign` for a public key, is accepted here. `create_keys` refuses it if the cluster's type forbids it.
 fn settable_flag<'a>(flags: &'a mut Flags, name: &str, class: KeyClass) -> Option<&'a mut bool> {
     match (name, Usage::ALL.into_iter().find(|usage| usage.name() == name)) {
         (_, Some(usage @ (Usage::Wrap | Usage::Unwrap))) if !usage.fits_class(class) => None,
@@ -103,7 +106,8 @@ fn settable_flag<'a>(flags: &'a mut Flags, name: &str, class: KeyClass) -> Optio
     }
 }
 
-/// Returns the fixed value of an attribute of a new key. A setting may state that value.
+/// Returns the value of an attribute that the user cannot choose for a new key. A setting that only repeats this
+/// value, such as `private=true`, is accepted.
 fn fixed_value(name: &str, class: KeyClass) -> Option<bool> {
     match name {
         "private" | "extractable" => Some(true),
@@ -113,10 +117,11 @@ fn fixed_value(name: &str, class: KeyClass) -> Option<bool> {
     }
 }
 
-/// Parses a change of an existing key, if it is one that the older tools cannot make.
+/// Parses a change of an existing key that the Client SDK 3 tools cannot make, and that has a request of its own.
+/// Returns `None` for any other change, which [`change`] parses.
 pub(super) fn amendment(name: &str, value: &str) -> Result<Option<Amendment>, CliError> {
-    Ok(match (name, flag(value)) {
-        ("id", _) => Some(Amendment::Id(id(value)?)),
+    Ok(match (name, parse_flag(value)) {
+        ("id", _) => Some(Amendment::Id(parse_id(value)?)),
         ("extractable", Some(false)) => Some(Amendment::Unextractable),
         ("modifiable", Some(false)) => Some(Amendment::Unmodifiable),
         _ => None,
@@ -125,11 +130,12 @@ pub(super) fn amendment(name: &str, value: &str) -> Result<Option<Amendment>, Cl
 
 /// Parses the attribute and the new value for an existing key.
 pub(super) fn change(name: &str, value: &str) -> Result<(Attribute, Value), CliError> {
-    let number = format!("OBJ_ATTR_{}", name.to_uppercase().replace('-', "_"));
-    let attribute = Attribute::named(&number).filter(|attribute| attribute.set_by() != SetBy::Nobody);
+    // Attributes are looked up by their names in the Client SDK 3 tools, such as `OBJ_ATTR_WRAP_WITH_TRUSTED`.
+    let sdk3_name = format!("OBJ_ATTR_{}", name.to_uppercase().replace('-', "_"));
+    let attribute = Attribute::named(&sdk3_name).filter(|attribute| attribute.set_by() != SetBy::Nobody);
     let value_of = |attribute| match attribute {
         Attribute::Label => Some(Value::Text(value.to_owned())),
-        _ => flag(value).map(|is_set| Value::Byte(is_set.into())),
+        _ => parse_flag(value).map(|is_set| Value::Byte(is_set.into())),
     };
     let change = attribute.and_then(|attribute| Some((attribute, value_of(attribute)?)));
     change.ok_or_else(|| cannot_be_set(name, value))

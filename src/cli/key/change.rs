@@ -78,9 +78,11 @@ impl SetAttribute {
         success(Message { message: "Attribute set successfully" })
     }
 
+    /// Finds the key, and then submits the approvers' signatures if `--approval` is given.
     fn approved_key(&self, session: &mut Session<'_>) -> Result<client::Key, CliError> {
         let key = self.key_filter.find(session)?;
-        self.approval_option.submit(session).map(|_| key)
+        self.approval_option.submit(session)?;
+        Ok(key)
     }
 }
 
@@ -92,17 +94,18 @@ impl Share {
         }
         let key = self.key_filter.find(session)?;
         self.approval_option.submit(session)?;
-        let (message, invalid) = match sharing {
+        let (message, invalid_input) = match sharing {
             Sharing::Share => (
                 "Key shared successfully",
                 "The key cannot be shared: it is public, a session's, the user's own, or shared with 7 users",
             ),
             Sharing::Unshare => ("Key unshared successfully", "The key is not shared with this user"),
         };
-        let unknown = format!("User does not exist: crypto-user {}", self.username);
-        let words = [(Refusal::InvalidInput, invalid), (Refusal::NoSuchUser, &unknown)];
-        session
-            .run_with_messages(&words, async |cluster| cluster.share(&key, &self.username, sharing).await)?;
+        let no_such_user = format!("User does not exist: crypto-user {}", self.username);
+        let messages = [(Refusal::InvalidInput, invalid_input), (Refusal::NoSuchUser, &no_such_user)];
+        session.run_with_messages(&messages, async |cluster| {
+            cluster.share(&key, &self.username, sharing).await
+        })?;
         success(Message { message })
     }
 }

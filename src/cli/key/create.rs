@@ -1,4 +1,4 @@
-//! The options and steps that all commands share which create keys.
+//! The options and steps that are shared by the commands that generate, import or unwrap keys.
 
 use clap::Args;
 
@@ -82,51 +82,60 @@ impl QuorumValues {
         }
     }
 
-    /// Returns the key's properties. Equal values become one property, which HSMs of earlier releases support.
+    /// Returns the values as properties of the new key. `Quorum` alone sets both values. HSMs of earlier releases do
+    /// not support `UseQuorum`, so it is added only if the values differ.
     fn properties(self) -> impl Iterator<Item = Property> {
         let usage = (self.usage != self.manage).then_some(Property::UseQuorum(self.usage));
         [Property::Quorum(self.manage)].into_iter().chain(usage)
     }
 }
 
+/// The longest label that [`Rule::LabelLength`] allows.
+const MAX_LABEL_CHARS: usize = 127;
+
 /// Refuses a label that is too long for the cluster's type.
 pub(super) fn check_label(session: &Session<'_>, label: &str) -> Result<(), CliError> {
-    if label.chars().count() > 127 { session.enforce(Rule::LabelLength) } else { Ok(()) }
+    if label.chars().count() > MAX_LABEL_CHARS { session.enforce(Rule::LabelLength) } else { Ok(()) }
 }
 
-/// Creates a key, or a pair with the public key first, and returns their descriptions. The last key gets the shared users
-/// and the quorum values.
+/// Creates keys by calling `create`, and returns their descriptions.
+///
+/// `new_keys` is one key, or a pair with the public key first. The shared users and the quorum values apply only to the
+/// last key, which in a pair is the private key.
 pub(super) fn create_keys<const N: usize>(
     session: &mut Session<'_>,
     mut new_keys: [(KeyClass, NewKey); N],
     creation: &CreationOptions,
-    m: Option<QuorumValues>,
+    quorum: Option<QuorumValues>,
     create: impl AsyncFnOnce(&mut Connection, [NewKey; N]) -> Result<[client::Key; N], Error>,
 ) -> Result<Vec<KeyView>, CliError> {
     let names = UserNames::of(session)?;
-    let sharers = &creation.share_crypto_users;
+    let shared_with = &creation.share_crypto_users;
     for (class, NewKey { template, .. }) in &mut new_keys {
         check_label(session, &template.label)?;
-        if Usage::ALL.into_iter().any(|usage| *usage.flag(&mut template.flags) && !usage.fits_class(*class)) {
+        let has_use_of_other_class =
+            Usage::ALL.into_iter().any(|usage| *usage.flag(&mut template.flags) && !usage.fits_class(*class));
+        if has_use_of_other_class {
             session.enforce(Rule::FlagOfOtherClass)?;
         }
     }
 
     let mut new_keys = new_keys.map(|(_, new)| new);
     if let Some(NewKey { properties, .. }) = new_keys.last_mut() {
-        properties.extend((!sharers.is_empty()).then(|| Property::SharedWith(sharers.clone())));
-        properties.extend(m.into_iter().flat_map(QuorumValues::properties));
+        properties.extend((!shared_with.is_empty()).then(|| Property::SharedWith(shared_with.clone())));
+        properties.extend(quorum.into_iter().flat_map(QuorumValues::properties));
     }
 
-    let unknown =
-        sharers.iter().find(|name| !names.has(name)).cloned().unwrap_or_else(|| sharers.join(" or "));
-    let unknown = format!("User does not exist: crypto-user {unknown}");
+    // An HSM's refusal does not say which user is unknown. The message names the first who is on no HSM, or else all.
+    let unknown_user =
+        shared_with.iter().find(|name| !names.has(name)).cloned().unwrap_or_else(|| shared_with.join(" or "));
+    let no_such_user = format!("User does not exist: crypto-user {unknown_user}");
     let too_high = format!(
         "The quorum value {} is more than the users of the key, or more than 8",
-        m.map_or(0, |m| m.manage.max(m.usage))
+        quorum.map_or(0, |values| values.manage.max(values.usage))
     );
-    let words = [(Refusal::NoSuchUser, unknown.as_str()), (Refusal::MValueInvalid, &too_high)];
-    let keys = session.run_with_messages(&words, async |cluster| create(cluster, new_keys).await)?;
+    let messages = [(Refusal::NoSuchUser, no_such_user.as_str()), (Refusal::MValueInvalid, &too_high)];
+    let keys = session.run_with_messages(&messages, async |cluster| create(cluster, new_keys).await)?;
 
     for number in keys.first().map(|key| session.cluster().lacking(key)).unwrap_or_default() {
         let server = session.cluster().name(number);

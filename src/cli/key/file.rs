@@ -1,4 +1,7 @@
-//! `key generate-file` and `key import pem`
+//! `key generate-file` and `key import pem`, which write and read PEM files.
+//!
+//! A private key stays in the HSMs. Its file is only a *reference*: it has the form of a private key, but holds the
+//! key's handle.
 
 use std::collections::BTreeSet;
 
@@ -77,8 +80,10 @@ impl GenerateFile {
     }
 }
 
-/// Returns the SubjectPublicKeyInfo of a private key. The attributes of an ML-DSA key have only its check value, so the public
-/// key must be in the cluster too, and be the only one with that value.
+/// Returns the SubjectPublicKeyInfo of a private key, or `None` if it is unknown.
+///
+/// The attributes of a private ML-DSA key lack the public key, and have only the key check value (KCV). So this
+/// function searches the cluster for public keys with that KCV, and has a result only if they are all the same key.
 fn public_half(session: &mut Session<'_>, private: &Attributes) -> Result<Option<Vec<u8>>, CliError> {
     let (KeyType::MlDsa, Some(kcv)) = (private.key_type, private.kcv) else {
         return Ok(public_key_of(private));
@@ -93,7 +98,7 @@ fn public_half(session: &mut Session<'_>, private: &Attributes) -> Result<Option
     for key in session.run(async |cluster| cluster.find(&search).await)? {
         candidates.insert(session.run(async |cluster| cluster.public_key(&key).await)?);
     }
-    Ok(candidates.pop_first().filter(|_| candidates.is_empty()))
+    Ok(if candidates.len() == 1 { candidates.pop_first() } else { None })
 }
 
 /// `key import`

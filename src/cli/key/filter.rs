@@ -1,10 +1,13 @@
 //! Filters, which select the keys of a command.
+//!
+//! A filter is a list of conditions, and a key must match all of them. A *key reference* is this tool's word for a
+//! handle.
 
 use std::str::FromStr;
 
 use serde_json::Value;
 
-use super::view::{ATTRIBUTE_NAMES, AttributesView, attributes, bytes, class_name, type_name};
+use super::view::{ATTRIBUTE_NAMES, AttributesView, attributes, class_name, parse_hex, type_name};
 use crate::cli::response::CliError;
 use crate::cli::session::Session;
 use client::{Key, Missed};
@@ -33,8 +36,8 @@ impl FromStr for Condition {
                 Some(digits) => u64::from_str_radix(digits, 16).ok(),
                 None => value.parse().ok(),
             };
-            // A number that is too large for a handle matches no key.
             let number = number.ok_or_else(|| format!("{value:?} is not a number"))?;
+            // A number that is too large for a handle becomes `u32::MAX`, so that it matches no key.
             return Ok(Self::Reference(KeyHandle(u32::try_from(number).unwrap_or(u32::MAX))));
         }
 
@@ -56,7 +59,8 @@ impl FromStr for Condition {
 }
 
 impl Condition {
-    /// Rejects a filter without conditions, which is what a script's unset variable leaves, and which matches any key.
+    /// Rejects a filter without conditions, because it would match any key. A script passes such a filter by mistake if
+    /// the variable in `--filter $FILTER` is unset.
     pub(super) fn require_any(conditions: &[Self]) -> Result<(), CliError> {
         if conditions.is_empty() {
             return Err(CliError::new(
@@ -79,7 +83,8 @@ impl Condition {
         }
     }
 
-    /// Returns the only matching key, after the availability check. An admin cannot use a key, and skips the check.
+    /// Works like [`single`](Self::single), and also fails if too few HSMs have the key for it to be used. This *key
+    /// availability check* is skipped for an admin, who cannot use keys.
     pub(in crate::cli) fn available(session: &mut Session<'_>, conditions: &[Self]) -> Result<Key, CliError> {
         let mut key = Self::single(session, conditions)?;
         if session.is_crypto_user() {
@@ -88,28 +93,30 @@ impl Condition {
         Ok(key)
     }
 
-    /// Returns all matching keys in the order of their references, and the HSMs that have not searched.
+    /// Returns all matching keys in the order of their references, and the HSMs that have missed the search.
     pub(super) fn find(
         session: &mut Session<'_>,
         conditions: &[Self],
     ) -> Result<(Vec<Key>, Missed), CliError> {
         session.account().ok_or(Refusal::NotLoggedIn)?;
-        let search = match hsm_search(conditions) {
-            Some(find) if session.is_crypto_user() => SearchKeys::Usable(find),
-            None if session.is_crypto_user() => return Ok((Vec::new(), Missed::default())),
-            _ if conditions.iter().all(|condition| matches!(condition, Self::Reference(_))) => {
-                SearchKeys::All
-            }
-            _ => return Err(CliError::new("An admin sees no attributes, and chooses keys by key-reference")),
+        let search = if session.is_crypto_user() {
+            let Some(find) = hsm_search(conditions) else { return Ok((Vec::new(), Missed::default())) };
+            SearchKeys::Usable(find)
+        } else if conditions.iter().all(|condition| matches!(condition, Self::Reference(_))) {
+            SearchKeys::All
+        } else {
+            return Err(CliError::new("An admin sees no attributes, and chooses keys by key-reference"));
         };
 
         let (mut found, missed) = session.run(async |cluster| cluster.search(&search).await)?;
 
+        // The HSMs have applied only some conditions. References are checked here, and the remaining attributes are
+        // compared with each key's JSON description below.
         let mut remaining = Vec::new();
         for condition in conditions {
             match condition {
                 Self::Reference(handle) => found.retain(|key| key.handle == *handle),
-                Self::Attribute(name, _) if COMPARED.contains(&name.as_str()) => {}
+                Self::Attribute(name, _) if COMPARED_BY_HSMS.contains(&name.as_str()) => {}
                 Self::Attribute(name, value) => remaining.push((name, value)),
             }
         }
@@ -119,9 +126,9 @@ impl Condition {
 
         let mut matching = Vec::new();
         for key in found {
-            let shown = serde_json::to_value(attributes(session, &key)?.as_ref().map(AttributesView::from))
+            let view = serde_json::to_value(attributes(session, &key)?.as_ref().map(AttributesView::from))
                 .unwrap_or_default();
-            if remaining.iter().all(|(name, value)| has(&shown, name, value)) {
+            if remaining.iter().all(|(name, value)| has_value(&view, name, value)) {
                 matching.push(key);
             }
         }
@@ -129,19 +136,21 @@ impl Condition {
     }
 }
 
-/// The attributes that HSMs compare.
-const COMPARED: [&str; 5] = ["label", "id", "class", "key-type", "token"];
+/// The attributes that [`hsm_search`] puts into the search.
+const COMPARED_BY_HSMS: [&str; 5] = ["label", "id", "class", "key-type", "token"];
 
-/// Returns the search that HSMs can run, or `None` if one attribute would need two values.
+/// Returns the search for the conditions that HSMs can test themselves. Returns `None` if those contradict each other,
+/// as in `attr.label=a attr.label=b`, so that no key can match.
 fn hsm_search(conditions: &[Condition]) -> Option<FindKeys> {
     let mut find = FindKeys::default();
     for condition in conditions {
         let Condition::Attribute(name, value) = condition else { continue };
         match name.as_str() {
             "label" => require(&mut find.label, value.clone())?,
+            // An ID that is not `0x` and hexadecimal digits stands for the bytes of its text.
             "id" => require(
                 &mut find.id,
-                key_id::text(&bytes(value).unwrap_or_else(|| value.clone().into_bytes())),
+                key_id::text(&parse_hex(value).unwrap_or_else(|| value.clone().into_bytes())),
             )?,
             "class" => require(&mut find.class, class(value)?)?,
             "key-type" => require(&mut find.key_type, key_type(value)?)?,
@@ -153,8 +162,13 @@ fn hsm_search(conditions: &[Condition]) -> Option<FindKeys> {
     Some(find)
 }
 
+/// Sets a criterion of a search to `value`. Returns `None` if the criterion already has another value.
 fn require<T: PartialEq>(criterion: &mut Option<T>, value: T) -> Option<()> {
-    criterion.as_ref().is_none_or(|before| *before == value).then(|| *criterion = Some(value))
+    if criterion.as_ref().is_some_and(|earlier| *earlier != value) {
+        return None;
+    }
+    *criterion = Some(value);
+    Some(())
 }
 
 fn class(name: &str) -> Option<KeyClass> {
@@ -166,8 +180,9 @@ fn key_type(name: &str) -> Option<KeyType> {
     KeyType::ALL.into_iter().find(|key_type| type_name(*key_type) == name)
 }
 
-fn has(shown: &Value, name: &str, value: &str) -> bool {
-    match shown.get(name) {
+/// Returns whether an attribute has this value in `view`, the JSON of a key's attributes. Strings match in any case.
+fn has_value(view: &Value, name: &str, value: &str) -> bool {
+    match view.get(name) {
         Some(Value::String(text)) => text.eq_ignore_ascii_case(value),
         Some(other) => serde_json::from_str::<Value>(value).is_ok_and(|value| value == *other),
         None => false,

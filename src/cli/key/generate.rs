@@ -44,18 +44,19 @@ pub(super) struct OneKey {
 
 impl Symmetric {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
-        let (new, spec): (_, fn(u32) -> KeySpec) = match self {
-            Self::Aes(new) => (new, |bytes| KeySpec::Aes { bytes }),
-            Self::GenericSecret(new) => (new, |bytes| KeySpec::GenericSecret { bytes }),
+        let (options, spec_of_length): (_, fn(u32) -> KeySpec) = match self {
+            Self::Aes(options) => (options, |bytes| KeySpec::Aes { bytes }),
+            Self::GenericSecret(options) => (options, |bytes| KeySpec::GenericSecret { bytes }),
         };
         session.result.follows_from(Origin::Randomness);
-        let spec = spec(new.key_length_bytes);
-        let key = new_key(KeyClass::Secret, &new.label, new.creation.lifetime(), &new.attributes)?;
+        let spec = spec_of_length(options.key_length_bytes);
+        let key =
+            new_key(KeyClass::Secret, &options.label, options.creation.lifetime(), &options.attributes)?;
         let created = create_keys(
             session,
             [(KeyClass::Secret, key)],
-            &new.creation,
-            new.quorum.values()?,
+            &options.creation,
+            options.quorum.values()?,
             async |cluster, [key]| Ok([cluster.generate_key(spec, key).await?]),
         )?;
         success(OneKey { key: created.into_iter().next() })

@@ -1,4 +1,5 @@
-//! `key list`
+//! `key list`, which returns the matching keys one page at a time. The "token" that continues a listing is the number
+//! of keys to skip.
 
 use clap::Args;
 use serde::Serialize;
@@ -53,6 +54,7 @@ struct Label {
 
 impl List {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        // A token key must be on `copies` HSMs to be used. If the cluster has fewer HSMs, even the listing fails.
         if session.cluster().members().len() < session.cluster().settings().copies {
             return Err(client::Error::Unavailable.into());
         }
@@ -64,8 +66,9 @@ impl List {
         }
 
         let start = self.starting_token.unwrap_or_default();
-        let names = if self.verbose { Some(UserNames::of(session)?) } else { None };
+        let verbose_names = if self.verbose { Some(UserNames::of(session)?) } else { None };
         let mut matched_keys = Vec::new();
+        // Counts the keys that another client has deleted or unshared since the search. They get no row.
         let mut gone = 0;
 
         for key in found.iter().skip(start) {
@@ -74,10 +77,10 @@ impl List {
             }
             let short =
                 |label| Row::Short { key_reference: reference(key.handle), attributes: Label { label } };
-            let row = match &names {
+            let row = match &verbose_names {
                 _ if !session.is_crypto_user() => Some(short(None)),
                 Some(names) => view(session, names, key)?.map(Box::new).map(Row::Whole),
-                None => attributes(session, key)?.map(|key| short(Some(key.label))),
+                None => attributes(session, key)?.map(|attributes| short(Some(attributes.label))),
             };
             gone += usize::from(row.is_none());
             matched_keys.extend(row);

@@ -1,8 +1,8 @@
-//! The wrapping mechanisms, with their options.
+//! The mechanisms of `key wrap` and `key unwrap`, each a subcommand with its own options.
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use super::view::bytes;
+use super::view::parse_hex;
 use crate::cli::response::CliError;
 use protocol::key::Hash;
 use protocol::wrapping::{Gcm, TagLength, WrapMechanism};
@@ -96,16 +96,16 @@ impl From<HashFunction> for Hash {
 }
 
 impl Mgf {
-    /// Returns the hash function, which must be the same for the mask.
-    pub(in crate::cli) fn with(self, function: HashFunction) -> Result<Hash, CliError> {
-        let own = match self {
+    /// Returns `function` as a `Hash`. Fails if this mask generation function uses another hash function.
+    pub(in crate::cli) fn matching_hash(self, function: HashFunction) -> Result<Hash, CliError> {
+        let mgf_function = match self {
             Self::Sha1 => HashFunction::Sha1,
             Self::Sha224 => HashFunction::Sha224,
             Self::Sha256 => HashFunction::Sha256,
             Self::Sha384 => HashFunction::Sha384,
             Self::Sha512 => HashFunction::Sha512,
         };
-        if own == function {
+        if mgf_function == function {
             Ok(function.into())
         } else {
             Err(CliError::new("--mgf and --hash-function must have the same hash"))
@@ -114,25 +114,26 @@ impl Mgf {
 }
 
 impl<T: Args> Mechanism<T> {
+    /// Returns the options that the command has for every mechanism, and the mechanism with its checked parameters.
     pub(super) fn parts(self) -> Result<(T, WrapMechanism), CliError> {
         Ok(match self {
-            Self::AesGcm(with) => {
-                let gcm = with.gcm()?;
-                (with.common, WrapMechanism::AesGcm(gcm))
+            Self::AesGcm(options) => {
+                let gcm = options.gcm()?;
+                (options.common, WrapMechanism::AesGcm(gcm))
             }
-            Self::CloudhsmAesGcm(with) => {
-                let gcm = with.gcm()?;
-                (with.common, WrapMechanism::CloudHsmAesGcm(gcm))
+            Self::CloudhsmAesGcm(options) => {
+                let gcm = options.gcm()?;
+                (options.common, WrapMechanism::CloudHsmAesGcm(gcm))
             }
             Self::AesNoPad(WithoutParameters { common }) => (common, WrapMechanism::AesWrap),
             Self::AesPkcs5Pad(WithoutParameters { common }) => (common, WrapMechanism::AesWrapPkcs5),
             Self::AesZeroPad(WithoutParameters { common }) => (common, WrapMechanism::AesWrapPad),
             Self::RsaPkcs(WithoutParameters { common }) => (common, WrapMechanism::RsaPkcs),
             Self::RsaAes(WithHash { common, hash_function, mgf }) => {
-                (common, WrapMechanism::RsaAes(mgf.with(hash_function)?))
+                (common, WrapMechanism::RsaAes(mgf.matching_hash(hash_function)?))
             }
             Self::RsaOaep(WithHash { common, hash_function, mgf }) => {
-                (common, WrapMechanism::RsaOaep(mgf.with(hash_function)?))
+                (common, WrapMechanism::RsaOaep(mgf.matching_hash(hash_function)?))
             }
         })
     }
@@ -149,8 +150,8 @@ impl<T: Args> WithGcm<T> {
     }
 }
 
-/// Parses the hexadecimal value of an option.
+/// Parses the hexadecimal value of an option. The prefix `0x` may be left out.
 pub(super) fn hexadecimal(option: &str, value: &str) -> Result<Vec<u8>, CliError> {
     let with_prefix = if value.starts_with("0x") { value.to_owned() } else { format!("0x{value}") };
-    bytes(&with_prefix).ok_or_else(|| CliError(format!("{option} must be 0x and hexadecimal digits")))
+    parse_hex(&with_prefix).ok_or_else(|| CliError(format!("{option} must be 0x and hexadecimal digits")))
 }

@@ -1,4 +1,8 @@
 //! `key replicate`: copies a key to every HSM of a cloned cluster.
+//!
+//! The key travels as a masked object, encrypted under a key that the source shares with its clones. The copy
+//! keeps its handle, and replaces an earlier copy. Most of this file only produces warnings, by comparing the
+//! *original* on the source with the destination's key before and after the copy.
 
 use std::collections::BTreeMap;
 
@@ -46,13 +50,13 @@ impl Replicate {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
         let key = Condition::single(session, &self.filter)?;
-        let copies = session
+        let masked_objects = session
             .run(async |cluster| cluster.send_to_all(&[&key], ExtractKey { handle: key.handle }).await)?;
-        if copies.len() < session.cluster().members().len() {
+        if masked_objects.len() < session.cluster().members().len() {
             return Err(CliError::new("The selected key is not synchronized throughout the cluster"));
         }
         let (source_hsm, object) =
-            copies.into_iter().next().ok_or_else(|| CliError::new("No HSM has the key"))?;
+            masked_objects.into_iter().next().ok_or_else(|| CliError::new("No HSM has the key"))?;
         let original = read_versions(session, &key).remove(&source_hsm);
         let source_users = UsersByHsm::read(session);
 
@@ -66,7 +70,8 @@ impl Replicate {
         )?;
 
         let names = UserNames::of(session)?;
-        // An admin's copy of a new key replaces nothing, and equals the original.
+        // If an admin copies a key that the destination did not have, the copy replaces nothing and equals the
+        // original. Then there is no need to read the copies.
         let needs_comparison = session.is_crypto_user() || !earlier.is_empty();
         let copies = if needs_comparison { read_versions(session, &key) } else { Versions::new() };
         self.warn_of_replacement(session, &key, &names, &earlier, &copies);
@@ -107,7 +112,7 @@ impl Replicate {
         });
     }
 
-    /// Warns of the attributes and the M value in which the copies still differ from the original.
+    /// Warns of the attributes and the quorum value (M value) in which the copies still differ from the original.
     fn warn_of_differences(
         &self,
         session: &mut Session<'_>,
@@ -173,7 +178,8 @@ impl Replicate {
     }
 }
 
-/// Reads a key on the HSMs of the selected cluster. The result is empty if nobody would see a warning.
+/// Reads a key on the HSMs of the selected cluster. The result only serves warnings, so it is empty if the console
+/// shows none.
 fn read_versions(session: &mut Session<'_>, key: &Key) -> Versions {
     if !session.wants_diagnostics() {
         return Versions::new();

@@ -1,4 +1,7 @@
 //! The JSON description of a key.
+//!
+//! Each HSM has its own copy of a key, and the copies can differ. A *coverage* in the output is `full` if all HSMs
+//! agree on the key or on one of its users, and otherwise `inconsistent`. A session key is on one HSM only.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,7 +94,7 @@ pub(super) struct AttributesView {
     curve: Option<&'static str>,
 }
 
-/// Formats a key handle as a key reference.
+/// Formats a key handle as this tool shows it, where it is called a *key reference*: `0x000000000000001f`.
 pub(in crate::cli) fn reference(handle: KeyHandle) -> String {
     format!("0x{:016x}", handle.0)
 }
@@ -122,7 +125,7 @@ fn hexadecimal(bytes: &[u8]) -> String {
 }
 
 /// Parses `0x…` as bytes.
-pub(super) fn bytes(value: &str) -> Option<Vec<u8>> {
+pub(super) fn parse_hex(value: &str) -> Option<Vec<u8>> {
     HEXLOWER_PERMISSIVE.decode(value.strip_prefix("0x")?.as_bytes()).ok()
 }
 
@@ -164,6 +167,7 @@ impl From<&Attributes> for AttributesView {
     fn from(key: &Attributes) -> Self {
         let is_ec = key.key_type == KeyType::Ec;
         let is_rsa = key.key_type == KeyType::Rsa;
+        // For an EC key, the field `modulus` holds the public point.
         let point = key.modulus.as_deref().filter(|_| is_ec);
 
         Self {
@@ -193,7 +197,8 @@ impl From<&Attributes> for AttributesView {
             verify: key.verify,
             wrap: key.wrap,
             wrap_with_trusted: key.wrap_with_trusted,
-            // HSMs report the length of the private key for both keys of a pair.
+            // HSMs report the length of the private key for both keys of a pair. For a public EC key, the output has
+            // the length of its point instead.
             key_length_bytes: match point.filter(|_| key.class == KeyClass::Public) {
                 Some(point) => u32::try_from(point.len()).unwrap_or(u32::MAX),
                 None => key.value_len,
@@ -228,10 +233,11 @@ fn algorithm_name(set: ParameterSet) -> &'static str {
     }
 }
 
-/// The names of users, by HSM and user ID.
+/// The names of users, by the HSM's number and the user's ID there. A user's ID can differ between HSMs.
 pub(super) struct UserNames(BTreeMap<(usize, UserId), String>);
 
 impl UserNames {
+    /// Reads the users of the selected cluster.
     pub(super) fn of(session: &mut Session<'_>) -> Result<Self, CliError> {
         let users = session.send_to_all(ListUsers)?.into_iter().flat_map(|(number, users)| {
             users.into_iter().map(move |user| ((number, user.id), user.name.to_lowercase()))
@@ -239,11 +245,12 @@ impl UserNames {
         Ok(Self(users.collect()))
     }
 
+    /// Returns whether any HSM has a user with this name.
     pub(super) fn has(&self, name: &str) -> bool {
         self.0.values().any(|known| known.eq_ignore_ascii_case(name))
     }
 
-    /// Returns the names of the users of a key's version on the HSM with this number.
+    /// Returns the names of a key's owner and shared users, given the key as the HSM with this number has it.
     pub(super) fn of_key(&self, number: usize, (description, _): &KeyVersion) -> KeyUsers {
         let shown_names = |users: &[UserId]| -> Vec<String> {
             self.named(number, users.iter().copied()).iter().map(|name| shown(name).into_owned()).collect()
@@ -254,6 +261,7 @@ impl UserNames {
         }
     }
 
+    /// Returns the names that these IDs have on the HSM with this number. Unknown IDs are left out.
     fn named(&self, number: usize, users: impl IntoIterator<Item = UserId>) -> BTreeSet<String> {
         users.into_iter().filter_map(|user| self.0.get(&(number, user)).cloned()).collect()
     }
@@ -263,12 +271,12 @@ impl UserNames {
 #[derive(PartialEq, Eq)]
 struct Replica {
     owners: BTreeSet<String>,
-    sharers: BTreeSet<String>,
+    shared_with: BTreeSet<String>,
     m_value: u8,
     attributes: Attributes,
 }
 
-/// Describes a key by comparing its copies on all HSMs.
+/// Describes a key by comparing its copies on all HSMs. Returns `None` if the key is gone, as in [`unless_gone`].
 pub(super) fn view(
     session: &mut Session<'_>,
     names: &UserNames,
@@ -278,32 +286,37 @@ pub(super) fn view(
     let Some(described) = unless_gone(inspected)? else { return Ok(None) };
 
     let is_session_key = described.iter().any(|(_, (key, _))| key.lifetime == Lifetime::Session);
-    let expected = if is_session_key { 1 } else { session.cluster().members().len() };
-    let copy = |(number, (key, attributes)): &(usize, (KeyDescription, Attributes))| Replica {
+    let expected_copies = if is_session_key { 1 } else { session.cluster().members().len() };
+    let to_replica = |(number, (key, attributes)): &(usize, (KeyDescription, Attributes))| Replica {
         owners: names.named(*number, [key.owner]),
-        sharers: names.named(*number, key.shared_with.iter().copied()),
+        shared_with: names.named(*number, key.shared_with.iter().copied()),
         m_value: key.m_value,
         attributes: attributes.clone(),
     };
-    let copies: Vec<Replica> = described.iter().map(copy).collect();
+    let copies: Vec<Replica> = described.iter().map(to_replica).collect();
 
-    let coverage = |count: usize| if count >= expected { "full" } else { "inconsistent" };
-    let holders = |of: fn(&Replica) -> &BTreeSet<String>| -> Vec<KeyUser> {
-        let all: BTreeSet<_> = copies.iter().flat_map(of).collect();
-        let holder = |name: &String| KeyUser {
+    let coverage = |count: usize| if count >= expected_copies { "full" } else { "inconsistent" };
+    // Lists the users that `users_of` selects in any copy. A user's coverage says whether all HSMs have that user
+    // there.
+    let key_users = |users_of: fn(&Replica) -> &BTreeSet<String>| -> Vec<KeyUser> {
+        let all: BTreeSet<_> = copies.iter().flat_map(users_of).collect();
+        let with_coverage = |name: &String| KeyUser {
             username: name.clone(),
-            key_coverage: coverage(copies.iter().filter(|copy| of(copy).contains(name)).count()),
+            key_coverage: coverage(copies.iter().filter(|copy| users_of(copy).contains(name)).count()),
         };
-        all.into_iter().map(holder).collect()
+        all.into_iter().map(with_coverage).collect()
     };
-    let same = copies.iter().filter(|copy| Some(*copy) == copies.first()).count();
+    let equal_to_first = copies.iter().filter(|copy| Some(*copy) == copies.first()).count();
 
-    // An M value of 1 also means no quorum.
-    let m = copies.iter().map(|copy| copy.m_value).max().filter(|m| *m > 1).unwrap_or_default();
+    // The M value is the number of approvals required. Both 0 and 1 mean none, and the output has 0 for that.
+    let highest_m = copies.iter().map(|copy| copy.m_value).max().unwrap_or_default();
+    let manage_quorum = if highest_m > 1 { highest_m } else { 0 };
+    // The use of the key requires as many approvals as its management, unless the key has a separate value for that.
     let use_quorum =
-        if m > 1 { session.wait(async |cluster| cluster.use_quorum(key).await) } else { Ok(None) };
+        if highest_m > 1 { session.wait(async |cluster| cluster.use_quorum(key).await) } else { Ok(None) };
     let Some(use_quorum) = unless_gone(use_quorum)? else { return Ok(None) };
 
+    // Record the values that follow from the key material, because they differ between runs of a transcript.
     if let Some(AttributesView { check_value, modulus, ec_point, .. }) =
         copies.first().map(|copy| AttributesView::from(&copy.attributes))
     {
@@ -315,18 +328,19 @@ pub(super) fn view(
     Ok(copies.first().map(|Replica { attributes, .. }| KeyView {
         key_reference: reference(key.handle),
         key_info: KeyInfo {
-            key_owners: holders(|copy| &copy.owners),
-            shared_users: holders(|copy| &copy.sharers),
+            key_owners: key_users(|copy| &copy.owners),
+            shared_users: key_users(|copy| &copy.shared_with),
             key_quorum_values: QuorumView {
-                manage_key_quorum_value: m,
-                use_key_quorum_value: use_quorum.unwrap_or(m),
+                manage_key_quorum_value: manage_quorum,
+                use_key_quorum_value: use_quorum.unwrap_or(manage_quorum),
             },
-            cluster_coverage: if is_session_key { "session" } else { coverage(same) },
+            cluster_coverage: if is_session_key { "session" } else { coverage(equal_to_first) },
         },
         attributes: attributes.into(),
     }))
 }
 
+/// Reads a key's attributes. Returns `None` if the key is gone, as in [`unless_gone`].
 pub(super) fn attributes(
     session: &mut Session<'_>,
     key: &client::Key,

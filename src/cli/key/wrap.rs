@@ -1,4 +1,4 @@
-//! `key wrap` and `key unwrap`
+//! `key wrap` and `key unwrap`. The *payload* is the key that is wrapped, as opposed to the wrapping key.
 
 use clap::{Args, ValueEnum, ValueHint};
 use data_encoding::{BASE64, HEXLOWER};
@@ -48,7 +48,7 @@ struct Wrapped {
     wrapped_key_data: String,
 }
 
-/// The response for two RSA mechanisms, whose field names differ in AWS's CLI.
+/// The response for `rsa-aes` and `rsa-oaep`. For these two, AWS's CLI has hyphens in the field names, not underscores.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct WrappedByRsa {
@@ -65,10 +65,10 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
         submit(session, approval)?;
     }
 
-    let handle = payload.handle;
-    let wrapping = wrapper.handle;
-    session.result.wraps(&mechanism, [handle, wrapping]);
-    let is_by_rsa = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
+    let payload_handle = payload.handle;
+    let wrapping_handle = wrapper.handle;
+    session.result.wraps(&mechanism, [payload_handle, wrapping_handle]);
+    let has_hyphenated_fields = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
     let WrappedBytes { bytes, iv } =
         session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
 
@@ -77,12 +77,13 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
             .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
     }
 
-    let payload_key_reference = reference(handle);
-    let wrapping_key_reference = reference(wrapping);
+    let payload_key_reference = reference(payload_handle);
+    let wrapping_key_reference = reference(wrapping_handle);
     let wrapped_key_data = BASE64.encode(&bytes);
+    // Record the values that differ between runs of a transcript.
     session.result.random("wrapped", &wrapped_key_data);
     session.result.random("iv", &HEXLOWER.encode(&iv));
-    if is_by_rsa {
+    if has_hyphenated_fields {
         return success(WrappedByRsa { payload_key_reference, wrapping_key_reference, wrapped_key_data });
     }
     let iv = (!iv.is_empty()).then(|| format!("0x{}", HEXLOWER.encode(&iv)));
@@ -129,7 +130,7 @@ enum WrappedKind {
 }
 
 impl WrappedKind {
-    fn kind(self) -> (KeyClass, KeyType) {
+    fn class_and_type(self) -> (KeyClass, KeyType) {
         match self {
             Self::Aes => (KeyClass::Secret, KeyType::Aes),
             Self::Des3 => (KeyClass::Secret, KeyType::TripleDes),
@@ -154,7 +155,7 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
         (_, Some(_)) => return Err(CliError::new("--iv is for aes-gcm only")),
     };
     let bytes = read_bytes(options.data.as_deref(), options.data_path.as_deref(), MAX_WRAPPED)?;
-    let (class, key_type) = options.key_type_class.kind();
+    let (class, key_type) = options.key_type_class.class_and_type();
     let key = new_key(class, &options.label, options.creation.lifetime(), &options.attributes)?;
 
     let wrapping = options.key_filter.find(session)?;
