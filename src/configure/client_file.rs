@@ -1,4 +1,4 @@
-//! Edits `cloudhsm_client.cfg`.
+//! Edits `cloudhsm_client.cfg`. Each `set_` method returns the new file as a [`Replacement`], which the caller commits.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,9 @@ use files::config::{ClientConfig, ServerConfig, Warning};
 /// The client daemon's configuration, which names one HSM.
 pub(super) struct ClientFile {
     file: ConfigFile,
+    /// The settings as they were read, before any edit.
     config: ClientConfig,
+    /// The text that is being edited.
     document: Document,
 }
 
@@ -41,6 +43,7 @@ impl ClientFile {
         Ok(self.config.servers().into_iter().map(address).collect())
     }
 
+    /// Returns the address of the file's HSM. The port 2223, which AWS's daemon uses, is returned as 2225.
     fn server(&self) -> HostPort {
         let server = self.config.server();
         HostPort { hostname: server.hostname, port: server.port }
@@ -48,7 +51,7 @@ impl ClientFile {
 
     pub(super) fn set_server(mut self, address: &HostPort) -> Result<Replacement, ConfigureError> {
         self.document.set(&["server", "hostname"], &address.hostname.as_str().into());
-        // Keep the port of AWS's daemon if the file has it, because it is read as the HSM's port.
+        // The port is written only if it changes. So a file with the port 2223 keeps it when the new port is 2225.
         if self.server().port != address.port {
             self.document.set(&["server", "port"], &address.port.into());
         }

@@ -1,4 +1,5 @@
-//! The components of Client SDK 5, each of which has a configuration file in the same format.
+//! The components of Client SDK 5, which is version 5 of AWS's client software. Each component has its own
+//! configuration file, and all these files have the same format.
 
 use super::ConfigTemplate;
 
@@ -34,12 +35,14 @@ impl Component {
         }
     }
 
-    /// Returns the template for a new configuration. All libraries share one.
+    /// Returns the template for a new configuration. All components except `cloudhsm-cli` use that of the PKCS #11
+    /// library.
     #[must_use]
     pub fn template(self) -> ConfigTemplate {
         if self == Self::Cli { ConfigTemplate::Cli } else { ConfigTemplate::Pkcs11 }
     }
 
+    /// Returns the configuration's file name, without its directory.
     pub(super) fn config_name(self) -> &'static str {
         self.config_path().rsplit('/').next().unwrap_or_default()
     }

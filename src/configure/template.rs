@@ -1,4 +1,4 @@
-//! Sample configuration files.
+//! The sample configuration files, which `configure --template` prints, and from which missing files are created.
 
 /// A sample file that contains every setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,7 @@
-//! Completion scripts: those of `clap_complete`, with corrections. `tests/terminal/shell_completion.rs` presses Tab.
+//! Generates the shell completion scripts with `clap_complete`, and corrects their text.
+//!
+//! A correction does nothing if the generated text has changed. `tests/terminal/shell_completion.rs` checks the result
+//! by pressing Tab in bash and zsh.
 
 use clap::builder::Str;
 use clap::{Arg, Command, ValueHint};
@@ -15,7 +18,8 @@ pub(super) fn completions(command: Command, shell: Shell) -> Vec<u8> {
 
     let mut script = String::from_utf8_lossy(&script).into_owned();
     match shell {
-        // The script spells a hyphen of the program's name in two ways, which must match (clap-rs/clap#6421).
+        // The script spells a program's name such as `cloudhsm-cli` both as `cloudhsm__subcmd__cli` and as
+        // `cloudhsm__cli`, but works only if the two match (clap-rs/clap#6421).
         Shell::Bash => script = script.replace(&name.replace('-', SEPARATOR), &name.replace('-', "__")),
         Shell::Zsh => {
             tell_subcommands_from_paths(&command, &mut script);
@@ -26,7 +30,8 @@ pub(super) fn completions(command: Command, shell: Shell) -> Vec<u8> {
     script.into_bytes()
 }
 
-/// Marks each path as a file or a directory. With clap's default, bash ends a directory's name without a slash.
+/// Marks each path argument as a file or a directory. With clap's default hint, `AnyPath`, bash completes a directory's
+/// name without the final slash.
 fn with_path_hints(command: Command) -> Command {
     command.mut_args(with_path_hint).mut_subcommands(with_path_hints)
 }
@@ -42,8 +47,9 @@ fn with_path_hint(argument: Arg) -> Arg {
 
 /// Corrects zsh's script for each command that takes either paths or a subcommand.
 ///
-/// The script expects a path and then a subcommand. So a subcommand gets a placeholder before it, and after any other
-/// word only paths and options remain.
+/// The generated script expects a path in the first place, and a subcommand in the second. The corrected script looks
+/// at the first word instead. If that word is a subcommand, a dummy path `.` is inserted before it. After any other
+/// word, only paths and options are offered.
 fn tell_subcommands_from_paths(command: &Command, script: &mut String) {
     for subcommand in command.get_subcommands() {
         tell_subcommands_from_paths(subcommand, script);
@@ -53,11 +59,13 @@ fn tell_subcommands_from_paths(command: &Command, script: &mut String) {
     }
 
     let identifier = command.get_bin_name().unwrap_or_default().replace(' ', SEPARATOR);
+    // These are the last two arguments of the script's call of `_arguments`, which complete the subcommand.
     let rest = format!("\":: :_{identifier}_commands\" \\\n\"*::: :->{}\"", command.get_name());
     let Some((before, after)) = script.split_once(&rest) else { return };
     let Some((before, options)) = before.rsplit_once("_arguments ") else { return };
 
-    // A second colon makes the path optional, or its place would offer no subcommand.
+    // In zsh, `':name` is a required argument, and `'::name` an optional one. The path must be optional, or zsh would
+    // offer no subcommand in its place. The first replacement keeps an optional path from getting a third colon.
     let options = options.replace("\n'::", "\n':").replace("\n':", "\n'::");
     let subcommands = command.get_subcommands().map(Command::get_name).collect::<Vec<_>>().join("|");
     *script = format!(
@@ -73,7 +81,7 @@ fn tell_subcommands_from_paths(command: &Command, script: &mut String) {
     );
 }
 
-/// With two colons before a list of paths, zsh completes no option after the first path.
+/// Rewrites a list of paths from `'*::…` to `'*:…`. With two colons, zsh completes no option after the first path.
 fn allow_options_after_paths(line: &str) -> String {
     match line.strip_prefix("'*::") {
         Some(rest) if rest.contains(":_files") => format!("'*:{rest}"),

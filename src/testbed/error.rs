@@ -1,4 +1,4 @@
-//! Errors from preparing a test cluster.
+//! The errors from preparing a test cluster, and from running a directive, which is a line that begins with `#!`.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -55,10 +55,12 @@ pub enum TestbedError {
     Sign(Box<dyn std::error::Error + Send + Sync>),
     #[error("a set-up file cannot name another one")]
     NestedSetup,
+    /// A session of `cloudhsm-cli` could not be created, for this reason.
     #[error("{0}")]
     NoSession(String),
     #[error("interrupted")]
     Interrupted,
+    /// An error, after the option, file or line in which it occurred.
     #[error("{0}: {1}")]
     In(String, Box<Self>),
     #[error("--net: {0}\nThe host must have this address, and no other program may listen on it.")]
@@ -71,7 +73,8 @@ pub enum TestbedError {
 }
 
 impl TestbedError {
-    /// Converts an error from starting HSMs, and names `--net` if that option chose the addresses at fault.
+    /// Converts an error from starting HSMs. `net` is the value of `--net`, which chooses the HSMs' addresses. If that
+    /// option was given and the error is about an address, the result names the option.
     pub(super) fn of_start(error: DevError, net: Option<Ipv4Addr>) -> Self {
         match (error, net) {
             (DevError::Run(_, error @ RunError::Listen(..)), Some(_)) => Self::Address(error),
