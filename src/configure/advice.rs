@@ -1,4 +1,7 @@
-//! Advice for a configuration that is missing or incomplete.
+//! Messages that tell the user what to do about a configuration that is missing, incomplete, or for the wrong cluster.
+//!
+//! `hsmd exec` runs a program with a temporary test cluster, and names that cluster's configuration file in the
+//! variable `CLOUDHSM_CONSOLE_CONFIG`. So a program runs under `hsmd exec` if that variable is set.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -10,8 +13,9 @@ use files::config::{Config, ConfigError, KeyConfig, ServerConfig};
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG};
 use protocol::message::PORT;
 
-/// Returns a line that names the unlisted HSMs and says how to add them. With several clusters it suggests no command,
-/// because `configure --cmu` would remove the other clusters' HSMs.
+/// Returns a line that names the HSMs that the configuration at `path` does not list, and says how to add them. If the
+/// file lists several clusters, the line suggests no command, because `configure --cmu` would remove the other
+/// clusters' HSMs.
 #[must_use]
 pub fn advice(path: &Path, unlisted: &UnlistedMembers) -> String {
     let names = unlisted.members.iter().map(|member| match member.port {
@@ -20,9 +24,9 @@ pub fn advice(path: &Path, unlisted: &UnlistedMembers) -> String {
     });
     let names = names.collect::<Vec<_>>().join(", ");
     if unlisted.clusters == Clusters::Several {
-        let source = &unlisted.asked.name;
+        let asked_server = &unlisted.asked.name;
         return format!(
-            "the cluster of {source} has HSMs that {} lacks: {names}; add them to its servers",
+            "the cluster of {asked_server} has HSMs that {} lacks: {names}; add them to its servers",
             path.display()
         );
     }
@@ -43,7 +47,8 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
     command
 }
 
-/// Describes a configuration error. For a missing file or a cluster's directory, it also names the next step.
+/// Describes a configuration error. If the file is missing, or the path is a cluster's directory instead of a file, the
+/// description also names the next step.
 #[must_use]
 pub fn describe_config_error(error: &ConfigError) -> String {
     let ConfigError::Unreadable(file) = error else { return error.to_string() };
@@ -56,8 +61,8 @@ pub fn describe_config_error(error: &ConfigError) -> String {
         return error.to_string();
     }
 
-    let readers = [(CLIENT_FILE, "key_mgmt_util"), (CONSOLE_FILE, "cloudhsm_mgmt_util")];
-    if let Some((_, program)) = readers.into_iter().find(|(file, _)| path == Path::new(file))
+    let default_files = [(CLIENT_FILE, "key_mgmt_util"), (CONSOLE_FILE, "cloudhsm_mgmt_util")];
+    if let Some((_, program)) = default_files.into_iter().find(|(file, _)| path == Path::new(file))
         && let Some(advice) = exec_advice(program)
     {
         return format!("{error}\n{advice}");
@@ -69,7 +74,7 @@ pub fn describe_config_error(error: &ConfigError) -> String {
         );
     }
 
-    // That command replaces the installed files, and writes no others.
+    // `configure --cluster` writes to the directory of the installed files, so it does not help with a path elsewhere.
     let is_installed = path.parent() == Path::new(CONSOLE_FILE).parent();
     let install = if is_installed { ", and `configure --cluster DIR` installs them" } else { "" };
     format!(
@@ -81,7 +86,7 @@ pub fn describe_config_error(error: &ConfigError) -> String {
 /// Describes the error of `configure` on a machine that has no configuration yet, if the error is a missing file.
 ///
 /// The error itself says how to create the file from a template. That is not enough to reach an HSM, which also needs
-/// the CA certificate, so the command that installs everything comes first.
+/// the CA certificate. So the description begins with the command that installs everything.
 pub(crate) fn describe_missing_installation(error: &ConfigureError) -> Option<String> {
     if !matches!(error, ConfigureError::File(ReplaceError::Missing(..)) | ConfigureError::Files(..)) {
         return None;
@@ -97,7 +102,8 @@ pub(crate) fn describe_missing_installation(error: &ConfigureError) -> Option<St
     ))
 }
 
-/// Finds the console's configuration beside a missing one. AWS's pages call it by another name than `configure` writes.
+/// The console's configuration has two names: `configure` writes cloudhsm_mgmt_util.cfg, but AWS's documentation says
+/// cloudhsm_mgmt_config.cfg. If the missing file has one of these names, returns the file beside it that has the other.
 fn under_other_name(missing: &Path) -> Option<PathBuf> {
     const NAMES: [&str; 2] = [CONFIG, "cloudhsm_mgmt_config.cfg"];
     if !NAMES.contains(&missing.file_name()?.to_str()?) {
@@ -106,7 +112,7 @@ fn under_other_name(missing: &Path) -> Option<PathBuf> {
     NAMES.into_iter().map(|name| missing.with_file_name(name)).find(|path| path.is_file())
 }
 
-/// Names the configuration file of `hsmd exec`, if this program runs under it.
+/// If this program runs under `hsmd exec`, returns the advice to pass the test cluster's configuration file.
 pub(crate) fn exec_advice(program: &str) -> Option<String> {
     env::var_os("CLOUDHSM_CONSOLE_CONFIG")?;
     Some(format!(
@@ -124,17 +130,18 @@ pub(crate) fn other_cluster_warning(installed: &KeyConfig) -> Option<String> {
     Some(format!("{}\n{}", bypass_warning(CLIENT_FILE, &servers)?, exec_advice("key_mgmt_util")?))
 }
 
-/// Returns a warning if this program runs under `hsmd exec`, but no server of these files is in the test cluster.
+/// Returns a warning if this program runs under `hsmd exec`, but none of `servers` is in the test cluster. `files` has
+/// the names of the configuration files that list these servers, for the message.
 pub(crate) fn bypass_warning<'s>(
     files: &str,
     servers: impl IntoIterator<Item = &'s ServerConfig>,
 ) -> Option<String> {
-    let under_test = Config::load(Path::new(&env::var_os("CLOUDHSM_CONSOLE_CONFIG")?)).ok()?;
-    let is_under_test = |server: &ServerConfig| {
+    let test_config = Config::load(Path::new(&env::var_os("CLOUDHSM_CONSOLE_CONFIG")?)).ok()?;
+    let is_in_test_cluster = |server: &ServerConfig| {
         let host = if server.hostname == "localhost" { "127.0.0.1" } else { &server.hostname };
-        under_test.servers().any(|other| other.is_at(host, server.port))
+        test_config.servers().any(|other| other.is_at(host, server.port))
     };
-    if servers.into_iter().any(is_under_test) {
+    if servers.into_iter().any(is_in_test_cluster) {
         return None;
     }
 

@@ -1,4 +1,5 @@
-//! Installs the configuration from a cluster directory where scripts expect it.
+//! Implements `configure --cluster DIR`. A cluster directory, which `hsmd cluster init` creates, has the cluster's own
+//! configuration. This module installs that configuration where scripts for AWS's package expect it.
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -18,12 +19,14 @@ const CONSOLE_FILE_NAME: &str = "cloudhsm_mgmt_util.cfg";
 const CA_FILE_NAME: &str = "customerCA.crt";
 
 impl Files {
-    /// Returns whether these are the default files, and [`copy_cluster`](Self::copy_cluster) would replace only templates.
+    /// Returns whether the machine has no configuration yet, so that [`copy_cluster`](Self::copy_cluster) would
+    /// overwrite nothing of value. That is the case if no path was given, the CA certificate is missing, and each
+    /// default file is missing or still equal to its template.
     pub(crate) fn are_unconfigured(&self) -> bool {
         let installed = |name| Path::new(CONSOLE_FILE).with_file_name(name);
         let is_absent =
             |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
-        let is_unchanged = |path: &Path, template: ConfigTemplate| {
+        let is_absent_or_template = |path: &Path, template: ConfigTemplate| {
             is_absent(path)
                 || files::read_regular(path, limit::CONFIG)
                     .is_ok_and(|text| text == template.text().as_bytes())
@@ -32,14 +35,18 @@ impl Files {
         self.client.is_none()
             && self.console.is_none()
             && is_absent(&installed(CA_FILE_NAME))
-            && is_unchanged(Path::new(CLIENT_FILE), ConfigTemplate::Client)
-            && is_unchanged(Path::new(CONSOLE_FILE), ConfigTemplate::Console)
-            && Component::ALL.into_iter().all(|it| is_unchanged(&installed(it.config_name()), it.template()))
+            && is_absent_or_template(Path::new(CLIENT_FILE), ConfigTemplate::Client)
+            && is_absent_or_template(Path::new(CONSOLE_FILE), ConfigTemplate::Console)
+            && Component::ALL
+                .into_iter()
+                .all(|it| is_absent_or_template(&installed(it.config_name()), it.template()))
     }
 
-    /// Copies cloudhsm_mgmt_util.cfg and the CA certificate. The first HSM is written to cloudhsm_client.cfg, and all
-    /// HSMs to the files of Client SDK 5. Missing files are created. `sockets` replace the addresses of the directory's
-    /// HSMs, in order.
+    /// Stages copies of cloudhsm_mgmt_util.cfg and the CA certificate from the directory `cluster`. The first HSM is
+    /// written to cloudhsm_client.cfg, and all HSMs to the file of each [`Component`]. Missing files are created.
+    ///
+    /// The directory of a temporary cluster does not have the addresses on which its HSMs listen. For such a cluster,
+    /// `sockets` has those addresses, in the order of the HSMs. Otherwise `sockets` is empty.
     pub(crate) fn copy_cluster(
         &self,
         cluster: &Path,
@@ -52,14 +59,15 @@ impl Files {
 
         let source = ConsoleFile::open(source)?.with_sockets(sockets);
         let (client, console) = self.paths();
+        // The CA certificate and the components' files go beside the console's file, or else beside the client's.
         let Some(directory) = console.or(client).and_then(Path::parent) else {
             return Ok(Plan { warnings: Vec::new(), replacements: Vec::new() });
         };
 
         let ca_file = directory.join(CA_FILE_NAME);
-        let certificate = source.first().owner_cert_path();
-        let certificate = read_text(certificate, limit::CONFIG)
-            .map_err(|error| ReplaceError::from(unreadable(certificate)(error)))?;
+        let source_ca_file = source.first().owner_cert_path();
+        let certificate = read_text(source_ca_file, limit::CONFIG)
+            .map_err(|error| ReplaceError::from(unreadable(source_ca_file)(error)))?;
         let ca_path = path_text(ca_file.clone())?;
 
         let client = client.map(|path| ClientFile::open_or_create(path.to_owned())).transpose()?;
@@ -77,6 +85,7 @@ impl Files {
             let settings = Pkcs11Settings {
                 servers: servers.clone(),
                 ca_file: Some(directory.join(CA_FILE_NAME)),
+                // With only one HSM, no key can have two copies, so that check is turned off.
                 needs_two_copies: (servers.len() < 2).then_some(false),
                 ..Pkcs11Settings::default()
             };
@@ -89,7 +98,8 @@ impl Files {
         Ok(Plan { warnings, replacements })
     }
 
-    /// Returns the paths of cloudhsm_client.cfg and cloudhsm_mgmt_util.cfg.
+    /// Returns the paths of cloudhsm_client.cfg and cloudhsm_mgmt_util.cfg. A file that is not to be written has
+    /// `None`.
     fn paths(&self) -> (Option<&Path>, Option<&Path>) {
         match (&self.client, &self.console) {
             (None, None) => (Some(Path::new(CLIENT_FILE)), Some(Path::new(CONSOLE_FILE))),

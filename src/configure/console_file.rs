@@ -1,4 +1,5 @@
-//! Edits `cloudhsm_mgmt_util.cfg`.
+//! Edits `cloudhsm_mgmt_util.cfg`, the configuration of the console. Each `set_` method returns the new file as a
+//! [`Replacement`], which the caller commits.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -13,8 +14,8 @@ use protocol::device::Member;
 pub(super) struct ConsoleFile {
     file: ConfigFile,
     entries: Vec<ServerEntry>,
-    /// The first enabled entry, which serves as the template for new ones.
-    template: ServerEntry,
+    /// The entry of a new server is a copy of this entry, with another address.
+    first_enabled: ServerEntry,
     warnings: Vec<Warning>,
 }
 
@@ -30,12 +31,13 @@ impl ConsoleFile {
         let file = ConfigFile::open(path, ConfigTemplate::Console)?;
         let config = Config::from_text(file.path(), file.text())?;
         let texts = Document::checked(file.path(), file.text())?.elements(SERVERS);
+        // Each entry is later edited as a document of its own, so it must be an object too.
         texts.iter().try_for_each(|text| Document::checked(file.path(), text).map(drop))?;
         let entries = config.entries().iter().cloned().zip(texts);
         let entries: Vec<ServerEntry> = entries.map(|(server, text)| ServerEntry { server, text }).collect();
-        let template = entries.iter().find(|entry| entry.server.is_enabled()).cloned();
-        let template = template.ok_or_else(|| ConfigError::NoServer(file.path().to_owned()))?;
-        Ok(Self { file, entries, template, warnings: config.warnings().to_vec() })
+        let first_enabled = entries.iter().find(|entry| entry.server.is_enabled()).cloned();
+        let first_enabled = first_enabled.ok_or_else(|| ConfigError::NoServer(file.path().to_owned()))?;
+        Ok(Self { file, entries, first_enabled, warnings: config.warnings().to_vec() })
     }
 
     pub(super) fn warnings(&self) -> &[Warning] {
@@ -44,14 +46,15 @@ impl ConsoleFile {
 
     /// Returns the settings with which the console would connect to this address.
     pub(super) fn server_at(&self, address: &HostPort) -> ServerConfig {
-        let mut server = self.template.server.clone();
+        let mut server = self.first_enabled.server.clone();
         server.hostname.clone_from(&address.hostname);
         server.port = address.port;
         server
     }
 
+    /// Makes the server at this address the only one in the file.
     pub(super) fn set_server(self, address: &HostPort) -> Result<Replacement, ConfigureError> {
-        let entry = self.entry_at(address).unwrap_or(&self.template);
+        let entry = self.entry_at(address).unwrap_or(&self.first_enabled);
         let texts = [entry.with_address(address)];
         self.replace(&texts, ChangeKind::Server)
     }
@@ -65,7 +68,7 @@ impl ConsoleFile {
         let text = |member: &Member| {
             let address = HostPort { hostname: member.hostname.clone(), port: member.port };
             self.entry_at(&address)
-                .map_or_else(|| self.template.with_address(&address), |entry| entry.text.clone())
+                .map_or_else(|| self.first_enabled.with_address(&address), |entry| entry.text.clone())
         };
         let texts: Vec<String> = members.iter().map(text).collect();
         self.replace(&texts, change)
@@ -82,7 +85,7 @@ impl ConsoleFile {
         self.replace(&texts, ChangeKind::Ssl)
     }
 
-    /// Moves the servers to these sockets, in order. Nothing is written.
+    /// Gives the servers the addresses of these sockets, in order. This changes only `self`, and not the file.
     pub(super) fn with_sockets(mut self, sockets: &[SocketAddr]) -> Self {
         for (entry, socket) in self.entries.iter_mut().zip(sockets) {
             let address = HostPort { hostname: socket.ip().to_string(), port: socket.port() };
@@ -91,14 +94,14 @@ impl ConsoleFile {
             entry.server.port = address.port;
         }
         if let Some(first) = self.entries.iter().find(|entry| entry.server.is_enabled()) {
-            self.template = first.clone();
+            self.first_enabled = first.clone();
         }
         self
     }
 
     /// Returns the first enabled server.
     pub(super) fn first(&self) -> &ServerConfig {
-        &self.template.server
+        &self.first_enabled.server
     }
 
     /// Returns the addresses of the enabled servers.
@@ -107,7 +110,7 @@ impl ConsoleFile {
         enabled.map(|server| HostPort { hostname: server.hostname.clone(), port: server.port }).collect()
     }
 
-    /// Stages a copy of this file at `path`, with a different path for the CA certificate.
+    /// Prepares a copy of this file at `path`, with a different path for the CA certificate.
     pub(super) fn copy_to(self, path: PathBuf, ca_path: &str) -> Result<Replacement, ConfigureError> {
         let text = |entry: &ServerEntry| {
             let mut document = Document::new(&entry.text);
@@ -115,7 +118,7 @@ impl ConsoleFile {
             document.to_string()
         };
         let text = self.with_servers(&self.entries.iter().map(text).collect::<Vec<_>>())?;
-        stage(ConfigFile::open_or_create(path, "")?, &text, ChangeKind::Server)
+        prepare_replacement(ConfigFile::open_or_create(path, "")?, &text, ChangeKind::Server)
     }
 
     fn entry_at(&self, address: &HostPort) -> Option<&ServerEntry> {
@@ -124,7 +127,7 @@ impl ConsoleFile {
 
     fn replace(self, servers: &[String], change: ChangeKind) -> Result<Replacement, ConfigureError> {
         let text = self.with_servers(servers)?;
-        stage(self.file, &text, change)
+        prepare_replacement(self.file, &text, change)
     }
 
     /// Returns the file's text with these servers in place of its own.
@@ -138,9 +141,15 @@ impl ConsoleFile {
     }
 }
 
-/// Stages the new text, and records which servers it removes. Replacing a single entry does not count, because the
-/// template has one as a placeholder.
-fn stage(file: ConfigFile, text: &str, change: ChangeKind) -> Result<Replacement, ConfigureError> {
+/// Prepares the replacement of the file by `text`, and records which servers that removes, for a warning.
+///
+/// If the old file has only one server, no removal is recorded. A file that was created from the template has one entry
+/// as a placeholder, which is meant to be replaced.
+fn prepare_replacement(
+    file: ConfigFile,
+    text: &str,
+    change: ChangeKind,
+) -> Result<Replacement, ConfigureError> {
     let entries = |text| {
         Config::from_text(file.path(), text).map(|config| config.entries().to_vec()).unwrap_or_default()
     };
@@ -154,6 +163,7 @@ fn stage(file: ConfigFile, text: &str, change: ChangeKind) -> Result<Replacement
     Ok(replacement)
 }
 
+/// The key of the array of servers in the file.
 const SERVERS: &str = "servers";
 
 impl ServerEntry {

@@ -1,6 +1,9 @@
 //! Edits a JSON object as text, so that every other byte is preserved, including comments and trailing commas.
 //!
-//! jsonc-parser's editable tree (`cst`) does not serve: it splits a one-line object into several lines, formats a new
+//! Each edit parses a [`blanked`] copy of the text, which has spaces in place of comments and trailing commas. The byte
+//! offsets in that copy are those of the text itself. A `path` is a list of nested keys, such as `["server", "port"]`.
+//!
+//! jsonc-parser's editable tree (`cst`) is not suitable: it splits a one-line object into several lines, formats a new
 //! key's colon in its own style, cannot copy an entry verbatim, and rejects a byte order mark.
 
 use std::fmt;
@@ -56,17 +59,19 @@ impl Document {
             let properties = &object.properties;
             let index = properties.iter().position(|property| property.name.as_str() == *key)?;
             let removed = properties.get(index)?;
-            let before = index.checked_sub(1).and_then(|before| properties.get(before));
-            let range = match (properties.get(index.saturating_add(1)), before) {
+            let previous = index.checked_sub(1).and_then(|previous| properties.get(previous));
+            let range = match (properties.get(index.saturating_add(1)), previous) {
                 (Some(next), _) => removed.start()..next.start(),
-                (None, Some(before)) => before.end()..removed.end(),
+                // The last property goes with the comma before it.
+                (None, Some(previous)) => previous.end()..removed.end(),
+                // The only property goes with everything else between the braces.
                 (None, None) => object.start().saturating_add(1)..object.end().saturating_sub(1),
             };
             Some(Edit(range, String::new()))
         });
     }
 
-    /// Returns the text of each element of an array.
+    /// Returns the text of each element of the array at the top-level `key`.
     pub(super) fn elements(&self, key: &str) -> Vec<String> {
         let blanked = blanked(&self.text);
         let root = parse(&blanked).ok();
@@ -75,7 +80,8 @@ impl Document {
         elements.map(|element| element.text(&self.text).to_owned()).collect()
     }
 
-    /// Replaces the elements of an array, and preserves the text between them.
+    /// Replaces the elements of the array at the top-level `key`, and preserves the text between them. An empty array
+    /// stays empty.
     pub(super) fn replace_elements(&mut self, key: &str, elements: &[String]) {
         self.edit(|text, object| {
             let array = object.get_array(key)?;
@@ -92,6 +98,7 @@ impl Document {
         });
     }
 
+    /// Applies the edit that `find` returns, if any. `find` receives the text and its parsed object.
     fn edit(&mut self, find: impl FnOnce(&str, &Object<'_>) -> Option<Edit>) {
         let edit = parse(&blanked(&self.text)).ok().and_then(|root| find(&self.text, &root));
         if let Some(Edit(range, text)) = edit {
@@ -116,6 +123,7 @@ fn parse(text: &str) -> Result<Object<'_>, String> {
     }
 }
 
+/// Returns the edit that sets the value at `path` within `object`, or `None` if the text needs no change.
 fn assignment(text: &str, object: &Object<'_>, path: &[&str], value: &serde_json::Value) -> Option<Edit> {
     let (key, rest) = path.split_first()?;
     match (object.get(key).map(|property| &property.value), rest) {
@@ -126,7 +134,8 @@ fn assignment(text: &str, object: &Object<'_>, path: &[&str], value: &serde_json
     }
 }
 
-/// Returns whether the old text already has this value. The file's spelling is then kept, even for a quoted number.
+/// Returns whether the old text already has this value, in which case the file's spelling is kept. A number in quotes
+/// counts as that number, so `"2225"` is the same as `2225`.
 fn is_same(old: &str, value: &serde_json::Value) -> bool {
     let old = serde_json::from_str::<serde_json::Value>(old);
     old.is_ok_and(|old| old == *value || old.as_str() == Some(&value.to_string()))
@@ -143,21 +152,26 @@ fn insertion(text: &str, object: &Object<'_>, key: &str, value: &str) -> Option<
     Some(Edit(last.end()..last.end(), format!(",{indent}{key}{colon}{value}")))
 }
 
-/// Serializes the value, wrapped in an object for each key of `path`.
+/// Serializes the value, wrapped in an object for each key of `path`. With the path `["a", "b"]`, the value 1 becomes
+/// `{"a":{"b":1}}`.
 fn nested(path: &[&str], value: &serde_json::Value) -> String {
     path.iter().rev().fold(value.clone(), |inner, key| serde_json::json!({ *key: inner })).to_string()
 }
 
-/// Returns the separator to put after the element at `index`. Comments are not duplicated.
+/// Returns the separator to put after the element at `index`.
+///
+/// If the old array has a separator at that place, it is kept. If the array grows, the new places repeat the first
+/// separator. But if that one has a comment, or there is none, they get a comma and the indentation of the first
+/// element.
 fn separator(text: &str, array: &Array<'_>, index: usize) -> Option<String> {
-    let between = |at: usize| {
+    let separator_after = |at: usize| {
         let before = array.elements.get(at)?;
         let after = array.elements.get(at.saturating_add(1))?;
         text.get(before.end()..after.start())
     };
-    match (between(index), between(0)) {
+    match (separator_after(index), separator_after(0)) {
         (Some(own), _) => Some(own.to_owned()),
-        (None, Some(other)) if is_plain(other) => Some(other.to_owned()),
+        (None, Some(first)) if has_no_comment(first) => Some(first.to_owned()),
         (None, _) => Some(format!(",{}", whitespace_before(text, array.elements.first()?.start())?)),
     }
 }
@@ -167,13 +181,14 @@ fn whitespace_before(text: &str, at: usize) -> Option<&str> {
     before.get(before.trim_end().len()..)
 }
 
+/// Returns a property's colon with the whitespace around it, or the usual spelling if a comment stands there.
 fn colon<'a>(text: &'a str, property: &ObjectProp<'_>) -> Option<&'a str> {
     let colon = text.get(property.name.end()..property.value.start())?;
-    Some(if is_plain(colon) { colon } else { ": " })
+    Some(if has_no_comment(colon) { colon } else { ": " })
 }
 
 /// Returns whether the text between two tokens is free of comments.
-fn is_plain(text: &str) -> bool {
+fn has_no_comment(text: &str) -> bool {
     text.trim_matches([' ', '\t', '\r', '\n', ',', ':']).is_empty()
 }
 

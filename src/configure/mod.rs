@@ -1,7 +1,9 @@
-//! Edits the HSM addresses and the client certificate in the configuration files.
+//! Edits the HSM addresses and the client certificate in the configuration files, for `configure` and its relatives,
+//! such as `configure-pkcs11`. "The console" is `cloudhsm_mgmt_util`.
 //!
 //! [`Files::prepare`] reads and validates everything, and contacts the HSM if necessary, without changing any file. It
-//! returns a [`Plan`], in which each [`Replacement`] replaces one file.
+//! returns a [`Plan`], in which each [`Replacement`] replaces one file. To *stage* a change is to prepare it in this
+//! way, so that only [`Replacement::commit`] is left to do.
 
 mod advice;
 mod client_file;
@@ -45,8 +47,8 @@ pub const CONSOLE_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg";
 pub enum Update {
     /// Sets a single HSM.
     Server(HostPort),
-    /// Sets all members of the cluster, as listed by the HSM in cloudhsm_client.cfg. The value overrides that HSM's
-    /// port.
+    /// Sets all members of the cluster, as listed by the HSM in cloudhsm_client.cfg. If a port is given, that HSM is
+    /// contacted on the given port instead of the file's.
     Members(Option<u16>),
     /// Sets all members of the cluster, as listed by this HSM.
     Cluster(HostPort),
@@ -71,7 +73,8 @@ pub struct HostPort {
     pub port: u16,
 }
 
-/// The files to edit. If neither is given, both are edited at their default paths.
+/// The files to edit. If neither is given, both are edited at their default paths. If only one is given, the other is
+/// used only by an update that cannot do without it.
 pub struct Files {
     /// The path of cloudhsm_client.cfg, which names one HSM.
     pub client: Option<PathBuf>,
@@ -152,7 +155,7 @@ impl Files {
     }
 
     fn set_server(&self, address: &HostPort) -> Result<Plan, ConfigureError> {
-        let (client, console) = both(self.open_client(), self.open_console())?;
+        let (client, console) = require_both(self.open_client(), self.open_console())?;
         let warnings = warnings(client.as_ref(), console.as_ref());
         let client = client.map(|file| file.set_server(address)).transpose()?;
         let console = console.map(|file| file.set_server(address)).transpose()?;
@@ -161,18 +164,20 @@ impl Files {
 
     async fn update_members(&self, port: Option<u16>, limits: Limits) -> Result<Plan, ConfigureError> {
         let client = ClientFile::open(self.client.clone().unwrap_or(CLIENT_FILE.into()));
-        let (client, console) = both(client, self.open_required_console())?;
+        let (client, console) = require_both(client, self.open_required_console())?;
         let warnings = warnings(Some(&client), Some(&console));
-        let address = client.servers()?.into_iter();
-        let seeds = address.map(|address| HostPort { port: port.unwrap_or(address.port), ..address });
-        let seeds: Vec<_> = seeds.map(|seed| console.server_at(&seed)).collect();
+        // The seeds are the servers to ask for the members. They have the address from the client's file, and all other
+        // settings from the console's file.
+        let addresses = client.servers()?.into_iter();
+        let addresses = addresses.map(|address| HostPort { port: port.unwrap_or(address.port), ..address });
+        let seeds: Vec<_> = addresses.map(|address| console.server_at(&address)).collect();
         let members = authenticated_members_of(&seeds, limits).await;
         let members = members.map_err(|error| discovery_error(error, &seeds))?;
         Ok(Plan { warnings, replacements: vec![console.set_servers(&members, ChangeKind::Members)?] })
     }
 
     async fn update_cluster(&self, address: &HostPort, limits: Limits) -> Result<Plan, ConfigureError> {
-        let (client, console) = both(self.open_client(), self.open_required_console())?;
+        let (client, console) = require_both(self.open_client(), self.open_required_console())?;
         let warnings = warnings(client.as_ref(), Some(&console));
         let server = console.server_at(address);
         let members = authenticated_members(&server, limits)
@@ -185,7 +190,7 @@ impl Files {
     }
 
     fn set_identity(&self, certificate: PathBuf, pkey: PathBuf) -> Result<Plan, ConfigureError> {
-        let (client, console) = both(self.open_client(), self.open_console())?;
+        let (client, console) = require_both(self.open_client(), self.open_console())?;
         let warnings = warnings(client.as_ref(), console.as_ref());
         let identity = TlsIdentity::load(&certificate, &pkey)?;
         if let Err(reason) = verifier::check(&identity) {
@@ -198,6 +203,7 @@ impl Files {
         Ok(Plan { warnings, replacements: client.into_iter().chain(console).collect() })
     }
 
+    /// Opens cloudhsm_client.cfg. Returns `None` if only the console's file was given.
     fn open_client(&self) -> Result<Option<ClientFile>, ConfigureError> {
         let path = match (&self.client, &self.console) {
             (Some(path), _) => path.clone(),
@@ -207,6 +213,7 @@ impl Files {
         ClientFile::open(path).map(Some)
     }
 
+    /// Opens cloudhsm_mgmt_util.cfg. Returns `None` if only the client's file was given.
     fn open_console(&self) -> Result<Option<ConsoleFile>, ConfigureError> {
         if self.console.is_none() && self.client.is_some() {
             return Ok(None);
@@ -214,6 +221,7 @@ impl Files {
         self.open_required_console().map(Some)
     }
 
+    /// Opens cloudhsm_mgmt_util.cfg, at its default path if none was given.
     fn open_required_console(&self) -> Result<ConsoleFile, ConfigureError> {
         ConsoleFile::open(self.console.clone().unwrap_or(CONSOLE_FILE.into()))
     }
@@ -221,7 +229,7 @@ impl Files {
 
 /// Combines the results of opening both files. If both are missing, the error names both, so that the user can create
 /// them in one go.
-fn both<A, B>(
+fn require_both<A, B>(
     client: Result<A, ConfigureError>,
     console: Result<B, ConfigureError>,
 ) -> Result<(A, B), ConfigureError> {
@@ -234,6 +242,8 @@ fn both<A, B>(
     }
 }
 
+/// Converts the error from asking `seeds` for the cluster's members. If the HSM has not proved that it belongs to the
+/// cluster, the result names the CA certificate's file, and says whether that file is missing.
 fn discovery_error(error: DiscoveryError, seeds: &[ServerConfig]) -> ConfigureError {
     match (error, seeds.first()) {
         (error @ DiscoveryError::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
@@ -252,7 +262,8 @@ fn warnings(client: Option<&ClientFile>, console: Option<&ConsoleFile>) -> Vec<W
     client.chain(console.map(ConsoleFile::warnings).into_iter().flatten()).cloned().collect()
 }
 
-/// Returns the absolute path as a string, because the programs that read the files run in other directories.
+/// Returns a path as it is written into a configuration file. The path is made absolute, because the programs that read
+/// the file run in other directories.
 fn path_text(path: PathBuf) -> Result<String, ConfigureError> {
     let absolute = std::path::absolute(&path).ok();
     absolute.as_deref().and_then(std::path::Path::to_str).map(str::to_owned).ok_or(ConfigureError::Path(path))

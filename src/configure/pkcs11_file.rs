@@ -1,4 +1,6 @@
-//! Edits the configuration files of Client SDK 5, which all have the same format.
+//! Edits the configuration files of AWS's Client SDK 5: those of the PKCS #11 library, `cloudhsm-cli` and the other
+//! [components](super::Component). They all have the same format, with an array of `clusters`. Each cluster is one slot
+//! of the library.
 
 use std::path::{Path, PathBuf};
 
@@ -19,7 +21,7 @@ pub const CLI_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-cli.cfg";
 const NEW_CLUSTER: &str =
     r#"{"type": "hsm1", "cluster": {"hsm_ca_file": "/opt/cloudhsm/etc/customerCA.crt", "servers": []}}"#;
 
-/// The settings to change. All others are preserved.
+/// The settings to change. A field that is `None` or empty leaves the file's setting as it is, unless noted otherwise.
 #[derive(Default)]
 pub struct Pkcs11Settings {
     /// The cluster's ID, which selects the entry to edit. Setting `servers` without it removes the entry's ID.
@@ -46,17 +48,19 @@ pub struct Pkcs11Settings {
     pub logging: Vec<(&'static str, String)>,
 }
 
-/// The cluster to edit if none has the ID in the settings.
+/// The cluster to edit if the settings have no `cluster_id`, or if no cluster in the file has that ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterSelector {
     /// The first cluster, which must be the only one.
     First,
-    /// A new cluster, appended as another slot. It replaces an entry that has only the placeholder address.
+    /// A new cluster, appended as another slot. If an entry still has only the template's placeholder address, that
+    /// entry is used instead.
     New,
 }
 
 impl Pkcs11Settings {
-    /// Stages the change to an existing file. If the file is missing, the error suggests creating it from `template`.
+    /// Prepares the change to an existing file, without applying it. If the file is missing, the error suggests
+    /// creating it from `template`.
     ///
     /// # Errors
     ///
@@ -78,7 +82,7 @@ impl Pkcs11Settings {
             }
 
             let index = self
-                .target(clusters, which)
+                .index_to_edit(clusters, which)
                 .ok_or_else(|| ConfigureError::SeveralClusters(path.to_owned()))?;
             if index == clusters.len() {
                 clusters.push(ClusterEntry { text: NEW_CLUSTER.to_owned(), id: None, is_placeholder: false });
@@ -98,7 +102,7 @@ impl Pkcs11Settings {
             }
             entry.text = cluster.to_string();
 
-            // Remove duplicates, which earlier releases created when a cluster was added twice.
+            // Remove any later entries with the same ID. Earlier releases wrote them when a cluster was added twice.
             let later = index.saturating_add(1)..;
             clusters
                 .extract_if(later, |other| other.id.is_some() && other.id == self.cluster_id)
@@ -108,16 +112,19 @@ impl Pkcs11Settings {
     }
 
     /// Returns the index of the entry to edit, or `None` if that is ambiguous. An index past the end means a new entry.
-    fn target(&self, clusters: &[ClusterEntry], which: ClusterSelector) -> Option<usize> {
-        let named = clusters.iter().position(|entry| entry.id.is_some() && entry.id == self.cluster_id);
-        named.or_else(|| match which {
+    fn index_to_edit(&self, clusters: &[ClusterEntry], which: ClusterSelector) -> Option<usize> {
+        let with_same_id =
+            clusters.iter().position(|entry| entry.id.is_some() && entry.id == self.cluster_id);
+        with_same_id.or_else(|| match which {
             ClusterSelector::First => (clusters.len() == 1).then_some(0),
             ClusterSelector::New => {
-                clusters.iter().position(|entry| entry.is_placeholder).or(Some(clusters.len()))
+                let placeholder = clusters.iter().position(|entry| entry.is_placeholder);
+                Some(placeholder.unwrap_or(clusters.len()))
             }
         })
     }
 
+    /// Returns the values to set in the entry's `cluster` object, each with its path of keys within that object.
     fn cluster_values(&self) -> Result<Vec<(&'static [&'static str], Value)>, ConfigureError> {
         let mut values: Vec<(&'static [&'static str], Value)> = Vec::new();
         if let Some(id) = &self.cluster_id {
@@ -154,7 +161,7 @@ impl Pkcs11Settings {
     }
 }
 
-/// Stages the removal of a cluster, and so of its slot.
+/// Prepares the removal of a cluster, and so of its slot, without applying it.
 ///
 /// # Errors
 ///
@@ -182,6 +189,7 @@ struct ClusterEntry {
     /// The entry as written in the file.
     text: String,
     id: Option<String>,
+    /// Whether the entry names no real HSM, because all its servers have the template's placeholder address.
     is_placeholder: bool,
 }
 
@@ -192,7 +200,8 @@ impl ClusterEntry {
     }
 }
 
-/// Stages a file after `change` has edited its cluster entries, and sets the logging keys.
+/// Prepares a file's replacement. `change` edits the cluster entries, and receives the file's path for its errors. The
+/// keys in `logging` are then set.
 fn edit(
     file: ConfigFile,
     logging: &[(&'static str, String)],

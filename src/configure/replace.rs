@@ -1,4 +1,8 @@
-//! Replaces a file atomically, and keeps a backup beside it.
+//! Replaces a configuration file atomically, and keeps a backup beside it.
+//!
+//! This takes two steps, so that all files of an update can be prepared before any is changed. First
+//! [`ConfigFile::replace_with`] *stages* the new text, which leaves the file as it is. Then [`Replacement::commit`]
+//! puts that text in the file's place.
 
 use std::fs::{self, Permissions};
 use std::io;
@@ -41,7 +45,7 @@ pub(super) struct ConfigFile {
     exists: bool,
 }
 
-/// The kind of change, which selects the announcement.
+/// The kind of change, which selects the wording of [`Replacement::announcement`].
 #[derive(Clone, Copy)]
 pub(super) enum ChangeKind {
     /// The HSM given on the command line.
@@ -59,15 +63,17 @@ pub struct Replacement {
     path: PathBuf,
     is_new: bool,
     change: ChangeKind,
+    /// `None` if the file already has the new text.
     staged: Option<StagedFile>,
-    /// The servers that the replacement removes from the file.
+    /// The servers that the replacement removes from the file, each as `host:port`.
     pub(super) removed: Vec<String>,
 }
 
 /// The mode of a new file, which has no secrets and is needed by every user of the machine.
-const MODE: u32 = 0o644;
+const NEW_FILE_MODE: u32 = 0o644;
 
 impl ConfigFile {
+    /// Opens a file that must exist. If it does not, the error suggests creating it from `template`.
     pub(super) fn open(path: PathBuf, template: ConfigTemplate) -> Result<Self, ReplaceError> {
         let file = Self::open_or_create(path, "")?;
         if !file.exists {
@@ -81,8 +87,10 @@ impl ConfigFile {
         match files::read_or_pipe(&path, limit::CONFIG) {
             Ok(content) => {
                 // A UTF-8 byte order mark is preserved. Other encodings are converted to UTF-8.
-                let mark = if content.starts_with("\u{feff}".as_bytes()) { "\u{feff}" } else { "" };
-                let text = format!("{mark}{}", &*Text::decode(&content).map_err(unreadable(&path))?);
+                let byte_order_mark =
+                    if content.starts_with("\u{feff}".as_bytes()) { "\u{feff}" } else { "" };
+                let text =
+                    format!("{byte_order_mark}{}", &*Text::decode(&content).map_err(unreadable(&path))?);
                 Ok(Self { path, text, exists: true })
             }
             Err(AccessError::System(error)) if error.kind() == io::ErrorKind::NotFound => {
@@ -138,13 +146,14 @@ impl Replacement {
 
         let unwritable = |error| ReplaceError::Unwritable(path.clone(), error);
         if is_new {
-            let created =
-                staged.commit().and_then(|()| fs::set_permissions(&path, Permissions::from_mode(MODE)));
+            let created = staged
+                .commit()
+                .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(NEW_FILE_MODE)));
             return created.map(|()| None).map_err(unwritable);
         }
 
-        // Save the backup first, so that the old contents exist at all times. With a single name, running `-a` and then
-        // `-m` would lose the original.
+        // Save the backup first, so that the old contents exist at all times. Each backup gets a new name: `.bak`,
+        // `.bak2` and so on. With a single name, `configure -a` followed by `configure -m` would lose the original.
         let backup = match staged.back_up(|file, number| file.with_added_extension(format!("bak{number}"))) {
             Ok(backup) => Some(backup),
             Err(error) if is_read_only(&error) => None,
@@ -153,14 +162,15 @@ impl Replacement {
         staged.commit().map_err(unwritable)?;
 
         let path = path.display();
-        let removed = (!removed.is_empty()).then(|| format!("removed from {path}: {}; ", removed.join(", ")));
+        let removal_note =
+            (!removed.is_empty()).then(|| format!("removed from {path}: {}; ", removed.join(", ")));
         Ok(match backup {
             Some(backup) => {
-                removed.map(|removed| format!("{removed}the previous file is kept as {}", backup.display()))
+                removal_note.map(|note| format!("{note}the previous file is kept as {}", backup.display()))
             }
             None => Some(format!(
                 "{}{path} has no backup, because its directory cannot be written",
-                removed.unwrap_or_default()
+                removal_note.unwrap_or_default()
             )),
         })
     }
@@ -170,6 +180,7 @@ fn is_read_only(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem)
 }
 
+/// Returns the directory of a file, which is `.` for a bare file name.
 fn parent_directory(path: &Path) -> &Path {
     path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }

@@ -1,4 +1,5 @@
-//! The lines of scripts and transcripts that begin with `#!`.
+//! Parses directives, which are the lines of scripts and transcripts that begin with `#!`. A directive is an
+//! instruction for the [`Testbed`](super::Testbed), and not a command of the tool.
 
 use super::{SessionArguments, Site, TestbedError, Unused, next};
 use crate::console::redact_complete_line;
@@ -7,7 +8,7 @@ use crate::shell::{Tool, redact_for_any_tool};
 use hsm::Choice;
 use hsmd::faults::FaultSpec;
 
-/// An instruction for the testbed.
+/// A parsed directive. Each variant shows examples of the text after `#!`.
 pub(crate) enum Directive<'a> {
     /// `cluster 2`, `cluster 3 hsm2m.medium NON_FIPS`
     Cluster(u32, TypeArguments),
@@ -33,7 +34,8 @@ pub(crate) enum Directive<'a> {
     Help,
 }
 
-/// The keyword and the syntax of each directive.
+/// The keyword and the *form* of each directive. The form is the syntax, as help and error messages show it. A remark
+/// may follow after a semicolon, which only error messages show.
 pub(super) const FORMS: [(&str, &str); 11] = [
     ("server", "server N FAULT; `#! help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),
@@ -48,27 +50,32 @@ pub(super) const FORMS: [(&str, &str); 11] = [
     ("tool", "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]"),
 ];
 
-/// The keyword that is also an everyday word. Only an exact `#! next key` or `#! next user` is a directive.
+/// This keyword is also an everyday word, with which a comment may begin. So a line that only resembles this directive
+/// is not reported as a malformed one, unless it begins with exactly `next key` or `next user`.
 const NEXT: &str = "next";
 
 const NEXT_FORM: &str = "next key HANDLE… | next user ID…; each is decimal or 0x…, and at most 4294967295";
 
-/// The directive that lists the others. It has no form, so that a comment which resembles it is never an error.
+/// The directive that lists the others. It is not in [`FORMS`], so that a comment which resembles it is never reported
+/// as a malformed directive.
 pub(super) const HELP: &str = "help";
 
-/// Returns the text after `#!`. A line that names an interpreter has none. Without a blank after the mark, the line is a
-/// comment unless it resembles a directive.
+/// Returns the text after `#!`, or `None` if the line is not meant as a directive.
+///
+/// A line that names an interpreter, such as `#!/bin/sh`, is not a directive. If no blank follows `#!`, the first word
+/// must resemble a keyword: `#!clone 2` is a directive, but `#!important` is a comment.
 pub(crate) fn directive(line: &str) -> Option<&str> {
     let text = line.trim_start().strip_prefix("#!")?;
     let has_blank = text.starts_with(char::is_whitespace);
     let text = text.trim();
-    (!text.is_empty()
-        && !text.starts_with('/')
-        && (has_blank || text == HELP || intended_form(text).is_some()))
-    .then_some(text)
+    if text.is_empty() || text.starts_with('/') {
+        return None;
+    }
+    (has_blank || text == HELP || intended_form(text).is_some()).then_some(text)
 }
 
-/// Returns the form of the directive whose first word the text has, perhaps misspelt.
+/// Returns the form of the directive whose keyword the text begins with. The keyword may have capitals, one typing
+/// error, and digits at its end, as in `Sever1 dies`.
 fn intended_form(text: &str) -> Option<&'static str> {
     let word = text.split_whitespace().next()?.to_ascii_lowercase();
     let word = word.trim_end_matches(|character: char| character.is_ascii_digit());
@@ -77,16 +84,19 @@ fn intended_form(text: &str) -> Option<&'static str> {
 }
 
 impl<'a> Directive<'a> {
+    /// Parses a whole line, including `#!`. Returns `None` unless the line is a valid directive.
     pub(crate) fn in_line(line: &'a str) -> Option<Self> {
         Self::parse(directive(line)?).ok()
     }
 
-    /// Returns whether the directive ends the current session, because it applies when the next one starts.
+    /// Returns whether the directive begins a new session. Such a directive can take effect only when a session starts,
+    /// so it ends the current one.
     pub(crate) fn begins_session(&self) -> bool {
         matches!(self, Self::Tool(..) | Self::Clone(_) | Self::Options(_))
     }
 
-    /// Returns the directive's name in messages, if it prepares or breaks the cluster, and so is for test clusters only.
+    /// If the directive prepares the cluster or injects a fault, and so is for test clusters only, returns its name for
+    /// a message.
     pub(crate) fn only_for_tests(&self) -> Option<&'static str> {
         match self {
             Self::Setup(_) => Some("`#! setup`"),
@@ -94,7 +104,7 @@ impl<'a> Directive<'a> {
             Self::Clone(_) => Some("`#! clone`"),
             Self::Sign(_) => Some("`#! sign`"),
             Self::Fault(_) => Some("a fault"),
-            // The first two describe a development cluster, and do nothing on another.
+            // `cluster` and `setup-file` describe a development cluster, and do nothing on any other cluster.
             Self::Cluster(..)
             | Self::SetupFile(_)
             | Self::Options(_)
@@ -114,7 +124,8 @@ impl<'a> Directive<'a> {
         Directive::in_line(line).is_some_and(|directive| directive.begins_session())
     }
 
-    /// Returns what [`Testbed::unused`](super::Testbed::unused) lists of this directive until it has had its effect.
+    /// Returns the directive's fault or its chosen numbers, in the form in which
+    /// [`Testbed::unused`](super::Testbed::unused) lists them until they have had an effect.
     pub(crate) fn into_unused(self) -> Vec<Unused> {
         if let Self::Fault(fault) = self {
             vec![Unused::Fault(fault)]
@@ -125,6 +136,7 @@ impl<'a> Directive<'a> {
         }
     }
 
+    /// Parses the text after `#!`.
     pub(crate) fn parse(text: &'a str) -> Result<Self, TestbedError> {
         if let [NEXT, words @ ..] = text.split_whitespace().collect::<Vec<_>>().as_slice()
             && matches!(words, ["key" | "user", ..])
@@ -154,7 +166,10 @@ impl<'a> Directive<'a> {
         })
     }
 
-    /// Returns a line as it may be shown. A set-up has passwords, and so may a directive that is misspelt.
+    /// Returns a line without its passwords, so that it may be shown.
+    ///
+    /// The command of `#! setup` is redacted. An invalid directive may be a misspelt `#! setup`, so only its first word
+    /// and a small number after that word are kept: `#! sever 1 dies` becomes `#! sever 1 …`.
     pub(crate) fn redacted(line: &str) -> String {
         let Some(text) = directive(line) else { return line.to_owned() };
         match Directive::parse(text) {
@@ -166,9 +181,9 @@ impl<'a> Directive<'a> {
             Err(_) => {
                 let mut words = text.split_whitespace().peekable();
                 let first = words.next();
-                let count = words.next_if(|word| word.parse::<u8>().is_ok());
-                let shown: Vec<&str> =
-                    first.into_iter().chain(count).chain(words.next().map(|_| "…")).collect();
+                let number = words.next_if(|word| word.parse::<u8>().is_ok());
+                let ellipsis = words.next().map(|_| "…");
+                let shown: Vec<&str> = first.into_iter().chain(number).chain(ellipsis).collect();
                 format!("#! {}", shown.join(" "))
             }
         }

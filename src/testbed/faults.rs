@@ -1,4 +1,8 @@
-//! The faults of a test, and whether they and its chosen numbers had an effect.
+//! Injects faults into the HSMs of a test cluster, and finds the directives that have had no effect.
+//!
+//! A fault *fires* when a request or a connection triggers it. A key handle or user ID that `#! next` has chosen is
+//! *taken* when a new key or user gets it. A test is told about each fault that never fires, and each number that is
+//! never taken.
 
 use std::{fmt, process};
 
@@ -56,18 +60,22 @@ impl Testbed {
         if injected.is_empty() {
             return Vec::new();
         }
+        // An ID occurs here once for each server on which its fault has not fired.
         let unfired: Vec<FaultId> =
             self.injectors.borrow().iter().flat_map(|hsm| hsm.unfired().unwrap_or_default()).collect();
-        let is_unfired =
+        let is_unfired_everywhere =
             |it: &&InjectedFault| unfired.iter().filter(|id| **id == it.id).count() == it.servers;
-        injected.iter().filter(is_unfired).map(|it| it.fault.clone()).collect()
+        injected.iter().filter(is_unfired_everywhere).map(|it| it.fault.clone()).collect()
     }
 
-    /// Records that no tool is connected. Private HSMs drop the tool's logins and session keys before this returns, so
-    /// that the next session cannot see them.
+    /// Records that no tool is connected.
+    ///
+    /// If the cluster has no directory, no other program uses its HSMs, so all their connections are closed. The HSMs
+    /// thus drop the tool's logins and session keys before this returns, and the next session cannot see them.
     pub(crate) fn end_session(&self) {
         self.tool.set(None);
-        if self.template.borrow().is_some() {
+        let is_private_cluster = self.template.borrow().is_some();
+        if is_private_cluster {
             self.injectors.borrow().iter().for_each(Injector::close_connections);
         }
     }
@@ -76,9 +84,11 @@ impl Testbed {
     pub(super) fn inject(&self, fault: &FaultSpec) -> Result<(), TestbedError> {
         self.require_directives()?;
         let mut injected = self.injected.borrow_mut();
-        // The process id keeps fault ids unique among the programs that share the HSMs.
+        // The upper 32 bits are the process ID, which keeps fault IDs unique among the programs that share the HSMs.
         let id = FaultId((u64::from(process::id()) << 32) + injected.len() as u64);
-        // `Door` is a fault of new connections. The two older tools keep theirs, so only with them can it fail to fire.
+        // A fault is *watched* if the HSMs get its ID, and only a watched fault is reported as never fired. `Door` is a
+        // fault of new connections. It is watched only during a session of `cloudhsm_mgmt_util` or `key_mgmt_util`,
+        // because those tools keep their connections, and so may never meet it.
         let keeps_connections = matches!(self.tool.get(), Some(Tool::Console | Tool::Keys));
         let is_watched = keeps_connections || !matches!(fault.what, FaultKind::Door(_));
         let servers = faults::inject(&self.injectors.borrow(), fault, is_watched.then_some(id))?;

@@ -1,10 +1,12 @@
-//! Help and completion for directives. Both derive from the table of forms and the list of faults.
+//! Help and Tab completion for directives, the lines that begin with `#!`. Both are derived from [`FORMS`], which has
+//! the syntax of each directive, and from [`FAULTS`].
 
 use super::directive::{FORMS, HELP};
 use crate::console::{Candidate, Completion, fold};
 use crate::shell::Tool;
 
-/// The list of faults. An indented line has one or more faults, and perhaps a description after two spaces.
+/// The help text for faults. Completion parses this text, so its layout matters. An indented line has one or more
+/// faults, separated by ` | `, and perhaps a description after two spaces. Any other line is a heading.
 pub(crate) const FAULTS: &str = "\
 A fault is `server N` followed by one of these, where N is an HSM's number (from 0) or `all`:
   is down                      close all connections, and new ones at once
@@ -25,14 +27,17 @@ For one request, followed by `after COUNT`, the number of requests that are serv
 /// The width to which help is wrapped.
 const COLUMNS: usize = 80;
 
+/// The indentation of the rest of a wrapped line.
+const WRAP_INDENT: usize = 6;
+
 /// Returns the output of `#! help`.
 pub(crate) fn page() -> String {
     let forms: String = FORMS.iter().map(|(_, form)| format!("  #! {}\n", syntax(form))).collect();
-    fold(&format!("The directives of a test cluster:\n{forms}{FAULTS}"), COLUMNS, 6)
+    fold(&format!("The directives of a test cluster:\n{forms}{FAULTS}"), COLUMNS, WRAP_INDENT)
 }
 
-/// Returns the lines that follow a tool's own help. Neither line begins with `#!`, which `check` would take for a
-/// directive in a copy of the session.
+/// Returns the lines that follow a tool's own help. Neither line begins with `#!`: a user may save the session as a
+/// transcript, and `check` would then take such a line for a directive.
 pub(crate) fn summary() -> String {
     "On this test cluster, directives inject faults and prepare users and keys.\n\
      To list the directives, enter `#! help`."
@@ -42,6 +47,7 @@ pub(crate) fn summary() -> String {
 /// Completes the last word of the text after `#!`, on a cluster with this number of servers.
 pub(super) fn complete(text: &str, servers: usize) -> Completion {
     let mut typed: Vec<&str> = text.split_whitespace().collect();
+    // The word that is being completed does not count as typed.
     if !text.ends_with(char::is_whitespace) {
         typed.pop();
     }
@@ -53,25 +59,26 @@ pub(super) fn complete(text: &str, servers: usize) -> Completion {
     match typed.as_slice() {
         [] => FORMS.iter().map(|(keyword, _)| *keyword).chain([HELP]).map(str::to_owned).collect(),
         ["server"] => (0..servers).map(|number| number.to_string()).chain(["all".to_owned()]).collect(),
-        ["server", _, words @ ..] => next_words(faults(), words),
+        ["server", _, words @ ..] => next_words(fault_phrases(), words),
         ["next"] => ["key", "user"].into_iter().map(str::to_owned).collect(),
-        ["clock", ..] => next_words(faults(), &typed),
+        ["clock", ..] => next_words(fault_phrases(), &typed),
         ["tool", words @ ..] => {
-            let sites = |tool: Tool| format!("{} on original|clone", tool.name());
-            next_words([Tool::Console, Tool::Keys, Tool::Cli].into_iter().map(sites), words)
+            let phrase = |tool: Tool| format!("{} on original|clone", tool.name());
+            next_words([Tool::Console, Tool::Keys, Tool::Cli].into_iter().map(phrase), words)
         }
         [keyword, ..] if takes_path(keyword) => Completion::Path,
         _ => Completion::Words(Vec::new()),
     }
 }
 
-/// Returns a form without the remark that follows it in error messages.
+/// Returns a form without the remark that may follow a semicolon. Only error messages show that remark.
 fn syntax(form: &str) -> &str {
     form.split_once("; ").map_or(form, |(syntax, _)| syntax)
 }
 
-/// Returns the words of each fault, including the optional ones.
-fn faults() -> impl Iterator<Item = String> {
+/// Returns each fault of [`FAULTS`] as a phrase, including its optional words, such as `is busy for COUNT`. The faults
+/// under the heading that mentions `after COUNT` end in those two words.
+fn fault_phrases() -> impl Iterator<Item = String> {
     let mut ending = "";
     FAULTS.lines().flat_map(move |line| {
         let Some(row) = line.strip_prefix("  ") else {
@@ -83,7 +90,9 @@ fn faults() -> impl Iterator<Item = String> {
     })
 }
 
-/// Returns the literal words that follow the typed ones in any of the phrases. `|` separates alternatives.
+/// Returns the literal words that follow the typed ones in any of the phrases. A placeholder in a phrase matches any
+/// typed word, and is never offered. `|` separates alternatives, so after `clock +5`, the phrase
+/// `clock +N minutes|hours|days` offers three words.
 fn next_words(phrases: impl Iterator<Item = String>, typed: &[&str]) -> Completion {
     let mut found = Vec::new();
     for phrase in phrases {
@@ -97,6 +106,7 @@ fn next_words(phrases: impl Iterator<Item = String>, typed: &[&str]) -> Completi
     Completion::Words(found)
 }
 
+/// Returns whether a word of a phrase stands for a value, as `COUNT` does. `HSM` is a literal word of `is no HSM`.
 fn is_placeholder(word: &str) -> bool {
     word != "HSM" && !word.contains(char::is_lowercase)
 }

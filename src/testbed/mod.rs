@@ -1,7 +1,15 @@
-//! Where every session starts, on a real cluster as well as on a test cluster.
+//! The [`Testbed`], which is the cluster that a program's sessions connect to. Despite the name, every session starts
+//! here: even an operator's session on a production cluster is opened by `Testbed::open`, and runs under [`Piped`].
 //!
-//! An operator's connection to production is opened by `Testbed::open`, and runs under [`Piped`]. On a test cluster, the
-//! three tools, transcripts, translations and `hsmd exec` also run a setup, make a clone, and inject faults.
+//! A test cluster is either a *development cluster*, which `--dev` or `--dev-dir` starts, or the cluster of
+//! `hsmd exec`. Only on a test cluster can the testbed do the following:
+//!
+//! * run a *set-up*, which is a list of commands that create users and keys;
+//! * start a *clone*, which is a second cluster that is created from a backup of the first;
+//! * inject *faults* into the HSMs, as in `server 1 dies after 2`.
+//!
+//! Scripts and transcripts ask for these things with *directives*, which are lines that begin with `#!`. A transcript
+//! is a recorded session, which `check` runs again to compare the output.
 
 mod directive;
 mod error;
@@ -52,42 +60,44 @@ pub(crate) use session::{Environment, PinUse, ToolSession};
 pub use setup::Setup;
 pub use start::{ClusterPlan, Preparation, Storage};
 
-/// A cluster under test, and its optional clone.
+/// The cluster that sessions connect to, and its optional clone.
 pub struct Testbed {
+    /// How to connect to each HSM of the original cluster, which excludes the clone.
     dials: Vec<Dial>,
-    /// `None` for the HSMs of a configuration.
+    /// The development cluster, or `None` if the HSMs come from a configuration file.
     dev: Option<DevCluster>,
     clone: OnceCell<DevCluster>,
-    /// One injector for each server, the clone's last. Empty if the HSMs do not support directives.
+    /// One fault injector for each server, with those of the clone last. Empty unless this is a test cluster.
     injectors: RefCell<Vec<Injector>>,
     injected: RefCell<Vec<faults::InjectedFault>>,
-    /// The numbers of the `#! next` directives so far.
+    /// The key handles and user IDs that `#! next` directives have chosen so far.
     chosen: RefCell<Vec<Choice>>,
-    /// The list of chosen numbers for a cluster without a directory.
+    /// The list from which the HSMs take the chosen numbers, unless the cluster has a directory to keep that list in.
     private_numbering: Numbering,
     /// The cluster's directory, if it has one.
     directory: Option<PathBuf>,
-    /// The backup from which a cluster without a directory is cloned.
+    /// The backup from which the clone is created. Only a development cluster without a directory has one.
     template: RefCell<Option<Backup>>,
-    /// The counter of requests that AWS would reject, if other programs connect.
+    /// The counter of the requests that AWS would reject. Only a cluster for child processes has one.
     violations: Option<Arc<Violations>>,
-    /// The temporary directory. It is kept only if other programs need it, because a killed process would leave it
-    /// behind.
+    /// The temporary directory that contains `directory`, if the cluster is for child processes. Other temporary
+    /// clusters remove their directory as soon as they run, because a killed process would leave it behind.
     home: Option<TempDir>,
     /// The tool that is connected now.
     tool: Cell<Option<Tool>>,
     pub(crate) environment: Environment,
     pub(crate) origins: Origins,
     /// The options of the `#! options` directives so far.
-    stated: Cell<SessionArguments>,
+    directive_options: Cell<SessionArguments>,
     accounts: RefCell<setup::Accounts>,
     setup_file: Cell<setup::FileState>,
-    /// Keeps the keys of a throw-away cluster from replacing the user's files.
+    /// The policy for the files that commands write. On a test cluster, it keeps exported test keys from overwriting
+    /// the user's own key files.
     protection: Protection,
 }
 
 impl Testbed {
-    /// Returns the testbed for external HSMs, which do not support directives.
+    /// Returns the testbed for HSMs that are already running. That testbed is not a test cluster.
     #[must_use]
     pub fn existing(dials: Vec<Dial>) -> Self {
         Self {
@@ -105,7 +115,7 @@ impl Testbed {
             tool: Cell::default(),
             environment: Environment::default(),
             origins: Origins::default(),
-            stated: Cell::default(),
+            directive_options: Cell::default(),
             accounts: RefCell::default(),
             setup_file: Cell::default(),
             protection: Protection::default(),
@@ -123,7 +133,7 @@ impl Testbed {
         self.dev.is_none() && !self.dials.is_empty()
     }
 
-    /// Returns whether the HSMs are those of `hsmd exec`, and so end with their keys.
+    /// Returns whether the HSMs are those of `hsmd exec`, whose keys are gone when that run ends.
     pub(crate) fn is_temporary(&self) -> bool {
         self.directory.as_deref().and_then(temporary_parent).is_some()
     }
@@ -183,12 +193,13 @@ impl Testbed {
         if self.supports_directives() { Ok(()) } else { Err(TestbedError::NotDevelopment) }
     }
 
-    /// Checks a `#! cluster` directive. Configured HSMs always pass: the user chose them, and the output shows any
-    /// difference.
+    /// Checks that the development cluster has the size and type that a `#! cluster` directive states. HSMs from a
+    /// configuration always pass: the user chose them, and the commands' output shows any difference.
     fn check_cluster(&self, nodes: u32, kind: TypeArguments) -> Result<(), TestbedError> {
         let Some(dev) = &self.dev else { return Ok(()) };
-        let has_type = kind.chosen().map_err(DevError::from)?.is_none_or(|it| it == dev.cluster_type());
-        if has_type && usize::try_from(nodes) == Ok(dev.dials.len()) {
+        let stated_type = kind.chosen().map_err(DevError::from)?;
+        let type_matches = stated_type.is_none_or(|stated| stated == dev.cluster_type());
+        if type_matches && usize::try_from(nodes) == Ok(dev.dials.len()) {
             return Ok(());
         }
         let kind = TypeArguments::from(dev.cluster_type());
@@ -204,8 +215,10 @@ impl Testbed {
         }
         self.activate()?;
         let temporary = temporary_directory()?;
-        // Child processes look for the clone beside the original's HSMs. Otherwise its files are removed once it runs.
+        // Child processes look for the clone in the original's directory, so a cluster for child processes puts it
+        // there. Any other clone goes into `temporary`, which is removed when this function returns.
         let parent = self.directory.as_deref().filter(|_| self.home.is_some()).unwrap_or(temporary.path());
+        // If `--net` has chosen the original's addresses, the clone gets the addresses that follow them.
         let net = self.dev.as_ref().and_then(DevCluster::next_net);
         let clone = self
             .with_backup(|backup| DevCluster::start_clone(backup, nodes, net, &parent.join(CLONE_DIRECTORY)))?
@@ -217,6 +230,7 @@ impl Testbed {
         clone.set_numbering(&self.numbering());
         self.injectors.borrow_mut().extend(clone.injectors());
         self.clone.get_or_init(|| clone);
+        // The user of `--dev-dir` may expect the clone to be kept with the original.
         if let Some(kept) = self.directory.as_ref().filter(|_| self.dev.is_some() && self.home.is_none()) {
             crate::console::report(&format!("The clone is temporary: it is not kept in {}.", kept.display()));
         }
@@ -226,12 +240,14 @@ impl Testbed {
     /// Calls `work` with a backup of the first HSM as it is now.
     fn with_backup<T>(&self, work: impl FnOnce(&Backup) -> T) -> Result<T, TestbedError> {
         if let Some(template) = self.template.borrow_mut().as_mut() {
+            // The stored backup dates from the start of the cluster, so its HSM is brought up to date.
             template.hsm = self.snapshots().into_iter().next().ok_or(DevError::NotRunning)?;
             return Ok(work(template));
         }
         let directory = self.directory.as_ref().ok_or(TestbedError::NotDevelopment)?;
         let backup = match self.dev.as_ref().filter(|dev| !dev.is_joined()) {
             Some(dev) => dev.backup(directory)?,
+            // Another program runs the HSMs, so the backup is read from the first HSM's files.
             None => Backup::of(&directory.join("hsm0")).map_err(DevError::from)?,
         };
         Ok(work(&backup))

@@ -1,4 +1,8 @@
-//! The options that shape a session. The three tools, `record`, `check` and `#! options` all take the same ones.
+//! The options that shape a session. The three tools (`cloudhsm_mgmt_util`, `key_mgmt_util` and `cloudhsm-cli`), the
+//! subcommands `record` and `check`, and the directive `#! options` all take the same ones.
+//!
+//! [`SessionArguments`] has the options as the user gave them, and [`SessionOptions`] has them with the defaults filled
+//! in.
 
 use std::time::Duration;
 
@@ -13,10 +17,12 @@ use wire::Limits;
 #[derive(Clone, Copy, Debug)]
 #[expect(missing_docs, reason = "the types say it")]
 pub struct SessionOptions {
+    /// Whether the operator answers the confirmation prompts, or `--yes` does.
     pub caution: Caution,
     pub on_refusal: OnRefusal,
     pub on_error: OnError,
     pub unreachable: Unreachable,
+    /// The timeouts.
     pub limits: Limits,
 }
 
@@ -80,7 +86,7 @@ impl SessionArguments {
         Self::from_arg_matches(&command.try_get_matches_from(words).ok()?).ok()
     }
 
-    /// Returns these arguments, and the others where these give none.
+    /// Merges two sets of arguments. An option that `self` gives takes precedence over the same option in `others`.
     pub(crate) fn or(self, others: Self) -> Self {
         Self {
             allow_unreachable: self.allow_unreachable || others.allow_unreachable,
@@ -95,7 +101,7 @@ impl SessionArguments {
 
     /// Returns the options that these arguments give, and the defaults for the rest.
     pub(crate) fn over(self, defaults: SessionOptions) -> SessionOptions {
-        let limits = self.timeout.map(|seconds| Duration::from_secs(seconds.into()));
+        let timeout = self.timeout.map(|seconds| Duration::from_secs(seconds.into()));
         SessionOptions {
             caution: if self.yes { Caution::Taken } else { defaults.caution },
             on_refusal: match self.on_refusal {
@@ -105,12 +111,12 @@ impl SessionArguments {
             },
             on_error: self.on_error.unwrap_or(defaults.on_error),
             unreachable: if self.allow_unreachable { Unreachable::GoOn } else { defaults.unreachable },
-            limits: limits.map_or(defaults.limits, |it| Limits {
-                connect: it,
-                handshake: it,
-                hello: it,
-                call: it,
-            }),
+            limits: match timeout {
+                Some(timeout) => {
+                    Limits { connect: timeout, handshake: timeout, hello: timeout, call: timeout }
+                }
+                None => defaults.limits,
+            },
         }
     }
 
@@ -119,8 +125,9 @@ impl SessionArguments {
         self.over(SessionOptions::default()).limits
     }
 
-    /// Returns the directive with which a transcript states these arguments. It omits those that only answer prompts or
-    /// end the session, because the transcript shows their effect.
+    /// Returns the `#! options` line that states these arguments in a transcript, or `None` if no line is needed. The
+    /// line omits `--yes`, `--on-refusal` and `--on-error`. Those only answer prompts or end the session, and the
+    /// transcript itself shows their effect.
     pub(crate) fn directive(self) -> Option<String> {
         let options = [
             self.allow_unreachable.then(|| "--allow-unreachable".to_owned()),

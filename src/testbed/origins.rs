@@ -1,5 +1,12 @@
-//! Decides which printed values are the same in the next run. A value is random by its origin: a key that the session has
-//! generated, an operation that draws randomness, or a file that holds the result of either.
+//! Decides which printed values, such as key check values, are *stable*, which means the same in the next run. A saved
+//! transcript needs a wildcard in place of every other value.
+//!
+//! Each command reports the [origins](Origin) of its results. A value is random if it comes from a key that the session
+//! has generated, from an operation that draws randomness, or from a file that holds the result of either. A key or a
+//! file is stable if everything that went into it is stable.
+//!
+//! This module also answers a stricter question: whether a value is *certainly* random, because it follows from a key
+//! that this run has generated.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::PathBuf;
@@ -9,14 +16,15 @@ use crate::outcome::{CommandResult, Origin, Unstable};
 use files::{AccessLog, Accesses, StdoutRule};
 use protocol::key::KeyHandle;
 
-/// What is known about the keys and files of one run. The set-up's threads share it.
+/// What is known about the keys and files of one run. Clones of this value share their state, because the sessions of a
+/// set-up run on threads of their own.
 #[derive(Clone, Default)]
 pub(crate) struct Origins(Arc<Mutex<State>>);
 
 /// What the next run finds in the cluster.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum NextRun {
-    /// Other programs prepare it, so any value may be random.
+    /// Other programs may prepare the cluster, so any value may be random.
     #[default]
     Unknown,
     /// A new cluster with the same set-up.
@@ -25,7 +33,8 @@ pub(super) enum NextRun {
     SameCluster,
 }
 
-/// Printed values, each with the number of its command among those that printed any.
+/// Printed values, each after the index of the command that printed it. Only the commands that print such values are
+/// counted.
 pub(crate) type Printed = HashSet<(usize, String)>;
 
 /// Passes the results of this thread's commands to [`Origins`], with the files that they have used.
@@ -43,14 +52,18 @@ struct State {
     files: HashMap<PathBuf, bool>,
     /// Whether this run has certainly generated each key that it has created.
     generated_keys: BTreeMap<KeyHandle, bool>,
-    /// Whether each printed value certainly follows from such a key.
+    /// Whether each printed value certainly follows from a generated key.
     generated_values: HashMap<String, bool>,
+    /// Whether a command has used a pipe or a device.
     has_used_stream: bool,
-    commands: usize,
+    /// The number of commands so far that have printed a value. This is the next index in `printed`.
+    printing_commands: usize,
+    /// All printed values that may differ from run to run.
     printed: Printed,
     /// The printed values whose origin is stable.
-    traced: Printed,
-    /// The values that all earlier runs have printed, if there were any runs. They overrule `traced`.
+    with_stable_origin: Printed,
+    /// The values that all earlier runs have printed, if there were any runs. In that case, these values decide what is
+    /// stable, and `with_stable_origin` does not.
     earlier: Option<Printed>,
 }
 
@@ -64,15 +77,17 @@ impl Origins {
         Tracer { origins: self.clone(), files: AccessLog::start() }
     }
 
-    /// Makes a value stable only if it is also among these, which earlier runs have printed.
+    /// Records the values that all earlier runs have printed. A value of this run then counts as stable if it is among
+    /// them, whatever its origin.
     pub(crate) fn compare_with(&self, earlier: Printed) {
         self.state().earlier = Some(earlier);
     }
 
-    /// Returns the values that the next run prints, too.
+    /// Returns the printed values that the next run is expected to print, too.
     pub(crate) fn stable(&self) -> HashSet<String> {
         let state = self.state();
-        let stable = if state.earlier.is_some() { state.repeated() } else { state.traced.clone() };
+        let stable =
+            if state.earlier.is_some() { state.repeated() } else { state.with_stable_origin.clone() };
         stable.into_iter().map(|(_, value)| value).collect()
     }
 
@@ -83,12 +98,16 @@ impl Origins {
     pub(crate) fn unconfirmed(&self) -> Option<Printed> {
         let state = self.state();
         let repeated = state.repeated();
-        let is_certain = repeated.is_empty() || state.earlier.is_some() && repeated.is_subset(&state.traced);
-        (state.next_run == NextRun::NewCluster && !state.has_used_stream && !is_certain).then_some(repeated)
+        let is_confirmed = state.earlier.is_some() && repeated.is_subset(&state.with_stable_origin);
+        let needs_another_run = !repeated.is_empty() && !is_confirmed;
+        let can_run_again = state.next_run == NextRun::NewCluster && !state.has_used_stream;
+        (needs_another_run && can_run_again).then_some(repeated)
     }
 
     /// Returns whether a value follows from a key that this run has generated, or `None` if no command has printed it.
-    /// Whereas a value that is not known to be [stable](Self::stable) may be random, this one certainly is.
+    ///
+    /// A value that does so is certainly random. A value that is merely not known to be [stable](Self::stable) may or
+    /// may not be.
     pub(crate) fn is_generated(&self, value: &str) -> Option<bool> {
         self.state().generated_values.get(value).copied()
     }
@@ -104,24 +123,26 @@ impl Origins {
 }
 
 impl Tracer {
-    /// Follows the command that has just ended. If the command has named standard output in place of a file, returns the
-    /// rule that was applied to that write.
+    /// Records the keys, files and values of the command that has just ended. If the command has named standard output
+    /// in place of a file, returns the rule that was applied to that write.
     pub(crate) fn trace(&self, result: &CommandResult) -> Option<StdoutRule> {
         let accesses = self.files.take();
         let stdout_write = accesses.stdout_write;
 
         let mut state = self.origins.state();
-        state.trace(result, accesses);
+        state.trace_stability(result, accesses);
         state.trace_generation(result);
         stdout_write
     }
 }
 
 impl State {
-    fn trace(&mut self, result: &CommandResult, accesses: Accesses) {
+    /// Records whether the files, keys and values that a command has produced are stable.
+    fn trace_stability(&mut self, result: &CommandResult, accesses: Accesses) {
         let origins = || origins(result);
+        // An attribute's origin determines only that attribute's text, so it is dealt with separately below.
         let mut inputs = origins().filter(|origin| !matches!(origin, Origin::Attribute(..))).peekable();
-        // A command that names no origin may have drawn randomness.
+        // A command that names no origin may have drawn randomness. A file that this run has not written is stable.
         let is_stable = inputs.peek().is_some()
             && inputs.all(|origin| self.is_stable(origin))
             && accesses.read.iter().all(|path| self.files.get(path) != Some(&false));
@@ -132,44 +153,52 @@ impl State {
         self.files.extend(accesses.written.into_iter().map(|path| (path, is_stable)));
 
         for handle in result.new_keys() {
-            // A clone may have given the handle to another key.
-            let is_random = self.next_run == NextRun::NewCluster && self.keys.get(&handle) == Some(&false);
-            self.keys.insert(handle, is_stable && !is_random);
+            // The original cluster and its clone may give the same handle to different keys. On a new cluster, the
+            // handle then counts as random if either key is.
+            let was_random = self.next_run == NextRun::NewCluster && self.keys.get(&handle) == Some(&false);
+            self.keys.insert(handle, is_stable && !was_random);
         }
 
-        let attributes: HashSet<&String> = origins()
+        let stable_attributes: HashSet<&String> = origins()
             .filter(|origin| self.is_stable(origin))
             .filter_map(|origin| if let Origin::Attribute(_, text) = origin { Some(text) } else { None })
             .collect();
-        let before = self.printed.len();
+        let count_before = self.printed.len();
         for value in &result.unstable {
             let Unstable::Random { text, .. } = value else { continue };
-            self.printed.insert((self.commands, text.clone()));
-            if is_stable || attributes.contains(text) {
-                self.traced.insert((self.commands, text.clone()));
+            self.printed.insert((self.printing_commands, text.clone()));
+            if is_stable || stable_attributes.contains(text) {
+                self.with_stable_origin.insert((self.printing_commands, text.clone()));
             }
         }
-        self.commands += usize::from(self.printed.len() > before);
+        if self.printed.len() > count_before {
+            self.printing_commands += 1;
+        }
     }
 
+    /// Records which of a command's new keys were generated, and which of its values follow from a generated key.
     fn trace_generation(&mut self, result: &CommandResult) {
         let generates = origins(result).any(|origin| *origin == Origin::Randomness);
         for handle in result.new_keys() {
-            // A clone may have given the handle to a key that it has imported.
+            // The original cluster and its clone may give the same handle to different keys. The handle counts as
+            // generated only if both keys are.
             let was_imported = self.generated_keys.get(&handle) == Some(&false);
             self.generated_keys.insert(handle, generates && !was_imported);
         }
 
-        let has = |handle| self.generated_keys.get(handle) == Some(&true);
-        // Unwrapping gives back what was wrapped, whatever the key.
+        let is_generated_key = |handle| self.generated_keys.get(handle) == Some(&true);
+        // A command that unwraps a key names `Origin::Input`. Unwrapping gives back what was wrapped, so the result
+        // need not be random even if the wrapping key was generated.
         let restores_input = origins(result).any(|origin| *origin == Origin::Input);
         let mut has_generated_input = false;
-        let mut attributes = HashSet::new();
+        let mut generated_attributes = HashSet::new();
         for origin in origins(result) {
             match origin {
-                Origin::Key(handle) if has(handle) => has_generated_input = true,
+                Origin::Key(handle) if is_generated_key(handle) => has_generated_input = true,
                 Origin::AllKeys if self.generated_keys.values().any(|it| *it) => has_generated_input = true,
-                Origin::Attribute(handle, text) if has(handle) => drop(attributes.insert(text)),
+                Origin::Attribute(handle, text) if is_generated_key(handle) => {
+                    generated_attributes.insert(text);
+                }
                 Origin::Key(_)
                 | Origin::AllKeys
                 | Origin::Attribute(..)
@@ -182,7 +211,7 @@ impl State {
         for value in &result.unstable {
             let Unstable::Random { text, .. } = value else { continue };
             let is_generated = self.generated_values.entry(text.clone()).or_default();
-            if (has_generated_input && !restores_input) || attributes.contains(text) {
+            if (has_generated_input && !restores_input) || generated_attributes.contains(text) {
                 *is_generated = true;
             }
         }
@@ -193,10 +222,12 @@ impl State {
         match origin {
             _ if self.next_run == NextRun::Unknown => false,
             Origin::Input => true,
+            // A key that this run has not created is stable only if the next run finds the same cluster.
             Origin::Key(handle) | Origin::Attribute(handle, _) => {
                 self.keys.get(handle).copied().unwrap_or(is_same_cluster)
             }
-            // In a cluster that stays, even an imported key gets another handle each time.
+            // This origin includes the handles. In a cluster that stays, even an imported key gets another handle in
+            // each run, so any key that this run has created makes the origin unstable there.
             Origin::AllKeys => self.keys.values().all(|is_stable| *is_stable && !is_same_cluster),
             Origin::Cluster => is_same_cluster,
             Origin::Randomness => false,

@@ -1,4 +1,9 @@
-//! The directives that a tool reads itself: from a pipe, `-f` or `-c`, or typed at its prompt.
+//! Runs a program's sessions, and the directives in its input. A directive is a line that begins with `#!`, and may
+//! come from a pipe, `-f` or `-c`, or be typed at the prompt.
+//!
+//! The console, which is the program's input and output, passes each directive to the [`Listener`]. Most directives run
+//! at once. One that needs a new session, such as `#! tool key_mgmt_util`, makes the listener end the current session
+//! and leave a [`Stop`]. The loop in [`Piped::run_sessions`] then starts the next session.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -9,7 +14,8 @@ use crate::console::{self, Console, DirectiveSupport, MissingPassword};
 use crate::outcome::Effect;
 use crate::shell::{self, Event, OnError, Operator, SessionStatus, Shell, Tool, code};
 
-/// Runs a program's sessions, and the directives in their input, as `record` and `check` do.
+/// Runs a program's sessions, and the directives in their input, as `record` and `check` do for a transcript. Despite
+/// the name, the input need not be a pipe.
 pub struct Piped(Rc<Listener>);
 
 /// The source of the commands, which determines how a failed directive is handled.
@@ -19,22 +25,26 @@ pub enum Driver {
     Person,
     /// A script. A directive that fails ends it.
     Script,
-    /// A script whose output is JSON, which only the program's own tool can print.
+    /// A script whose output is JSON. Only the program's own tool can print JSON, so the script cannot switch tools.
     JsonScript,
 }
 
+/// The state that the loop over the sessions shares with the console's callback for directives.
 struct Listener {
     testbed: Testbed,
     /// The tool of this program.
-    own: Tool,
+    own_tool: Tool,
     driver: Driver,
+    /// The cluster that `#! tool … on …` has chosen for the current session, if any.
     site: Cell<Option<Site>>,
+    /// Why the last directive has ended the current session, if it has.
     stop: Cell<Option<Stop>>,
-    /// Whether a new session of the same tool would differ from the current one, which has logged in or ended.
+    /// Whether the current session has logged in or ended. Until then, it is as good as a new session of the same tool.
     is_used: Cell<bool>,
-    /// Whether `--on-error stop` has ended the current session.
-    has_stopped: Cell<bool>,
-    /// Tells a terminal that a directive has failed.
+    /// Whether the current session was cut short: by `--on-error stop`, by a failure of its input or output, or by a
+    /// signal.
+    was_cut_short: Cell<bool>,
+    /// Tells a terminal that a directive has failed, so that the terminal drops the rest of a paste.
     has_failed: Rc<Cell<bool>>,
 }
 
@@ -65,7 +75,7 @@ pub(crate) struct DirectiveError {
     cause: Box<TestbedError>,
 }
 
-/// [`Piped::run`] is public, and reports text.
+/// [`Piped::run`] is public, so it returns this private error as text.
 impl From<DirectiveError> for String {
     fn from(error: DirectiveError) -> Self {
         error.to_string()
@@ -82,16 +92,17 @@ impl From<Operator> for Driver {
 }
 
 impl Piped {
-    /// Takes over the testbed. If its HSMs do not support directives, those are ignored with a warning.
-    pub fn attach(console: &mut dyn Console, own: Tool, testbed: Testbed, driver: Driver) -> Self {
+    /// Takes over the testbed, and makes the console pass its directives to the result. `own_tool` is the tool of this
+    /// program. If the testbed is not a test cluster, directives that need one are ignored with a warning.
+    pub fn attach(console: &mut dyn Console, own_tool: Tool, testbed: Testbed, driver: Driver) -> Self {
         let listener = Rc::new(Listener {
             testbed,
-            own,
+            own_tool,
             driver,
             site: Cell::default(),
             stop: Cell::default(),
             is_used: Cell::default(),
-            has_stopped: Cell::default(),
+            was_cut_short: Cell::default(),
             has_failed: Rc::default(),
         });
 
@@ -112,8 +123,8 @@ impl Piped {
         Self(listener)
     }
 
-    /// Runs a session of the program's own tool by calling `own_session`, and then those that directives ask for. Returns the
-    /// worst exit code.
+    /// Runs a session of the program's own tool, and then the sessions that directives ask for. Each session of the
+    /// program's own tool is run by calling `own_session`. Returns the worst exit code.
     ///
     /// # Errors
     ///
@@ -125,7 +136,7 @@ impl Piped {
         mut own_session: impl FnMut(&mut dyn Console, &Testbed, Option<Site>) -> Result<u8, String>,
     ) -> Result<u8, String> {
         self.run_sessions(console, options, |console, testbed, (tool, site), options| {
-            if tool == self.0.own {
+            if tool == self.0.own_tool {
                 return own_session(console, testbed, site).map(Ending::Last);
             }
             let work = |shell: Option<&mut dyn Shell>| {
@@ -143,8 +154,8 @@ impl Piped {
         defaults: SessionOptions,
         mut session: impl FnMut(&mut dyn Console, &Testbed, Target, SessionOptions) -> Result<Ending, E>,
     ) -> Result<u8, E> {
-        let Listener { testbed, own, site, stop, is_used, has_stopped, .. } = &*self.0;
-        let mut tool = *own;
+        let Listener { testbed, own_tool, site, stop, is_used, was_cut_short, .. } = &*self.0;
+        let mut tool = *own_tool;
         let mut worst = 0;
 
         loop {
@@ -153,11 +164,13 @@ impl Piped {
             is_used.set(false);
             let ending =
                 testbed.protection.apply(|| session(console, testbed, (tool, site.get()), options))?;
-            let (Ending::Lines(ended) | Ending::Last(ended)) = ending;
-            worst = code::worse(worst, ended);
+            let (Ending::Lines(exit_code) | Ending::Last(exit_code)) = ending;
+            worst = code::worse(worst, exit_code);
 
-            let has_failed = has_stopped.take() || matches!(ending, Ending::Last(_));
-            let may_continue = ended == 0 || !has_failed || options.on_error == OnError::Continue;
+            // With `--on-error stop`, no session follows one that has ended early with an error.
+            let has_ended_early = was_cut_short.take() || matches!(ending, Ending::Last(_));
+            let has_failed = has_ended_early && exit_code != 0;
+            let may_continue = !has_failed || options.on_error == OnError::Continue;
             let mut next = stop.take();
             if next.is_none() && may_continue && matches!(ending, Ending::Lines(_)) {
                 next = self.0.after_quit(console);
@@ -166,9 +179,9 @@ impl Piped {
 
             match next {
                 Some(Stop::Failed(error)) => return Err(error.into()),
-                Some(Stop::Next(next, at)) if may_continue => {
-                    tool = next;
-                    site.set(at);
+                Some(Stop::Next(next_tool, next_site)) if may_continue => {
+                    tool = next_tool;
+                    site.set(next_site);
                     console.resume(tool.redact(), tool.is_answer());
                 }
                 Some(Stop::Next(..)) | None => return Ok(worst),
@@ -178,32 +191,39 @@ impl Piped {
 
     /// Runs a session's command loop.
     pub(crate) fn run_commands(&self, shell: &mut dyn Shell, tool: Tool, options: SessionOptions) -> Ending {
-        // The console's hints have `-hpswd`, which a person may copy to `-c` or `-f`.
+        // The hints of `cloudhsm_mgmt_util` show commands with `-hpswd`, which prompts for the password. A person may
+        // copy such a command to `-c` or `-f`, so that program asks at the terminal if the script has no password line.
         let missing =
-            if self.0.own == Tool::Console { MissingPassword::IsAsked } else { MissingPassword::Fails };
+            if self.0.own_tool == Tool::Console { MissingPassword::IsAsked } else { MissingPassword::Fails };
         shell.console().expect_commands(Rc::new(tool), missing);
         let status = shell::run_observed(shell, options.on_error, |event| {
-            let is_used = match event {
+            let uses_session = match event {
                 Event::Ran(result) => {
-                    self.0.has_stopped.set(options.on_error.stops_after(result.outcome));
+                    self.0.was_cut_short.set(options.on_error.stops_after(result.outcome));
                     result.effects.iter().any(|effect| matches!(effect, Effect::LoggedIn(_)))
                 }
                 Event::Ending => true,
             };
-            self.0.is_used.update(|was_used| was_used || is_used);
+            self.0.is_used.update(|was_used| was_used || uses_session);
         });
+        // The statuses after `Partial` are those of a failed input or output, and of a signal.
         if status > SessionStatus::Partial {
-            self.0.has_stopped.set(true);
+            self.0.was_cut_short.set(true);
         }
         let operator = if self.0.driver == Driver::Person { Operator::Person } else { Operator::Script };
         Ending::Lines(status.report(tool.name(), operator))
     }
 
-    /// Stops the testbed as [`Testbed::stop`] does.
+    /// Warns of the faults that never fired and the chosen numbers that were never taken, and then stops the testbed as
+    /// [`Testbed::stop`] does.
     pub fn stop(self, gives_up: impl Fn() -> bool) {
         if let Some(listener) = Rc::into_inner(self.0) {
             for unused in listener.testbed.unused() {
-                console::report(&format!("{}: warning: {}: {unused}", listener.own.name(), unused.reason()));
+                console::report(&format!(
+                    "{}: warning: {}: {unused}",
+                    listener.own_tool.name(),
+                    unused.reason()
+                ));
             }
             listener.testbed.stop(gives_up);
         }
@@ -211,9 +231,11 @@ impl Piped {
 }
 
 impl Listener {
-    /// Looks for another session below `quit`, as `record` would run it. On other clusters than a test's, `quit` is the
-    /// end: operators keep commands below it that must not run. This does not wait for input, so a pipe must send
-    /// `quit` and the directive together.
+    /// After `quit`, looks further down the script for a directive that begins another session, which `record` would
+    /// run too.
+    ///
+    /// This is done only on a test cluster. Elsewhere, `quit` is the end, because operators keep commands below it that
+    /// must not run. The search does not wait for input, so a pipe must send `quit` and the directive together.
     fn after_quit(&self, console: &mut dyn Console) -> Option<Stop> {
         if self.testbed.supports_directives() && console.ended_by().is_none() && !console.is_lost() {
             console.skip_to_directive(Directive::is_session_start);
@@ -224,6 +246,7 @@ impl Listener {
     /// Runs a comment if it is a directive, and returns whether the session continues.
     fn on_comment(&self, line: &str) -> bool {
         let Some(text) = directive(line) else { return true };
+        // A directive may change the HSMs. This count tells the session not to rely on what it has read from them.
         self.testbed.environment.directives.fetch_add(1, Ordering::Relaxed);
         let line = Directive::redacted(line);
         let stop = match self.run_directive(text) {
@@ -232,7 +255,7 @@ impl Listener {
                 Some(Stop::Failed(DirectiveError { line, cause: Box::new(error) }))
             }
             Err(error) => {
-                console::report(&format!("{}: warning: ignored {line}: {error}", self.own.name()));
+                console::report(&format!("{}: warning: ignored {line}: {error}", self.own_tool.name()));
                 if let (TestbedError::NotDevelopment, Ok(Directive::Fault(fault))) =
                     (&error, Directive::parse(text))
                 {
@@ -249,21 +272,28 @@ impl Listener {
         continues
     }
 
+    /// Runs a directive, given the text after `#!`. Returns a [`Stop`] if the current session must end.
     fn run_directive(&self, text: &str) -> Result<Option<Stop>, TestbedError> {
-        let current = self.testbed.tool.get().unwrap_or(self.own);
+        let current = self.testbed.tool.get().unwrap_or(self.own_tool);
         // The program starts its first session before it reads any directive. Until that session is used, it can serve
-        // as the new one that a directive asks for.
-        let is_new = !self.is_used.get() || !self.testbed.supports_directives();
+        // as the new one that a directive asks for. Outside a test cluster, a used session can serve too.
+        let counts_as_new = !self.is_used.get() || !self.testbed.supports_directives();
 
         match Directive::parse(text)? {
-            Directive::Tool(tool, None) if is_new && (tool, None) == (current, self.site.get()) => Ok(None),
+            Directive::Tool(tool, None) if counts_as_new && tool == current && self.site.get().is_none() => {
+                Ok(None)
+            }
             Directive::Options(arguments) => {
                 let before = self.testbed.arguments();
                 self.testbed.apply_options(arguments);
-                let is_same = is_new && self.testbed.arguments() == before;
-                Ok((!is_same).then(|| Stop::Next(current, self.site.get().filter(|_| is_new))))
+                if counts_as_new && self.testbed.arguments() == before {
+                    return Ok(None);
+                }
+                // If the next session only replaces an unused one, it stays on the cluster that `#! tool` has chosen.
+                let site = if counts_as_new { self.site.get() } else { None };
+                Ok(Some(Stop::Next(current, site)))
             }
-            Directive::Tool(tool, _) if tool != self.own && self.driver != Driver::Script => {
+            Directive::Tool(tool, _) if tool != self.own_tool && self.driver != Driver::Script => {
                 Err(TestbedError::OtherTool)
             }
             Directive::Tool(_, Some(Site::Clone)) if self.testbed.clone_size().is_none() => {
@@ -293,6 +323,10 @@ impl Listener {
         }
     }
 
+    /// Returns whether a failed directive ends the input. It never does for a person.
+    ///
+    /// A script also goes on if the line can be treated as a comment. That is so if the line resembles no directive, or
+    /// if this is not a test cluster and the directive is malformed or needs one.
     fn ends_script(&self, error: &TestbedError) -> bool {
         let is_comment = match error {
             TestbedError::NoDirective | TestbedError::NotDevelopment => true,

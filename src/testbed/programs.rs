@@ -1,4 +1,5 @@
-//! The files and variables by which child processes find a testbed.
+//! The configuration files and environment variables by which child processes, such as the command of `hsmd exec`, find
+//! the test cluster.
 
 use std::fs;
 use std::path::PathBuf;
@@ -13,8 +14,9 @@ use hsmd::storage::directory::PKCS11_CONFIG;
 use protocol::device::Member;
 
 impl Testbed {
-    /// Writes the clients' configurations, with the ports that the system chose, and returns the variables that name them.
-    /// A clone follows the original in both files.
+    /// Writes two configuration files, with the ports that the system chose: one for `cloudhsm_mgmt_util`, and one for
+    /// `cloudhsm-cli` and the PKCS #11 library. Both files list the original cluster first, and then any clone. Returns
+    /// the environment variables that name these files and the cluster's directory.
     ///
     /// # Errors
     ///
@@ -22,29 +24,35 @@ impl Testbed {
     pub fn environment(&self) -> Result<[(&'static str, PathBuf); 3], TestbedError> {
         let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
         let members = self.members();
-        let applications = self.cli_config(None)?;
-        // The file that the cluster was created with has the HSMs' names, at which they do not listen.
-        fs::copy(&applications, directory.join(PKCS11_CONFIG))?;
+        let cli_config = self.cli_config(None)?;
+        // The directory already has a configuration for the library, from the creation of the cluster. That file has
+        // the HSMs' names instead of the addresses on which they listen, so it is overwritten.
+        fs::copy(&cli_config, directory.join(PKCS11_CONFIG))?;
+        let (console_config, _) = configs(&members, &directory);
         Ok([
-            ("CLOUDHSM_CONSOLE_CONFIG", self.write("console.cfg", &json!(configs(&members, &directory).0))?),
-            ("CLOUDHSM_CONFIG_FILENAME", applications),
+            ("CLOUDHSM_CONSOLE_CONFIG", self.write("console.cfg", &json!(console_config))?),
+            ("CLOUDHSM_CONFIG_FILENAME", cli_config),
             (CLUSTER_VARIABLE, directory),
         ])
     }
 
-    /// Returns the HSMs with the addresses on which they listen, the clone's last.
+    /// Returns the HSMs with the addresses on which they listen. Those of the clone come last.
     pub(crate) fn members(&self) -> Vec<Member> {
         self.dev.iter().chain(self.clone.get()).flat_map(DevCluster::members).collect()
     }
 
-    /// Writes the configuration of `cloudhsm-cli` and the PKCS #11 library, for one cluster or for both.
+    /// Writes the configuration of `cloudhsm-cli` and the PKCS #11 library, and returns its path. The file lists the
+    /// original cluster and any clone, unless `only` selects one of them.
     pub(crate) fn cli_config(&self, only: Option<Site>) -> Result<PathBuf, TestbedError> {
         let directory = self.directory.clone().ok_or(TestbedError::NotDevelopment)?;
         let sites = [Site::Original, Site::Clone].into_iter().zip(self.dev.iter().chain(self.clone.get()));
+        // `configs` builds a whole file for one cluster. The cluster's entry is taken from each such file, and the last
+        // file then gets all the entries.
         let mut config = Value::Null;
         let mut clusters = Vec::new();
         for (site, dev) in sites.filter(|(site, _)| only.is_none_or(|only| only == *site)) {
-            config = json!(configs(&dev.members(), &directory).1);
+            let (_, pkcs11_config) = configs(&dev.members(), &directory);
+            config = json!(pkcs11_config);
             if let Some(Value::Object(cluster)) = config.pointer_mut("/clusters/0/cluster") {
                 cluster.insert("cluster_id".to_owned(), site.id().into());
             }

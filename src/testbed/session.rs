@@ -1,4 +1,7 @@
-//! The one constructor of the tools' sessions, for their own programs, `#! tool`, transcripts and set-ups.
+//! Creates the sessions of the three tools: `cloudhsm_mgmt_util` ("the console"), `key_mgmt_util` and `cloudhsm-cli`.
+//!
+//! Every session is created here, whether it is for the tool's own program, a `#! tool` directive, a transcript or a
+//! set-up. A parameter named `console` is the input and output of a session of any tool.
 
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -28,17 +31,19 @@ pub(crate) enum ToolSession<'a> {
 pub(crate) struct Environment {
     /// The options of the command line. Those of `#! options` override them.
     pub(crate) arguments: SessionArguments,
-    /// Ends the waits of the current command.
+    /// Once this is raised, for example by Ctrl-C, the current command stops waiting for the servers.
     pub(crate) interrupt: Interrupt,
     /// Once this is raised, transcripts and set-ups run no further line.
     pub(crate) cancellation: Interrupt,
-    /// Counts the directives, after which a session must not rely on what it has read from the HSMs.
+    /// The number of directives so far. A directive may change the HSMs, so when this number changes, a session must
+    /// not rely on what it has read from them.
     pub(crate) directives: Arc<AtomicU64>,
-    /// Whether the console's configuration has the obsolete E2E flag, which the banner mentions.
+    /// Whether the console's configuration sets `e2e_encryption.enable`, which the startup banner reports as ignored.
     pub(crate) sets_e2e: bool,
     /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty if another file lists the HSMs.
     pub(crate) clusters: Vec<(Option<String>, Settings)>,
-    /// The IDs of those clusters for which the file has the port 2223, which a hint mentions if no HSM responds.
+    /// The IDs of those `clusters` for which the file has the port 2223, which is treated as 2225. If no HSM of such a
+    /// cluster responds, a hint mentions this.
     pub(crate) clusters_with_port_2223: Vec<Option<String>>,
     /// The cluster for commands of `cloudhsm-cli` that name none.
     pub(crate) cluster_id: Option<String>,
@@ -57,8 +62,10 @@ pub(crate) enum PinUse {
     AtStart,
 }
 
-/// The cluster that a session is for. Without one it is the original, but the console gets the servers of both, as in a
-/// configuration for `syncKey`.
+/// The cluster that a session is for.
+///
+/// A session that names no site is for the original. The exception is a session of the console, which then gets the
+/// servers of both clusters, as it needs them for `syncKey`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Site {
     /// The original cluster.
@@ -78,7 +85,7 @@ impl Site {
     }
 }
 
-/// The connection parameters of a testbed's HSMs, which can be sent to another thread.
+/// The part of a [`Testbed`] that is needed to create a session. Unlike the testbed, it can be sent to another thread.
 pub(super) struct Sites {
     pub(super) original: Vec<Dial>,
     pub(super) clone: Option<Vec<Dial>>,
@@ -116,16 +123,16 @@ impl Testbed {
         done
     }
 
-    /// Returns a session that has not connected yet. The caller calls [`start_up`](Self::start_up), and at last
-    /// [`end_session`](Self::end_session).
+    /// Returns a session that has not connected yet. Call [`start_up`](Self::start_up) to connect it, and
+    /// [`end_session`](Self::end_session) when it is over.
     pub(crate) fn open<'a>(
         &self,
-        target: (Tool, Option<Site>),
+        (tool, site): (Tool, Option<Site>),
         console: &'a mut dyn Console,
         options: SessionOptions,
     ) -> Result<ToolSession<'a>, TestbedError> {
-        self.tool.set(Some(target.0));
-        self.sites().open(target, console, options)
+        self.tool.set(Some(tool));
+        self.sites().open((tool, site), console, options)
     }
 
     /// Notes that an open session of this tool runs the next commands.
@@ -143,18 +150,20 @@ impl Testbed {
         session.start_up(self.environment.sets_e2e, options.unreachable, pin)
     }
 
-    /// Returns the options of the next session: those of `#! options`, then the command line's, then these defaults.
+    /// Returns the options of the next session. `#! options` takes precedence over the command line, and the command
+    /// line over `defaults`.
     pub(crate) fn options(&self, defaults: SessionOptions) -> SessionOptions {
         self.arguments().over(defaults)
     }
 
+    /// Returns the arguments of the command line, overridden by those of `#! options`.
     pub(super) fn arguments(&self) -> SessionArguments {
-        self.stated.get().or(self.environment.arguments)
+        self.directive_options.get().or(self.environment.arguments)
     }
 
     /// Runs an `#! options` directive, whose options hold for all later sessions.
     pub(super) fn apply_options(&self, arguments: SessionArguments) {
-        self.stated.set(arguments.or(self.stated.get()));
+        self.directive_options.set(arguments.or(self.directive_options.get()));
     }
 
     /// Returns the servers for a session of the console or of `key_mgmt_util`.
@@ -180,7 +189,7 @@ impl Testbed {
         }
     }
 
-    /// Returns the cluster that a server belongs to.
+    /// Returns the cluster that a server belongs to. The clone's servers are numbered after the original's.
     pub(crate) fn site_of(&self, server: usize) -> Site {
         if server < self.dials.len() { Site::Original } else { Site::Clone }
     }
@@ -243,7 +252,9 @@ impl Sites {
     /// Returns the clusters of a session of `cloudhsm-cli`, and the id of the default one.
     fn cli_clusters(&self, site: Option<Site>) -> (Vec<(Option<String>, Settings)>, Option<String>) {
         let Environment { clusters, cluster_id, .. } = &self.environment;
-        let chosen = cluster_id.clone().filter(|_| site != Some(Site::Clone));
+        // `on clone` overrides the cluster that the command line has chosen.
+        let chosen = if site == Some(Site::Clone) { None } else { cluster_id.clone() };
+        // The clusters of the tool's own configuration file are used as they are, unless the testbed has a clone.
         if self.clone.is_none() && !clusters.is_empty() {
             return (clusters.clone(), chosen);
         }
@@ -288,8 +299,8 @@ impl ToolSession<'_> {
     }
 }
 
-fn use_pin(session: &mut cli::Session<'_>, usage: PinUse) {
-    match usage {
+fn use_pin(session: &mut cli::Session<'_>, pin: PinUse) {
+    match pin {
         PinUse::Ignored => {}
         PinUse::ForLogin => session.takes_pin = true,
         PinUse::AtStart => {

@@ -1,7 +1,12 @@
-//! Set-ups: commands of the three tools that must succeed, and whose output is not compared.
+//! Runs set-ups. A set-up is a list of commands that prepare a test cluster, for example with users and keys. It comes
+//! from `--setup` or `#! setup-file`, or line by line from `#! setup`. Each command must succeed, and its output is not
+//! compared with a transcript.
 //!
-//! Each line runs in a session of its own, in whichever tool accepts it, after the set-up's last login. Only
-//! consecutive lines that generate token keys share one, because connecting would take most of their time.
+//! A line may be a command of `cloudhsm_mgmt_util` ("the console"), `key_mgmt_util` or `cloudhsm-cli`. Each line runs
+//! in a session of its own, in whichever tool accepts it. That session first repeats the set-up's last login. Only
+//! consecutive lines that generate token keys share a session, because connecting would take most of their time.
+//!
+//! A new cluster has only a PRECO. To *activate* the cluster is to change that user's password, which makes it a CO.
 
 use std::path::Path;
 
@@ -65,21 +70,24 @@ impl Setup {
     }
 }
 
-/// What `#! setup-file` has to take into account.
+/// The state of set-up files, which decides what a `#! setup-file` directive does.
 #[derive(Clone, Copy, Default)]
 pub(super) enum FileState {
+    /// No file is running, and `--setup` has not run, so the directive may run its file.
     #[default]
     None,
-    /// The directive is in a set-up file, and could lead back to it.
+    /// A set-up file is running. The directive is an error there, because it could lead back to that file.
     Running,
-    /// The file of `--setup` has run in the directive's place.
+    /// The file of `--setup` has run. That file replaces the directive's file, so the directive does nothing.
     Replaced,
 }
 
 /// The users that a set-up has named so far.
 #[derive(Default)]
 pub(super) struct Accounts {
+    /// Set once the cluster is known to be activated, which saves checking again.
     is_activated: bool,
+    /// The last login, which the session of each later line repeats.
     login: Option<Account>,
     /// The created users, with their current passwords.
     created: Vec<Account>,
@@ -92,23 +100,23 @@ impl Testbed {
     ///
     /// If a line fails. The error names the first one.
     pub fn set_up(&self, text: &str) -> Result<(), TestbedError> {
+        // This is the session that the last line has left open for the next line to share, if any.
         let mut open = None;
         let mut lines = (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim));
         let done = lines.try_for_each(|(number, line)| {
             self.run_file_line(line, &mut open).map_err(|error| error.at(format!("line {number}")))
         });
+        // The session is finished even after a failed line, whose error then takes precedence.
         done.and(self.finish(&mut open))?;
         self.activate()
     }
 
     fn run_file_line(&self, line: &str, open: &mut Option<SetupSession>) -> Result<(), TestbedError> {
         let Some(directive) = directive(line) else {
-            return if line.is_empty() || line.starts_with('#') {
-                Ok(())
-            } else {
-                self.run_command(line, open)
-            };
+            let is_command = !line.is_empty() && !line.starts_with('#');
+            return if is_command { self.run_command(line, open) } else { Ok(()) };
         };
+        // `#! next` only chooses the numbers of later keys or users, so a shared session can stay open across it.
         if !matches!(Directive::parse(directive), Ok(Directive::Next(_))) {
             self.finish(open)?;
         }
@@ -121,9 +129,10 @@ impl Testbed {
         match self.setup_file.get() {
             FileState::Running => Err(TestbedError::NestedSetup),
             FileState::None if self.dev.is_some() => {
-                let beside = self.environment.directory.join(path);
-                let is_elsewhere = !beside.exists() && Path::new(path).exists();
-                Setup::read(if is_elsewhere { Path::new(path) } else { &beside })?.run(self)
+                // The path is relative to the script, unless the file exists only relative to the working directory.
+                let beside_script = self.environment.directory.join(path);
+                let is_in_working_directory = !beside_script.exists() && Path::new(path).exists();
+                Setup::read(if is_in_working_directory { Path::new(path) } else { &beside_script })?.run(self)
             }
             FileState::None | FileState::Replaced => Ok(()),
         }
@@ -147,7 +156,8 @@ impl Testbed {
             .map(|account| account.password.clone())
     }
 
-    /// Returns whether the cluster has a CO. Unlike a request, this meets no fault and leaves no audit record.
+    /// Returns whether the cluster has a CO. This reads the HSMs' state directly, because a request could trigger an
+    /// injected fault, and would leave an audit record.
     #[must_use]
     pub fn is_activated(&self) -> bool {
         let mut accounts = self.accounts.borrow_mut();
@@ -157,13 +167,14 @@ impl Testbed {
         accounts.is_activated
     }
 
-    /// Returns the line that logs in to the console as the CO, if that has the default password of a set-up.
+    /// Returns the console's line that logs in as the CO `admin`, if that user has the set-up's default password.
     #[must_use]
     pub fn default_login(&self) -> Option<String> {
         let password = self.password_of(UserType::Co, "admin").filter(|it| it.expose() == DEFAULT_PASSWORD);
         password.map(|_| format!("loginHSM CO admin {DEFAULT_PASSWORD}"))
     }
 
+    /// Activates the cluster with the default password, unless it is activated already.
     pub(super) fn activate(&self) -> Result<(), TestbedError> {
         if self.is_activated() {
             return Ok(());
@@ -178,8 +189,8 @@ impl Testbed {
         self.finish(&mut open)
     }
 
-    /// Runs one command, and leaves its session open if the next may share it. Answers and `quit` are ignored, so that
-    /// a script can serve as a set-up.
+    /// Runs one command, and leaves its session in `open` if the next command may share it. Answers to prompts, such as
+    /// `y`, and `quit` are ignored, so that an ordinary script can serve as a set-up.
     fn run_command(&self, line: &str, open: &mut Option<SetupSession>) -> Result<(), TestbedError> {
         self.require_directives()?;
         if self.environment.cancellation.is_raised() {
@@ -206,23 +217,25 @@ impl Testbed {
         if may_share && session.awaits_more() { Ok(()) } else { self.finish(open) }
     }
 
-    /// Starts the session for a line. The cluster is activated first, unless the line is part of that.
+    /// Starts the session for a line. The cluster is activated first, unless the line is itself a step of the
+    /// activation.
     fn start_session(&self, tool: Tool, line: &str) -> Result<SetupSession, TestbedError> {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let is_activation = words.starts_with(&["cluster", "activate"])
-            || matches!(words.as_slice(), [_, kind, ..] if UserType::parse(kind) == UserType::PreCo)
-                && tool.command(line) != Some("createUser");
-        // Most set-ups begin with a user, and a session of its own would make the activation as costly as all the rest.
-        let also_activates = tool.command(line) == Some("createUser")
-            && self.dev.is_some()
-            && self.injected.borrow().is_empty()
-            && !self.is_activated();
+        let creates_user = tool.command(line) == Some("createUser");
+        // The console activates a cluster with `loginHSM PRECO …` and `changePswd PRECO …`.
+        let names_preco =
+            matches!(words.as_slice(), [_, kind, ..] if UserType::parse(kind) == UserType::PreCo);
+        let is_activation = words.starts_with(&["cluster", "activate"]) || (names_preco && !creates_user);
+        // Most set-ups begin with `createUser`. A separate session for the activation would cost as much as all the
+        // rest, so the session of that line activates the cluster first.
+        let also_activates =
+            creates_user && self.dev.is_some() && self.injected.borrow().is_empty() && !self.is_activated();
         if !is_activation && !also_activates {
             self.activate()?;
         }
         let accounts = self.accounts.borrow();
         let is_login = tool.command(line) == Some("loginHSM") || words.first() == Some(&"login");
-        // The line's own session begins with the set-up's last login, unless it activates or logs in by itself.
+        // The session begins with the set-up's last login, unless it begins with the activation or the line is a login.
         let login = match &accounts.login {
             _ if also_activates => Some(activation_lines()),
             Some(account) if !is_login => login_lines(account, tool),
@@ -235,32 +248,36 @@ impl Testbed {
     fn finish(&self, open: &mut Option<SetupSession>) -> Result<(), TestbedError> {
         let Some(session) = open.take() else { return Ok(()) };
         session.finish(|effect| self.accounts.borrow_mut().note(effect))?;
+        // `end_session` may close all connections to the HSMs, so it is left out while a tool's session is open.
         if self.tool.get().is_none() {
             self.end_session();
         }
         Ok(())
     }
 
-    /// Returns whether a line can share its session, because it has the same result in any: it generates token keys,
-    /// and meets no fault that counts connections or requests.
+    /// Returns whether a line can share a session with its neighbours, because its result is the same in any session.
+    /// The line must be a complete command that generates token keys, since a session key would outlive its line. And
+    /// no fault may have been injected, since a fault may count connections or requests.
     fn may_share_session(&self, line: &str) -> bool {
         let words: Vec<&str> = line.split_whitespace().take(2).collect();
         let generates = matches!(words[..], ["key", "generate-symmetric" | "generate-asymmetric-pair"]);
-        let is_for_session =
+        let asks_for_session_key =
             |word: &String| word == "--session" || word.to_lowercase().ends_with("token=false");
 
         generates
             && !line.ends_with('\\')
             && self.injected.borrow().is_empty()
-            && shlex::split(line).is_some_and(|words| !words.iter().any(is_for_session))
+            && shlex::split(line).is_some_and(|words| !words.iter().any(asks_for_session_key))
     }
 }
 
 impl Accounts {
+    /// Updates the accounts with the effect of a command.
     fn note(&mut self, effect: Effect) {
         match effect {
             Effect::LoggedIn(account) => self.login = Some(account),
             Effect::UserCreated(account) => self.created.push(account),
+            // This is the activation, which turns the PRECO into a CO.
             Effect::PasswordChanged(account) if account.user_type == UserType::PreCo => {
                 self.login = Some(Account { user_type: UserType::Co, ..account });
                 self.created.extend(self.login.clone());

@@ -1,5 +1,7 @@
-//! A session of a set-up. It has a thread of its own, because a directive may arrive while a command waits for the
-//! servers, inside another runtime.
+//! The session in which the lines of a set-up run. A set-up is a list of commands that prepare a test cluster.
+//!
+//! The session has a thread of its own. A `#! setup` directive may arrive while another session's command waits for the
+//! servers inside a Tokio runtime, and a second runtime cannot be run on that thread.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -20,39 +22,50 @@ pub(super) struct SetupSession {
     /// The lines that log in, until they are sent with the first command.
     login: String,
 
+    /// Sends lines to the session. Dropping this ends the session's input.
     lines: Sender<String>,
-    waits: Receiver<()>,
+    /// Receives a message each time that the session has run all lines so far, and waits for more.
+    idle: Receiver<()>,
     thread: JoinHandle<Ended>,
 }
 
+/// What the session's thread returns.
 struct Ended {
+    /// `Ok(None)` if the tool has failed at startup.
     status: Result<Option<SessionStatus>, TestbedError>,
+    /// The output of the session.
     printed: Vec<u8>,
+    /// The messages that were meant for standard error.
     reports: String,
     effects: Vec<Effect>,
+    /// The error of the last command.
     error: Option<CommandError>,
 }
 
-/// The session's input, which reports each time that the session has run all lines so far.
+/// The session's input. Each time that the session has run all lines so far, this sends a message to `idle`.
 struct Input {
     unread: VecDeque<u8>,
     lines: Receiver<String>,
-    waits: Sender<()>,
+    idle: Sender<()>,
 }
 
 impl SetupSession {
+    /// Starts a session of `tool` on the original cluster. `login` has the lines to run before the first command.
     pub(super) fn start(testbed: &Testbed, tool: Tool, login: String) -> Self {
         let sites =
             Sites { original: testbed.dials.clone(), clone: None, environment: Environment::default() };
-        // Combine the testbed's protection with this thread's, for the session's own thread.
+        // A `Protection` is the policy for the files that a thread writes. The new thread gets the policy that would
+        // hold on this thread under the testbed's protection.
         let protection = testbed.protection.apply(Protection::current);
         let origins = testbed.origins.clone();
 
-        let (lines, received) = channel::<String>();
-        let (waiting, waits) = channel();
+        let (lines, line_receiver) = channel::<String>();
+        let (idle_sender, idle) = channel();
         let thread = thread::spawn(move || {
-            let unread = received.recv().unwrap_or_default().into_bytes().into();
-            let input = Input { unread, lines: received, waits: waiting };
+            // The first lines are received here, because `Input` would report the session as idle before it has run
+            // any.
+            let unread = line_receiver.recv().unwrap_or_default().into_bytes().into();
+            let input = Input { unread, lines: line_receiver, idle: idle_sender };
 
             let tracer = origins.tracer();
             let mut effects = Vec::new();
@@ -69,7 +82,7 @@ impl SetupSession {
             Ended { status, printed, reports, effects, error }
         });
 
-        Self { login, lines, waits, thread }
+        Self { login, lines, idle, thread }
     }
 
     pub(super) fn send(&mut self, line: &str) {
@@ -79,7 +92,7 @@ impl SetupSession {
 
     /// Waits until the last line has run. Returns `false` if the session has ended.
     pub(super) fn awaits_more(&self) -> bool {
-        self.waits.recv().is_ok()
+        self.idle.recv().is_ok()
     }
 
     /// Ends the session, and passes on the effects of its commands. Fails if the last line has failed.
@@ -96,7 +109,8 @@ impl SetupSession {
         let reason = ended
             .error
             .map_or_else(|| printed.trim().to_owned(), |error| redact_for_any_tool(&error.message));
-        // `cloudhsm-cli` begins its errors with these words, and `SetupFailed` says so itself.
+        // The message of `SetupFailed` already says that the command failed, so that prefix of `cloudhsm-cli` is
+        // removed.
         Err(TestbedError::SetupFailed(reason.trim_start_matches("the command failed: ").to_owned()))
     }
 }
@@ -122,7 +136,7 @@ fn run(
 
 impl Read for Input {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.unread.is_empty() && self.waits.send(()).is_ok() {
+        if self.unread.is_empty() && self.idle.send(()).is_ok() {
             self.unread.extend(self.lines.recv().unwrap_or_default().bytes());
         }
         self.unread.read(buffer)

@@ -1,4 +1,8 @@
-//! The `#! sign` directive, which signs as `cloudhsm_mgmt_util sign` does while a session stays open.
+//! The `#! sign` directive, which signs a file, such as a quorum token, as `cloudhsm_mgmt_util sign` does. A script can
+//! thus sign without leaving its session.
+//!
+//! With `--officer NAME`, the directive signs with that officer's throw-away key, which is generated on first use and
+//! is only for test clusters.
 
 use std::sync::Arc;
 
@@ -56,9 +60,10 @@ impl Testbed {
         let SignDirective { key, officer, mut options } = SignDirective::try_parse_from(words)?;
         let key = match &officer {
             Some(name) => throwaway::key(name, self.directory.as_deref())?,
-            None => Arc::new(open(&key.unwrap_or_default())?),
+            None => Arc::new(load_unencrypted_key(&key.unwrap_or_default())?),
         };
-        // The console's registration token is a file of the officer's own, which no command can write.
+        // With `--public-key`, the officer is about to register the key, and signs a registration token for that. The
+        // token is any file that the officer chooses. No command writes it, so it is created here if it is missing.
         if let Some(name) = officer.as_ref().filter(|_| options.public_key.is_some())
             && !files::exists(&options.file)
         {
@@ -70,7 +75,7 @@ impl Testbed {
     }
 }
 
-fn open(path: &str) -> Result<PrivateKey, SignDirectiveError> {
+fn load_unencrypted_key(path: &str) -> Result<PrivateKey, SignDirectiveError> {
     let failed = |error| SignDirectiveError::Key(path.to_owned(), error);
     let pem = PrivateKeyPem::load(path).map_err(failed)?;
     if pem.is_encrypted() {

@@ -1,4 +1,8 @@
-//! The key management tool.
+//! The program `key_mgmt_util`: its command line, its choice of HSMs, and its exit code. The tool's commands are in
+//! [`crate::kmu`].
+//!
+//! "The console" has two meanings here. The console's configuration is that of `cloudhsm_mgmt_util`, whereas a
+//! `console` value is the input and output of a session.
 
 mod error;
 
@@ -65,33 +69,40 @@ struct Arguments {
 }
 
 impl Arguments {
-    /// Parses the command line. clap treats all arguments after the first positional one as the command's.
+    /// Parses the command line.
+    ///
+    /// clap puts the first positional argument and everything after it into `words`, even options. This function finds
+    /// the program's own options among those words.
     fn read() -> Self {
-        let mut line = with_bare_dev(arguments(password));
+        let mut line = with_bare_dev(arguments(login_password));
         let mut arguments = Self::parse_line(&line);
+        // From here on, `line` has only the arguments that precede `words`.
         line.truncate(line.len().saturating_sub(arguments.words.len()));
 
-        let own = &mut arguments.words;
-        let command = own.split_off(own.iter().position(|word| word == SINGLE).unwrap_or(own.len()));
-        if own.iter().any(|word| word == NO_HISTORY) {
+        // The words from `singlecmd` on belong to the command, so they are set aside while the others are cleaned up.
+        let words = &mut arguments.words;
+        let command_start = words.iter().position(|word| word == SINGLECMD).unwrap_or(words.len());
+        let command = words.split_off(command_start);
+        if words.iter().any(|word| word == NO_HISTORY) {
             arguments.terminal.no_history = true;
-            own.retain(|word| word != NO_HISTORY);
+            words.retain(|word| word != NO_HISTORY);
         }
         if !command.is_empty() {
-            own.pop_if(|word| ORIGINAL_NAMES.contains(&word.as_str()));
+            words.pop_if(|word| OTHER_PROGRAM_NAMES.contains(&word.as_str()));
         }
-        own.extend(command);
+        words.extend(command);
 
         match arguments.words.as_slice() {
-            // Options may follow the configuration file, as in the console. Without the file, clap finds them.
+            // Options may follow the configuration file, as they may in `cloudhsm_mgmt_util`. clap has taken such
+            // options for words, so the line is parsed again without the file, and the file is then put back.
             [config, rest @ ..]
                 if is_config(config) && rest.first().is_some_and(|it| it.starts_with("--")) =>
             {
                 line.extend(rest.iter().map(OsString::from));
-                let mut again = Self::parse_line(&line);
-                again.words.insert(0, config.clone());
-                again.terminal.no_history |= arguments.terminal.no_history;
-                again
+                let mut reparsed = Self::parse_line(&line);
+                reparsed.words.insert(0, config.clone());
+                reparsed.terminal.no_history |= arguments.terminal.no_history;
+                reparsed
             }
             _ => arguments,
         }
@@ -104,27 +115,32 @@ impl Arguments {
 
 /// Returns whether the first positional argument names a configuration file.
 fn is_config(word: &str) -> bool {
-    ![SINGLE, FILE].contains(&word)
+    ![SINGLECMD, SCRIPTFILE].contains(&word)
 }
 
-/// Returns the password in a command-line argument after `singlecmd loginHSM`, if it has one.
-fn password(before: &[String], word: &str) -> Option<String> {
-    let login = before.iter().skip_while(|word| *word != SINGLE).skip(1).take(7);
+/// Returns `word` if it is the password in `singlecmd loginHSM … -p PASSWORD`, so that it can be hidden from the
+/// process list. `before` has the arguments that precede `word`.
+fn login_password(before: &[String], word: &str) -> Option<String> {
+    let login = before.iter().skip_while(|word| *word != SINGLECMD).skip(1).take(LOGIN_WORDS);
     let login: Vec<&str> = login.map(String::as_str).collect();
-    let is_password = login.first() == Some(&"loginHSM") && login.last() == Some(&"-p");
-    (is_password && login.len() < 7).then(|| word.to_owned())
+    let follows_password_flag = login.first() == Some(&"loginHSM") && login.last() == Some(&"-p");
+    let is_within_login = login.len() < LOGIN_WORDS;
+    (follows_password_flag && is_within_login).then(|| word.to_owned())
 }
+
+/// The number of words in `loginHSM -u CU -s NAME -p PASSWORD`. Later words belong to the command after the login.
+const LOGIN_WORDS: usize = 7;
 
 /// The word before a single command.
-const SINGLE: &str = "singlecmd";
+const SINGLECMD: &str = "singlecmd";
 
 /// The word before a file of commands.
-const FILE: &str = "scriptfile";
+const SCRIPTFILE: &str = "scriptfile";
 
-/// The program's other names, which AWS's guide writes before [`SINGLE`].
-const ORIGINAL_NAMES: [&str; 2] = ["Cfm3Util", "Cfm2Util"];
+/// The program's other names, which AWS's guide writes just before [`SINGLECMD`]. Such a name is ignored there.
+const OTHER_PROGRAM_NAMES: [&str; 2] = ["Cfm3Util", "Cfm2Util"];
 
-/// An option that may stand anywhere before [`SINGLE`], and more than once.
+/// An option that may stand anywhere before [`SINGLECMD`], and more than once.
 const NO_HISTORY: &str = "--no-history";
 
 const USAGE: &str = "\
@@ -188,7 +204,8 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     }
 
     let interrupt = Interrupt::default();
-    // Open the console before connecting, which takes time: input typed before this point is echoed twice.
+    // Connecting takes time, and anything that is typed before the console is open is echoed twice. So the console is
+    // opened first.
     let history = arguments.terminal.history(PROGRAM);
     let console = if matches!(source, Source::Single(_)) {
         console::open_for_command(language(), &interrupt)
@@ -199,19 +216,19 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     if let Some(mode) = arguments.terminal.terminal {
         console.set_mode(mode);
     }
-    let is_typed = matches!(source, Source::Session) && console::is_at_terminal();
-    if is_typed {
+    let is_at_terminal = matches!(source, Source::Stdin) && console::is_at_terminal();
+    if is_at_terminal {
         console.expect_pastes(Tool::Keys.is_pasted_command());
     }
 
-    let Target { testbed, minimum_nodes, listed } = open(arguments, config)?;
+    let Target { testbed, minimum_nodes, console_config } = open_target(arguments, config)?;
     session.minimum_nodes.get_or_insert(minimum_nodes);
 
     let program = Program {
         tool: Tool::Keys,
         console,
         interrupt,
-        driver: if is_typed { Driver::Person } else { Driver::Script },
+        driver: if is_at_terminal { Driver::Person } else { Driver::Script },
         verbosity: Verbosity::Normal,
         arguments: session,
         config,
@@ -219,14 +236,15 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         completion: CompletionData::default(),
     };
 
+    // This runs when a session has started. If it returns an exit code, the session reads no commands.
     let begin = |session: &mut ToolSession<'_>| {
         let ToolSession::Keys(session) = session else { return None };
-        if let Some((path, config)) = &listed {
-            warn(session, config, path);
+        if let Some((path, config)) = &console_config {
+            warn_of_unlisted_hsms(session, config, path);
         }
         match &source {
             Source::Single(single) => return Some(run_single(session, single.clone())),
-            Source::Session => list_commands(session),
+            Source::Stdin => list_commands(session),
             Source::File(_) => {}
         }
         None
@@ -248,18 +266,17 @@ fn language() -> Language {
 
 /// The source of the commands.
 enum Source {
-    /// Standard input.
-    Session,
-    /// A file, one per line.
+    Stdin,
+    /// The file after `scriptfile`, with one command per line.
     File(PathBuf),
-    /// The program's command line.
+    /// The command after `singlecmd`.
     Single(SingleCommand),
 }
 
 impl Source {
     fn lines(&self) -> Result<Lines, KeyToolError> {
         match self {
-            Self::Session | Self::Single(_) => Ok(Lines::Stdin),
+            Self::Stdin | Self::Single(_) => Ok(Lines::Stdin),
             Self::File(path) => {
                 let name = usage::shown(Tool::Keys, &[], &path.to_string_lossy());
                 Lines::of_file(path).map_err(|cause| KeyToolError::Script { name, cause })
@@ -276,32 +293,34 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
         _ => (None, words),
     };
 
-    let unknown = |at: usize| {
-        let (before, rest) = words.split_at(at);
-        let word = usage::shown(Tool::Keys, before, rest.first().map_or("", String::as_str));
-        KeyToolError::UnknownArguments { masked: word, rest: rest.to_vec() }
+    let unknown_argument_at = |index: usize| {
+        let (before, rest) = words.split_at(index);
+        let masked = usage::shown(Tool::Keys, before, rest.first().map_or("", String::as_str));
+        KeyToolError::UnknownArguments { masked, rest: rest.to_vec() }
     };
 
-    let missing = config.filter(|path| !path.exists()).and_then(Path::to_str);
-    if missing.is_some_and(|name| name.starts_with("--")) {
-        return Err(unknown(0));
+    let missing_config = config.filter(|path| !path.exists()).and_then(Path::to_str);
+    // A word such as `--verbos` that names no file is an unknown option.
+    if missing_config.is_some_and(|name| name.starts_with("--")) {
+        return Err(unknown_argument_at(0));
     }
     if config.is_some() && arguments.dev.is_given() {
         return Err(KeyToolError::TwoClusters);
     }
-    // The error about a missing file would quote its name.
-    if missing.is_some_and(|name| usage::shown(Tool::Keys, &[], name) != name) {
-        return Err(unknown(0));
+    // The error about a missing file would quote the file's name. If that name may contain a password, it is reported
+    // as an unknown argument instead, with the password masked.
+    if missing_config.is_some_and(|name| usage::shown(Tool::Keys, &[], name) != name) {
+        return Err(unknown_argument_at(0));
     }
 
     match rest {
-        [] => Ok((config, Source::Session)),
-        [first, command @ ..] if first == SINGLE => {
+        [] => Ok((config, Source::Stdin)),
+        [first, command @ ..] if first == SINGLECMD => {
             Ok((config, Source::Single(SingleCommand::parse(command)?)))
         }
-        [first, file] if first == FILE => Ok((config, Source::File(file.into()))),
-        [first, ..] if first == FILE => Err(KeyToolError::NotOneScript),
-        [_, ..] => Err(unknown(words.len() - rest.len())),
+        [first, file] if first == SCRIPTFILE => Ok((config, Source::File(file.into()))),
+        [first, ..] if first == SCRIPTFILE => Err(KeyToolError::NotOneScript),
+        [_, ..] => Err(unknown_argument_at(words.len() - rest.len())),
     }
 }
 
@@ -309,14 +328,16 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
 struct Target {
     testbed: Testbed,
     minimum_nodes: usize,
-    /// The configuration that lists the HSMs, with its path; `None` if a member of the cluster listed them.
-    listed: Option<(PathBuf, Config)>,
+    /// The console's configuration, with its path, if the HSMs come from that file's list. A client's configuration
+    /// names only one HSM, which is asked for the others.
+    console_config: Option<(PathBuf, Config)>,
 }
 
-fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolError> {
+/// Starts or joins the development cluster of `--dev` or `--dev-dir`, or else finds the HSMs of the configuration.
+fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolError> {
     if let Some(testbed) = arguments.dev.start()? {
-        announce(&testbed, arguments.dev.dev_dir.as_deref());
-        return Ok(Target { testbed, minimum_nodes: 1, listed: None });
+        announce_dev_cluster(&testbed, arguments.dev.dev_dir.as_deref());
+        return Ok(Target { testbed, minimum_nodes: 1, console_config: None });
     }
     let is_default = config.is_none();
 
@@ -339,17 +360,17 @@ fn open(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolE
     };
 
     let minimum_nodes = config.minimum_nodes();
-    let listed = match config {
+    let console_config = match config {
         KeyConfig::Client(_) => None,
         KeyConfig::Console(config) => Some((path.to_owned(), config)),
     };
     let mut testbed = Testbed::configured(path, dials);
-    testbed.environment.sets_e2e = listed.as_ref().is_some_and(|(_, config)| config.sets_e2e());
-    Ok(Target { testbed, minimum_nodes, listed })
+    testbed.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
+    Ok(Target { testbed, minimum_nodes, console_config })
 }
 
-/// Says how a test cluster that this program has started gets its users.
-fn announce(testbed: &Testbed, directory: Option<&Path>) {
+/// If this program has started the development cluster itself, reports the cluster's size and how it gets its users.
+fn announce_dev_cluster(testbed: &Testbed, directory: Option<&Path>) {
     if let Some(dev) = testbed.dev().filter(|dev| !dev.is_joined()) {
         let users = match directory {
             _ if testbed.pin().is_some() => "the set-up has created its users".to_owned(),
@@ -365,22 +386,25 @@ fn announce(testbed: &Testbed, directory: Option<&Path>) {
     }
 }
 
-/// Reports HSMs that the configuration lacks: new keys would not reach them.
-fn warn(session: &mut Session<'_>, config: &Config, path: &Path) {
+/// Warns if the cluster has HSMs that the configuration does not list, because new keys would not reach those HSMs.
+fn warn_of_unlisted_hsms(session: &mut Session<'_>, config: &Config, path: &Path) {
     for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
         console::warn(PROGRAM, &[advice(path, &unlisted)]);
     }
 }
 
+/// Runs the command of `singlecmd`, disconnects, and returns the exit code.
 fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
     session.console.commence();
     let outcome = single.run(session);
     session.wait(async |cluster, _| cluster.close().await);
     match outcome {
+        // The login before the command has failed.
         None => NOT_STARTED,
         Some(
             Outcome::Failed | Outcome::Partial | Outcome::Without | Outcome::Different | Outcome::Unreached,
         ) => FAILED,
+        // The command has succeeded, but its input or output has failed.
         Some(Outcome::Done | Outcome::Quit) if session.console.is_lost() => FAILED,
         Some(Outcome::Done | Outcome::Quit) => 0,
     }
