@@ -1,4 +1,4 @@
-//! The errors of the cluster as a whole.
+//! The errors of calls that treat the cluster as one HSM. The error of a single HSM is a [`ServerError`].
 
 use std::fmt;
 
@@ -30,7 +30,7 @@ pub enum Error {
     /// Too few HSMs have a token key for it to be used.
     #[error("the key must be available on at least 2 HSMs before being used")]
     Unavailable,
-    /// Too few HSMs could get a new token key, so there is none.
+    /// Only this many HSMs could get a new token key, which is too few, so the key was deleted again.
     #[error("only {0} HSMs had the key, so it was deleted again")]
     TooFewCopies(usize),
     /// The request could not be prepared, so it was not sent.
@@ -51,7 +51,7 @@ pub enum Error {
     Random,
 }
 
-/// The HSMs that a call has missed, each with its name and its error.
+/// The HSMs on which a call has not succeeded, each with its name and its error.
 #[derive(Debug, Default)]
 pub struct Missed(pub Vec<(String, ServerError)>);
 

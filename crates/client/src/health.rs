@@ -1,4 +1,5 @@
-//! The health of one member, as a state machine without a clock.
+//! The health of one member of the cluster, as a state machine. The caller passes in the time, so no clock is read
+//! here.
 //!
 //! ```text
 //!                 TimedOut                 Failed
@@ -7,14 +8,17 @@
 //!           └───── Responded ───┴────────────────────────┘
 //! ```
 //!
-//! Every state goes to `Down` on `Failed`. The two bad states differ in what they cost: a member that is down fails at once,
-//! and a silent one makes its caller wait.
+//! Every state goes to `Up` on `Responded`, to `Silent` on `TimedOut`, and to `Down` on `Failed`. The two bad states
+//! differ in what they cost: a member that is down fails at once, and a silent one makes its caller wait.
+//!
+//! A *probe* is an attempt to reach a member: it reconnects if necessary, requests the list of members, and logs in.
 
 use std::time::{Duration, Instant};
 
 /// The responsiveness of a member, as a client knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Health {
+    /// Nothing is known about the member yet.
     Untried,
     Up,
     /// The member has kept a caller waiting, and has not responded since.
@@ -24,11 +28,13 @@ pub(crate) enum Health {
         since: Instant,
         /// When a caller last gave up waiting.
         last_timeout: Instant,
+        /// When the last probe started or timed out. The pause before the next probe counts from here.
         last_probe: Instant,
     },
     /// The member refuses connections or the login, or the address leads to another HSM.
     Down {
         reason: String,
+        /// When the last probe started or failed. The pause before the next probe counts from here.
         last_probe: Instant,
     },
 }

@@ -27,7 +27,7 @@ pub enum InputError {
     /// The algorithm takes all of its data in the final call.
     #[error("the algorithm is single-part only")]
     SinglePartOnly,
-    /// A parameter of the algorithm violates this rule.
+    /// A parameter of the algorithm is invalid. The text states the rule that it violates.
     #[error("{0}")]
     Parameter(&'static str),
 }

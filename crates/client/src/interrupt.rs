@@ -1,9 +1,9 @@
-//! Ctrl-C, or a signal that ends the program, while a command waits for its servers.
+//! Lets Ctrl-C, or a signal that ends the program, interrupt a command that waits for its servers.
 
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-/// A flag that the console raises to end a waiting [`Cluster`](crate::cluster::Cluster) call.
+/// A flag that a front end raises to end a waiting [`Cluster`](crate::cluster::Cluster) call.
 ///
 /// Clones share the flag. It stays raised until the next command clears it, so that the rest of the interrupted command
 /// ends at once, too.
@@ -19,7 +19,8 @@ impl Interrupt {
 
     /// Lets the next command wait again.
     pub fn clear(&self) {
-        // Every command clears the flag first, and waking the waiters costs more than checking it.
+        // Every command clears the flag first, so it is usually clear already. `take` clears the flag and returns its
+        // old value, so the waiters are woken only if the flag was raised.
         self.0.send_if_modified(std::mem::take);
     }
 

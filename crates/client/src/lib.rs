@@ -1,16 +1,21 @@
 //! The client of a cluster of HSMs.
 //!
 //! The HSMs of a cluster do not coordinate requests; their client does. [`cluster`] connects to them, sends a request
-//! to all concurrently, and returns a result for each. The other modules combine such requests: one HSM creates a key
-//! and the others get a copy, a login counts only if no HSM refuses it, and a token is checked before anyone signs it.
+//! to all concurrently, and returns a result for each. The other modules combine such requests. For example, one HSM
+//! creates a key and the others get a copy, a login counts only if no HSM refuses it, and a quorum token is checked
+//! before anyone signs it.
 //!
-//! Every front end builds on this crate. It returns values, and leaves input, output and files to the front end. Long
-//! operations report their progress to a callback and end on an [`interrupt`].
+//! Every front end, whether a command-line tool or a library for applications, builds on this crate. The crate returns
+//! values, and leaves input, output and files to the front end. Long operations report their progress to a callback and
+//! end on an [`interrupt`].
 //!
-//! A [`Client`] treats the cluster as one HSM: it discovers the members, keeps a login and a pool of [`Connection`]s,
-//! fails over, and never reports a change that missed a member as a success. [`ops`] describes its key operations, with
-//! examples. `cloudhsm-cli` and the libraries for applications only translate to it. The two older tools report on each
-//! configured server, and use the layer below:
+//! The crate has two layers. In the upper one, a [`Client`] treats the cluster as one HSM: it discovers the members,
+//! keeps a login and a pool of [`Connection`]s, fails over, and never reports a change that missed a member as a
+//! success. [`ops`] describes its key operations, with examples. `cloudhsm-cli` and the libraries for applications only
+//! translate their calls into those of a `Client`.
+//!
+//! The two older tools, `cloudhsm_mgmt_util` and `key_mgmt_util`, report a result for each configured server, and so
+//! use the lower layer:
 //!
 //! | to | call |
 //! | --- | --- |

@@ -1,7 +1,8 @@
 //! The client of one cluster: its members, its login, and a pool of connections.
 //!
-//! A thread takes a connection for a call, and drives it by itself. Connections are kept until a logout: a session key lives
-//! as long as the connection that created it.
+//! Each connection has its own single-threaded runtime. A thread takes a connection for a call, and runs that runtime
+//! itself. Connections are kept until a logout, because a session key lives only as long as the connection that created
+//! it.
 
 use std::sync::{Arc, Mutex};
 
@@ -18,7 +19,8 @@ use crate::{Connection, Error, Key, Missed, Restrictions};
 pub struct Client {
     shared: Arc<Shared>,
     idle: Idle<(Connection, Runtime)>,
-    /// The session key that imports keys, with the epoch of the login that it belongs to.
+    /// The session key under which the values of imported keys are wrapped and then unwrapped. The number is the
+    /// [`login_epoch`](Self::login_epoch) at which the key was created, because the key ends with that login.
     pub(crate) transport_key: Mutex<Option<(u64, Key)>>,
 }
 
@@ -42,7 +44,8 @@ impl Client {
         result
     }
 
-    /// Returns a connection outside the pool, for a caller with a runtime of its own.
+    /// Returns a connection outside the pool, for a caller with a runtime of its own. `interrupt` cancels the
+    /// connection's calls.
     #[must_use]
     pub fn connection(&self, interrupt: Interrupt) -> Connection {
         let mut state = self.shared.state();
@@ -113,6 +116,7 @@ impl Client {
         self.shared.state().epoch
     }
 
+    /// Adds a new connection to the pool, and lends it to the caller.
     fn grow(&self) -> Result<Lent<(Connection, Runtime)>, Error> {
         let failed = |error: std::io::Error| {
             Missed(vec![("all servers".to_owned(), ServerError::NotReached(error.to_string()))])

@@ -1,7 +1,9 @@
-//! The [restrictions](protocol::restriction) that a client checks, because an HSM never sees what they are about.
+//! AWS's HSM types and cluster modes reject some operations. This module handles those
+//! [restrictions](protocol::restriction) that the client must check, because the requests do not show an HSM the
+//! violation.
 //!
-//! A client of an unrestricted cluster allows a violation. If its settings name a report file, it appends the rule's name
-//! to it, as one line.
+//! An *unrestricted* cluster emulates none of these types, so its client allows a violation. If the client's settings
+//! name a report file, the client appends the rule's name to that file, as one line.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -44,7 +46,7 @@ impl<'a> Restrictions<'a> {
         }
         if cluster_type == ClusterType::Unrestricted
             && let Some(path) = &self.settings.report_file
-            // The file exists only if a report was requested.
+            // The file is not created here: `hsmd exec` creates it to ask for a report.
             && let Ok(mut file) = OpenOptions::new().append(true).open(path)
             && let Err(error) = file.write_all(format!("{}\n", rule.name()).as_bytes())
         {
@@ -53,18 +55,21 @@ impl<'a> Restrictions<'a> {
         Ok(())
     }
 
-    /// Applies Client SDK 5's rule for ECDSA hashes, and returns the request to send. `order` is the curve's, in bytes.
+    /// Applies the rule of AWS's Client SDK 5 that an ECDSA hash must not be weaker than the curve, and returns the
+    /// request to send. `order` is the length of the curve's order in bytes, such as 48 for P-384.
     ///
     /// # Errors
     ///
     /// Fails if the hash is weaker than the curve in FIPS mode, unless the settings allow that.
     pub fn check_hash(&self, sign: Sign, order: usize) -> Result<Sign, Error> {
-        // By NIST SP 800-57, a hash and a curve both have half their length as security strength, 256 bits at most.
+        // By NIST SP 800-57, the security strength of a hash or a curve is half its length, and 256 bits at most. So
+        // the hash must be as long as the order, but 64 bytes are enough even for P-521, whose order has 66.
         if sign.mechanism.scheme != SignScheme::Ecdsa || sign.mechanism.hash.bytes() >= order.min(64) {
             return Ok(sign);
         }
         if self.settings.allows_weak_ecdsa {
-            // HSMs of protocol version 9 check the rule themselves.
+            // HSMs of protocol version 9 check the rule themselves, and would refuse. The request is therefore
+            // rewritten to name a longer hash, which yields the same signature.
             return Ok(sign.into_raw_ecdsa(order));
         }
         self.enforce(Rule::WeakEcdsaHash).map(|()| sign).map_err(|_| Error::Refused(Refusal::WeakHash))

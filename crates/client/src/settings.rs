@@ -9,14 +9,15 @@ use files::config::Pkcs11Cluster;
 use wire::Limits;
 use wire::pem_file::PemError;
 
-/// The name of the report file in the directory of `hsmd exec`'s cluster.
+/// The name of the [report file](Settings::report_file). `hsmd exec`, which runs a program against a test cluster,
+/// creates the file in that cluster's directory.
 pub const REPORT_FILE: &str = "violations";
 
 /// The addresses of a cluster, and a client's policies.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The addresses of any of its HSMs. The others are discovered.
+    /// The addresses of one or more of the cluster's HSMs. The other HSMs are discovered.
     pub seeds: Vec<Dial>,
     /// How many HSMs must have a token key for it to be created or used.
     pub copies: usize,
@@ -24,7 +25,7 @@ pub struct Settings {
     pub retries: bool,
     /// How long the client waits for an HSM while another could respond.
     pub failover_timeout: Duration,
-    /// The timeouts of each connection, which end the wait for an HSM that no other can replace.
+    /// The timeouts of each connection. They apply in place of `failover_timeout` if no other HSM could respond.
     pub limits: Limits,
     /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
     pub allows_weak_ecdsa: bool,

@@ -15,14 +15,17 @@ pub(crate) struct Shared {
 
 pub(crate) struct State {
     pub(crate) membership: Membership,
-    /// When the members' lists were last requested.
+    /// When the HSMs were last asked for their lists of members. `None` means that the next call must ask.
     pub(crate) refreshed: Option<Instant>,
+    /// The current login, which every connection joins.
     pub(crate) login: Option<Arc<SharedLogin>>,
-    /// The number of logins that have ended. A connection from an earlier epoch reconnects.
+    /// The number of logins that have ended. Each connection remembers this number. If the number has changed, the
+    /// connection may still have an old login, and so reconnects.
     pub(crate) epoch: u64,
     /// The number of connections that were created.
     pub(crate) connections: usize,
-    /// The member that gets new session keys, once one has been created.
+    /// The number of the member on which all connections create their session keys, so that the keys can be used
+    /// together. It is `None` until the first session key is created.
     pub(crate) session_home: Option<usize>,
 }
 
@@ -40,7 +43,7 @@ impl Shared {
         Self { settings, state }
     }
 
-    /// Poisoning is ignored, because no code panics between two related updates.
+    /// Locks the state. Poisoning is ignored, because no code panics between two related updates.
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,9 +1,11 @@
 //! Imports and exports keys in plaintext, with a wrapping key that the caller names.
 //!
-//! In both directions a value crosses the network encrypted under a key of the HSM. On import, the HSM encrypts the
-//! caller's value, and [`keys::create`](crate::keys::create) unwraps it as a key. On export, the HSM wraps the key and
-//! then decrypts it for the caller alone. A caller who knows the wrapping key's value can do the plaintext step without
-//! the HSM.
+//! Each direction has two steps. On import, the HSM encrypts the caller's value with the wrapping key, and
+//! [`keys::create`](crate::keys::create) unwraps the result as a key. On export, the HSM wraps the key, and then
+//! decrypts the result. The HSM *seals* the value that it returns, which means that it encrypts the value for a
+//! one-time key of the caller.
+//!
+//! A caller who knows the wrapping key's value can encrypt or decrypt by itself: see [`PlaintextSide`].
 
 use crate::cluster::Cluster;
 use crate::dispatch::{DispatchError, holders_of_all, send_to_first};
@@ -19,12 +21,12 @@ pub use crate::deprecated::transport::*;
 /// The mechanism that wraps values in transit.
 pub const MECHANISM: WrapMechanism = WrapMechanism::AesWrapPkcs5;
 
-/// The side that handles the value in plaintext.
+/// The side that converts between the plaintext value and the wrapped value.
 #[derive(Clone, Copy)]
 pub enum PlaintextSide<'a> {
-    /// The HSM, for this caller alone.
+    /// The HSM encrypts or decrypts the value at the caller's request.
     Hsm,
-    /// The caller, with the value of the wrapping key.
+    /// The caller encrypts or decrypts the value itself. The bytes are the value of the wrapping key.
     Caller(&'a [u8]),
 }
 
@@ -48,12 +50,13 @@ pub enum UnwrapValueError {
     /// No HSM decrypted the value.
     #[error(transparent)]
     NotDone(#[from] DispatchError),
-    /// The response was not sealed for this caller.
+    /// The response cannot be decrypted with the caller's one-time key, or that key could not be generated.
     #[error("the HSM's response cannot be decrypted")]
     Unreadable,
 }
 
-/// Exports the value of an extractable key. `wrapped` is called between wrapping and decrypting.
+/// Exports the value of an extractable key. The callback `wrapped` runs after the HSM has wrapped the key, and before
+/// the value is decrypted.
 ///
 /// # Errors
 ///
@@ -77,7 +80,8 @@ pub async fn export_key(
     }
 }
 
-/// Has an HSM decrypt a wrapped value for this caller alone.
+/// Has one of `holders`, the HSMs that have the wrapping key, decrypt a wrapped value. The HSM seals its response, so
+/// that only this caller can read it.
 ///
 /// # Errors
 ///
@@ -134,6 +138,7 @@ pub async fn wrap_value(
         PlaintextSide::Hsm => {
             let wrap = WrapHost { wrapping, mechanism: MECHANISM, data: value };
             let (number, bytes) = send_to_first(cluster, &holders, wrap).await?;
+            // `false` sorts first, so this moves the HSM that wrapped the value to the front.
             holders.sort_by_key(|other| *other != number);
             Ok(Wrapped { holders, bytes })
         }

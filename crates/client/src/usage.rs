@@ -50,8 +50,11 @@ impl Usage {
         }
     }
 
-    /// Returns whether the template of a new key may permit this use. Applications ask for uses that a key pair's type
-    /// does not [support](Self::is_supported), so only its class counts.
+    /// Returns whether the template of a new key may permit this use.
+    ///
+    /// Applications ask for uses that a key pair's type does not [support](Self::is_supported), such as decrypting with
+    /// an EC key. So for a public or private key, only the class counts. A secret key must also be an AES or Triple DES
+    /// key if the use [needs a cipher](Self::needs_cipher).
     #[must_use]
     pub fn is_accepted(self, class: KeyClass, key_type: KeyType) -> bool {
         let is_cipher = matches!(key_type, KeyType::Aes | KeyType::TripleDes);

@@ -1,8 +1,9 @@
 //! Certificate verification errors.
 
-/// An error from verifying that the peer belongs to the owner's cluster.
+/// An error from verifying that a peer belongs to the cluster, which means that the CA of the cluster's owner has
+/// issued the peer's certificate.
 ///
-/// The first four messages are OpenSSL's, like the only such message known from AWS's tool.
+/// The first four messages follow OpenSSL's wording, as does the only verification error that is known from AWS's tool.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum TrustError {
