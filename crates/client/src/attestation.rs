@@ -1,8 +1,11 @@
 //! Verifies the HSMs' signed statements about a key.
 //!
-//! An attestation is valid if the cluster's key signed it, the owner's CA certifies that key, and the statement has the
-//! request's nonce, names the addressed HSM and describes the keys as expected. So neither a man in the middle nor a
-//! replayed response can misrepresent a key.
+//! An attestation is valid if all of the following hold, so that neither a man in the middle nor a replayed response
+//! can misrepresent a key:
+//!
+//! * The cluster's key signed the statement, and the CA of the cluster's owner certifies that key.
+//! * The statement has the request's nonce, and names the HSM that was asked.
+//! * The statement describes the requested keys, with the attributes that the caller expects.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -37,7 +40,8 @@ pub enum AttestationError {
     Wrong(usize),
 }
 
-/// Verifies the attestations of all these HSMs.
+/// Has each of `holders` attest the keys, and verifies the attestations. `holders` are the server numbers of the HSMs
+/// that have the keys.
 ///
 /// # Errors
 ///
@@ -60,7 +64,8 @@ pub async fn attest(
     Ok(())
 }
 
-/// Returns `None` if the statement cannot be read, or is not signed by the cluster.
+/// Requests one HSM's attestation, and returns whether its statement matches the request. Returns `None` if the
+/// statement cannot be checked or read, or is not signed by the cluster.
 async fn verify_attestation(
     cluster: &mut Cluster,
     number: usize,
@@ -75,7 +80,7 @@ async fn verify_attestation(
     let kind = CertificateKind::ClusterByCustomer;
     let certificate = fetch(cluster, number, GetCertificate { kind }).await?;
     let Some(server) = cluster.servers().get(number) else { return Ok(None) };
-    Ok(signed(server, &certificate, &attestation).await.map(|statement| {
+    Ok(verified_statement(server, &certificate, &attestation).await.map(|statement| {
         let described: Vec<KeyHandle> = statement.keys.iter().map(|(handle, _)| *handle).collect();
         statement.nonce == nonce
             && Some(statement.hsm_id.as_str()) == server.hsm_id()
@@ -98,17 +103,24 @@ async fn fetch<O: Operation>(
 }
 
 /// Returns the statement, if the cluster's key signed it.
-async fn signed(server: &Server, certificate: &Certificate, attestation: &Attestation) -> Option<Statement> {
+async fn verified_statement(
+    server: &Server,
+    certificate: &Certificate,
+    attestation: &Attestation,
+) -> Option<Statement> {
     let Attestation { statement, signature } = attestation;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?;
     let now = i64::try_from(now.as_secs()).ok()?;
     let parsed = parse(&certificate.0).ok()?;
     let dial = server.dial();
     if dial.anchor().ok()?.check(&certificate.0, now).is_err() {
-        // The file may lack intermediate CAs, which an HSM presents only in a handshake. It is a new handshake, because
-        // the file may have changed since the session's.
-        let is_same_key = server.identity().is_some_and(|identity| identity.key == parsed.public_key().raw);
-        if !is_same_key || !matches!(dial.open(&Limits::default()).await, OpenOutcome::Trusted(_)) {
+        // The client's CA file alone does not verify the certificate. The file may just lack intermediate CAs, which an
+        // HSM presents only in a TLS handshake. So the certificate is still accepted if it has the key that this server
+        // presented, and a handshake with the server succeeds. That must be a new handshake, because the file may have
+        // changed since the session connected.
+        let is_key_of_server =
+            server.identity().is_some_and(|identity| identity.key == parsed.public_key().raw);
+        if !is_key_of_server || !matches!(dial.open(&Limits::default()).await, OpenOutcome::Trusted(_)) {
             return None;
         }
     }

@@ -1,7 +1,12 @@
-//! The rules for committing new keys on the HSMs of a cluster: who gets them next, and whether they are kept.
+//! The rules for committing new keys on the HSMs of a cluster: which HSMs get the keys next, and whether the keys are
+//! kept.
+//!
+//! One HSM creates a key or a key pair. To *commit* the keys is to insert copies of them on the HSMs. An *attempt*
+//! addresses all HSMs that still lack the keys. It has one *round* of requests, or two if some HSMs are of an earlier
+//! release.
 //!
 //! [`Connection::create`](crate::Connection::create) and [`keys::create`](crate::keys::create) both follow these rules.
-//! They send the requests themselves, because one fails over and the other reports on each configured server.
+//! Each sends the requests itself, because the first fails over and the second reports on each configured server.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +14,19 @@ use crate::cluster::ServerError;
 use protocol::Refusal;
 use protocol::masked::OnConflict;
 
-/// The latest result of each HSM that was sent a copy of the new keys.
+/// The state of a commit. `E` is the error of an HSM that did not get the keys.
 #[derive(Debug)]
 pub(crate) struct Commit<E> {
+    /// The latest result of each HSM that has the keys or was sent a copy, by server number.
     results: BTreeMap<usize, Result<(), E>>,
 }
 
 /// An insert request for several HSMs.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct InsertRound {
+    /// The server numbers of the HSMs that get the request.
     pub(crate) scope: Vec<usize>,
+    /// What an HSM does if it already has a key under the handle.
     pub(crate) existing: OnConflict,
 }
 
@@ -26,10 +34,10 @@ pub(crate) struct InsertRound {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Keep,
-    /// Another attempt may help. Without one, the keys must be rolled back.
+    /// Too few HSMs have the keys. The caller must either make another attempt or roll the keys back.
     TooFewCopies,
-    /// Another client has deleted or changed the keys already. Replication would delete the other copies too, so they
-    /// must be rolled back.
+    /// Another client has deleted or changed the keys already. The keys must be rolled back, because replication
+    /// between the HSMs would delete the other copies too.
     Superseded,
 }
 
@@ -46,8 +54,10 @@ impl<E: From<ServerError> + PartialEq> Commit<E> {
         InsertRound { scope, existing: OnConflict::Commit }
     }
 
-    /// Records the results of a round, and returns the next round of the attempt if there is one. HSMs of earlier releases
-    /// do not know [`OnConflict::Commit`], and get ordinary copies, which cannot be fenced.
+    /// Records the results of a round, and returns the next round of the attempt if there is one.
+    ///
+    /// HSMs of earlier releases refuse [`OnConflict::Commit`], so a second round sends them ordinary copies. Unlike a
+    /// commit, an ordinary copy can bring back a key that another client has deleted meanwhile.
     pub(crate) fn record(
         &mut self,
         round: &InsertRound,
@@ -56,8 +66,8 @@ impl<E: From<ServerError> + PartialEq> Commit<E> {
         self.results.extend(results);
         let is_older = |number: &usize| self.results.get(number) == Some(&refused(Refusal::OlderRelease));
         let scope: Vec<_> = round.scope.iter().copied().filter(is_older).collect();
-        let has_fallback = round.existing == OnConflict::Commit && !scope.is_empty();
-        has_fallback.then_some(InsertRound { scope, existing: OnConflict::Compare })
+        let needs_second_round = round.existing == OnConflict::Commit && !scope.is_empty();
+        needs_second_round.then_some(InsertRound { scope, existing: OnConflict::Compare })
     }
 
     /// Decides about the keys, which need `minimum` copies.
@@ -71,6 +81,7 @@ impl<E: From<ServerError> + PartialEq> Commit<E> {
         }
     }
 
+    /// Returns the server numbers of the HSMs that have the keys.
     pub(crate) fn holders(&self) -> Vec<usize> {
         self.results().filter(|(_, result)| result.is_ok()).map(|(number, _)| number).collect()
     }

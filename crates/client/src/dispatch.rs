@@ -1,4 +1,7 @@
 //! Sends requests to several HSMs of a cluster, or to the first one that can serve them.
+//!
+//! An HSM is identified by its server number, which is its index in [`Cluster::servers`]. A *scope* is a list of these
+//! numbers, and the *holders* of a key are the HSMs that have it.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +16,7 @@ use protocol::{Operation, Refusal};
 /// The result of each addressed HSM, with its server number.
 pub type ServerResults<R> = Vec<(usize, ServerResult<R>)>;
 
-/// No HSM has executed a request that one of them had to execute.
+/// A request needed any one HSM to execute it, and no HSM has confirmed that it did.
 #[derive(Debug, thiserror::Error)]
 pub enum DispatchError {
     /// The request could not be prepared, so it was not sent.
@@ -66,8 +69,8 @@ pub async fn send_to_first<O: Operation>(
     send_prepared_to_first(cluster, candidates, &PreparedRequest::new(operation)?).await
 }
 
-/// Works like [`send_to_first`], with a request that can be resent. An HSM that has executed it already only repeats its
-/// response.
+/// Works like [`send_to_first`], with a prepared request, which the caller can safely send again. An HSM that has
+/// executed the request already only repeats its response.
 ///
 /// # Errors
 ///
@@ -80,7 +83,8 @@ pub async fn send_prepared_to_first<O: Operation>(
     let mut failed = Vec::new();
     for number in candidates {
         let Some(result) = cluster.execute(&[*number], request).await.pop() else { continue };
-        if O::SERVICE.is_some() && matches!(result, Ok(_) | Err(ServerError::NoAnswer(_))) {
+        let may_need_approval = O::SERVICE.is_some();
+        if may_need_approval && matches!(result, Ok(_) | Err(ServerError::NoAnswer(_))) {
             delete_spent_tokens(cluster, *number).await;
         }
         match result {
@@ -94,7 +98,8 @@ pub async fn send_prepared_to_first<O: Operation>(
     Err(DispatchError::Failed(failed))
 }
 
-/// Returns all HSMs, those with a login first. A reconnected HSM has no login, and its refusal would end [`send_to_first`].
+/// Returns all HSMs, those with a login first. The order matters for [`send_to_first`]: a reconnected HSM has no login,
+/// and its refusal would end the attempts.
 #[must_use]
 pub fn logged_in_first(cluster: &Cluster) -> Vec<usize> {
     let is_logged_in =
@@ -104,15 +109,17 @@ pub fn logged_in_first(cluster: &Cluster) -> Vec<usize> {
     first
 }
 
-/// Returns the HSMs that have a key which the user may use. A session key is on one HSM only.
+/// Returns the HSMs that have this key and let the user use it. A session key is on one HSM only.
 pub async fn holders(cluster: &mut Cluster, handle: KeyHandle) -> Vec<usize> {
     let results =
         send_to_each(cluster, &cluster.server_numbers(), DescribeKey { handle }).await.unwrap_or_default();
     results.into_iter().filter(|(_, result)| result.is_ok()).map(|(number, _)| number).collect()
 }
 
-/// Returns the HSMs that have all of these keys, those with a login first. If there is none, returns all HSMs, so that
-/// the caller gets their refusal.
+/// Returns the HSMs that have all of these keys, those with a login first.
+///
+/// A key that would leave no HSM in the list is ignored. The caller thus still has an HSM to ask, and gets that HSM's
+/// refusal.
 pub async fn holders_of_all(cluster: &mut Cluster, handles: &[KeyHandle]) -> Vec<usize> {
     let mut candidates = logged_in_first(cluster);
     for handle in handles {
@@ -153,7 +160,8 @@ pub async fn change<O: Operation>(
     })
 }
 
-/// Works like [`change`], with a choice about unavailable HSMs. The error lists only the HSMs that failed.
+/// Works like [`change`], but `if_unavailable` decides what happens if an HSM [is unavailable](is_unavailable). The
+/// error lists only the HSMs that failed.
 pub(crate) async fn change_prepared<O: Operation>(
     cluster: &mut Cluster,
     scope: &[usize],
@@ -166,13 +174,14 @@ pub(crate) async fn change_prepared<O: Operation>(
     if is_unchanged { Err(collector.results()) } else { Ok(collector.results()) }
 }
 
-/// Returns the result of an HSM that passed the dry run of a change which another HSM refused.
+/// Returns the error for an HSM that was not asked to execute a request, for example because another HSM refused the
+/// dry run.
 fn not_sent() -> ServerError {
     ServerError::NotReached("not asked".to_owned())
 }
 
-/// Returns whether a failure means that the HSM takes no changes now, and says nothing about this one. An HSM with a full disk
-/// must not keep the others from deleting a key.
+/// Returns whether a failure means that the HSM currently takes no changes at all, as opposed to objecting to this
+/// change. For example, an HSM with a full disk must not keep the others from deleting a key.
 pub(crate) fn is_unavailable(error: &ServerError) -> bool {
     match error {
         ServerError::Refused(refusal) => matches!(refusal, Refusal::StoreFailure | Refusal::ShuttingDown),
@@ -214,21 +223,24 @@ pub async fn reconnect(cluster: &mut Cluster) -> Vec<(usize, ReconnectOutcome)> 
     cluster.reconnect(&all).await
 }
 
-/// Deletes the other HSMs' tokens after one HSM has used its token, or may have. A token file has a token of each HSM,
-/// but approves only one operation.
-async fn delete_spent_tokens(cluster: &mut Cluster, used: usize) {
+/// Deletes the other HSMs' quorum tokens after the HSM `executor` has executed an operation, or may have.
+///
+/// A token file has one token from each HSM, but approves only one operation. The executor has used up only its own
+/// token, so the other tokens of the file could approve the operation again. A file counts as spent if the executor no
+/// longer lists any of its tokens.
+async fn delete_spent_tokens(cluster: &mut Cluster, executor: usize) {
     if cluster.approved.is_empty() {
         return;
     }
-    let left = send_to_each(cluster, &[used], ListTokens).await.unwrap_or_default().pop();
-    let left = left.and_then(|(_, rows)| rows.ok()).unwrap_or_default();
+    let response = send_to_each(cluster, &[executor], ListTokens).await.unwrap_or_default().pop();
+    let remaining = response.and_then(|(_, rows)| rows.ok()).unwrap_or_default();
     let is_spent = |file: &mut Vec<u8>| {
         !Token::parse_file(file)
             .unwrap_or_default()
             .iter()
-            .any(|token| left.iter().any(|row| row.about == token.about))
+            .any(|token| remaining.iter().any(|row| row.about == token.about))
     };
-    let others: Vec<_> = cluster.server_numbers().into_iter().filter(|number| *number != used).collect();
+    let others: Vec<_> = cluster.server_numbers().into_iter().filter(|number| *number != executor).collect();
     for file in cluster.approved.extract_if(.., is_spent).collect::<Vec<_>>() {
         // An unreachable HSM has dropped its tokens with the connection.
         let _ = send_to_each(cluster, &others, DeleteTokens::OfFile(file)).await;

@@ -1,11 +1,11 @@
 //! The idle connections of a pool, and the threads that wait for one.
 //!
-//! Opening a connection takes as long as about ten calls, so a thread that finds none idle first waits for one to be
-//! returned. It opens a new connection
+//! Opening a connection takes as long as about ten calls. So a thread that finds no idle connection first waits for
+//! another thread to return one. It opens a new connection only
 //!
-//! * if none is in use;
-//! * if none is returned for a while, because then the running calls are long ones;
-//! * if the threads' total waiting time justifies another handshake.
+//! * if no connection is in use, so that none can be returned;
+//! * if no connection is returned for a while, because then the running calls are long ones; or
+//! * if all threads together have waited long enough to justify another handshake.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -16,13 +16,13 @@ use std::time::{Duration, Instant};
 /// The idle connections of a pool.
 pub(crate) struct Idle<T> {
     state: Mutex<State<T>>,
-    /// How long a thread waits while no connection is returned.
-    idle_timeout: Duration,
+    /// A waiting thread gives up if no connection at all is returned for this long.
+    return_timeout: Duration,
     /// The total waiting time that justifies a new connection.
     growth_threshold: Duration,
 }
 
-/// A connection that a thread is using.
+/// A connection of the pool, as it is lent to a thread. The pool keeps its idle connections in this form too.
 pub(crate) struct Lent<T> {
     pub(crate) connection: T,
     /// The pool's generation when the connection was opened. Clearing the pool starts a new generation.
@@ -35,7 +35,8 @@ struct State<T> {
     lent: usize,
     /// The number of times that a connection has been returned.
     returns: u64,
-    /// The waiting threads, in the order of their arrival.
+    /// A channel to each waiting thread, in the order of arrival. If a thread has stopped waiting, its entry stays
+    /// until sending to it fails.
     waiting: VecDeque<SyncSender<Lent<T>>>,
     /// How long all threads have waited since the last connection was opened.
     waited: Duration,
@@ -48,9 +49,9 @@ impl<T> Idle<T> {
         let waiting = VecDeque::new();
         let waited = Duration::ZERO;
         let state = State { idle, lent: 0, returns: 0, waiting, waited, generation: 0 };
-        let idle_timeout = Duration::from_millis(2);
+        let return_timeout = Duration::from_millis(2);
         let growth_threshold = Duration::from_millis(20);
-        Self { state: Mutex::new(state), idle_timeout, growth_threshold }
+        Self { state: Mutex::new(state), return_timeout, growth_threshold }
     }
 
     /// Takes a connection, waiting briefly if necessary. On `None`, the caller opens one and registers it with
@@ -63,22 +64,24 @@ impl<T> Idle<T> {
         }
 
         while state.lent > 0 && state.waited < self.growth_threshold {
-            let (waiting, given) = sync_channel(1);
-            state.waiting.push_back(waiting);
-            let returns = state.returns;
+            let (sender, receiver) = sync_channel(1);
+            state.waiting.push_back(sender);
+            let returns_before = state.returns;
             let start = Instant::now();
 
             drop(state);
-            let in_time = given.recv_timeout(self.idle_timeout);
+            let in_time = receiver.recv_timeout(self.return_timeout);
             state = self.state();
             state.waited = state.waited.saturating_add(start.elapsed());
 
-            // No connection is sent while the state is locked, so one that arrived after the timeout is in the channel
-            // now.
-            if let Ok(taken) = in_time.or_else(|_| given.try_recv()) {
+            // A connection may have been sent between the timeout and the locking, so the channel is checked once more.
+            // No connection can arrive after that check, because senders need the lock, which is held until the channel
+            // is dropped.
+            if let Ok(taken) = in_time.or_else(|_| receiver.try_recv()) {
                 return Some(taken);
             }
-            if state.returns == returns {
+            // If connections were returned meanwhile, the calls are short, and it is worth waiting again.
+            if state.returns == returns_before {
                 break;
             }
         }
@@ -98,15 +101,16 @@ impl<T> Idle<T> {
     pub(crate) fn put_back(&self, mut lent: Lent<T>) {
         let mut state = self.state();
         state.returns = state.returns.wrapping_add(1);
-        let is_valid = lent.generation == state.generation;
-        while is_valid && let Some(waiting) = state.waiting.pop_front() {
+        let is_current_generation = lent.generation == state.generation;
+        while is_current_generation && let Some(waiting) = state.waiting.pop_front() {
             match waiting.send(lent) {
+                // The connection stays in use, so `state.lent` does not change.
                 Ok(()) => return,
                 Err(SendError(back)) => lent = back,
             }
         }
         state.lent = state.lent.saturating_sub(1);
-        if is_valid {
+        if is_current_generation {
             state.idle.push(lent);
         }
     }
@@ -118,7 +122,7 @@ impl<T> Idle<T> {
         mem::take(&mut state.idle).into_iter().map(|lent| lent.connection).collect()
     }
 
-    /// Poisoning is ignored, because no code panics between two related updates.
+    /// Locks the state. Poisoning is ignored, because no code panics between two related updates.
     fn state(&self) -> MutexGuard<'_, State<T>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -143,7 +147,7 @@ mod tests {
 
     #[test]
     fn a_waiting_thread_gets_the_returned_connection() {
-        let idle = Idle { idle_timeout: LONG, growth_threshold: LONG, ..with_one() };
+        let idle = Idle { return_timeout: LONG, growth_threshold: LONG, ..with_one() };
         let used = AtomicUsize::new(0);
         let use_it = || {
             let lent = idle.take().unwrap();
@@ -170,7 +174,7 @@ mod tests {
 
     #[test]
     fn threads_that_keep_waiting_get_another_connection() {
-        let idle = Idle { idle_timeout: LONG, ..with_one() };
+        let idle = Idle { return_timeout: LONG, ..with_one() };
         let made = AtomicUsize::new(0);
         let work = || {
             while made.load(Ordering::Relaxed) == 0 {
@@ -188,7 +192,7 @@ mod tests {
 
     #[test]
     fn a_connection_returned_at_the_timeout_is_not_lost() {
-        let idle = Idle { idle_timeout: Duration::from_micros(20), ..with_one() };
+        let idle = Idle { return_timeout: Duration::from_micros(20), ..with_one() };
         let made = AtomicUsize::new(1);
         let make = || idle.lend(made.fetch_add(1, Ordering::Relaxed));
         let work = || (0..20_000).for_each(|_| idle.put_back(idle.take().unwrap_or_else(make)));

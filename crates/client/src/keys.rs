@@ -1,12 +1,13 @@
 //! Creates, finds and deletes keys, with a result for each HSM.
 //!
-//! One HSM creates a key and assigns a handle, which is unique because it contains the node ID. The key then leaves
-//! that HSM as a masked object, encrypted for the clone family, and all other HSMs insert it concurrently under the
-//! same handle. Copies go only in this direction, so the other HSMs cannot change the key on its creator.
+//! One HSM creates a key and assigns a handle, which is unique in the cluster because it contains that HSM's node ID.
+//! The key then leaves that HSM as a *masked object*, which only the cluster and its clones can decrypt. All other HSMs
+//! insert it concurrently under the same handle. Copies go only in this direction, so the other HSMs cannot change the
+//! key on its creator.
 //!
-//! An HSM that is unreachable or lacks the key's owner does not get the key. The key is kept if at least the
-//! [`Minimum`] of HSMs holds it, and [`Copies`] says which do not. Otherwise it is deleted from all HSMs that inserted
-//! it. The rollback deletes only its own copies: an HSM that has another key under the handle keeps that key.
+//! An HSM does not get the key if it is unreachable, or lacks the user who owns the key. If at least the [`Minimum`] of
+//! HSMs holds the key, the key is kept, and [`Copies`] says which HSMs lack it. Otherwise the key is rolled back, which
+//! deletes it from all HSMs that got it. An HSM that has another key under the same handle keeps that key.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -51,7 +52,7 @@ pub type OnHsm = (usize, KeyHandle);
 #[derive(Debug)]
 pub struct Copies {
     commit: Commit<CopyError>,
-    /// The copies that were made, or may have been.
+    /// The keys that a rollback must delete: the creator's, and the copies that were made or may have been.
     made: Vec<OnHsm>,
 }
 
@@ -75,9 +76,9 @@ pub enum CreateError {
     TooFew {
         /// The HSMs that had it.
         copies: Copies,
-        /// The result of the deletion on each of them.
+        /// The result of the deletion on each HSM that had the key, or may have had it.
         deleted: ServerResults<()>,
-        /// Copies that may be left.
+        /// The copies whose deletion failed, and which may therefore still exist.
         left: Vec<OnHsm>,
     },
 }
@@ -99,7 +100,8 @@ pub enum Progress<'a> {
 }
 
 impl Copies {
-    fn only(creator: usize, handles: &[KeyHandle]) -> Self {
+    /// Returns the state before any copying, in which only the creator has the keys.
+    fn on_creator_only(creator: usize, handles: &[KeyHandle]) -> Self {
         let made = handles.iter().map(|handle| (creator, *handle)).collect();
         Self { commit: Commit::new(&[creator]), made }
     }
@@ -148,7 +150,7 @@ pub async fn distribute(
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Result<Created, CreateError> {
     let copies = match placement {
-        Placement::OneHsm => Copies::only(creator, &handles),
+        Placement::OneHsm => Copies::on_creator_only(creator, &handles),
         Placement::AllHsms(minimum) => {
             let copies = copy_until(cluster, creator, &handles, minimum, progress).await;
             if copies.commit.verdict(minimum.hsms) != Verdict::Keep {
@@ -163,7 +165,7 @@ pub async fn distribute(
 
 /// Copies keys from the HSM that has them to all others, under the same handles.
 pub async fn copy_to_others(cluster: &mut Cluster, from: usize, handles: &[KeyHandle]) -> Copies {
-    let mut copies = Copies::only(from, handles);
+    let mut copies = Copies::on_creator_only(from, handles);
     copy_to_lacking(cluster, &mut copies, from, handles).await;
     copies
 }
@@ -179,13 +181,13 @@ async fn copy_until(
     let Some(limit) = minimum.timeout else { return copy_to_others(cluster, from, handles).await };
     let start = Instant::now();
     let interrupt = cluster.interrupt().clone();
-    let left = || limit.checked_sub(start.elapsed()).filter(|left| !left.is_zero());
-    // A silent HSM must not delay the caller beyond its timeout.
-    let previous = cluster.set_call_timeout(limit);
+    let time_left = || limit.checked_sub(start.elapsed()).filter(|left| !left.is_zero());
+    // An HSM that does not respond must not delay the caller beyond `limit`, so `limit` also bounds each request.
+    let previous_timeout = cluster.set_call_timeout(limit);
     let mut copies = copy_to_others(cluster, from, handles).await;
     while copies.commit.verdict(minimum.hsms) == Verdict::TooFewCopies
         && !interrupt.is_raised()
-        && let Some(left) = left()
+        && let Some(left) = time_left()
     {
         progress(Progress::Retrying { elapsed: start.elapsed(), handles, copies: &copies });
         // The timeout and the interrupt both just end the pause.
@@ -197,11 +199,11 @@ async fn copy_until(
         cluster.set_call_timeout(left);
         copy_to_lacking(cluster, &mut copies, from, handles).await;
     }
-    cluster.set_call_timeout(previous);
+    cluster.set_call_timeout(previous_timeout);
     copies
 }
 
-/// The pause between two attempts.
+/// The pause between two attempts to copy new keys.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive.
@@ -213,7 +215,8 @@ async fn copy_to_lacking(cluster: &mut Cluster, copies: &mut Copies, from: usize
     }
 }
 
-/// Runs one round of a commit, and notes the copies that a rollback would have to delete.
+/// Sends copies of the keys to the HSMs of one round, and returns each HSM's result. It also notes the copies that a
+/// rollback would have to delete.
 async fn copy_round(
     cluster: &mut Cluster,
     copies: &mut Copies,
@@ -222,31 +225,38 @@ async fn copy_round(
     round: &InsertRound,
 ) -> Vec<(usize, Result<(), CopyError>)> {
     let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, round.existing)).collect();
-    let mut others: Vec<_> =
+    let mut destinations: Vec<_> =
         round.scope.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
     let batches = handles.iter().map(|handle| vec![*handle]).collect();
     let interrupt = cluster.interrupt().clone();
     let control = Control { after_failure: AfterFailure::GiveUp, interrupt: &interrupt, progress: &|_| () };
 
-    let lost = match copy::<Key>(cluster, from, &mut others, batches, &control).await {
-        Ok(lost) => lost,
+    let source_error = match copy::<Key>(cluster, from, &mut destinations, batches, &control).await {
+        Ok(source_error) => source_error,
         Err(error) => Some(ServerError::Refused(error.refusal())),
     };
 
     let mut results = Vec::new();
-    for other in others {
-        // An equal key was there before, so a rollback must not delete it.
-        copies.made.extend(other.copied.iter().chain(&other.in_doubt).map(|handle| (other.number, *handle)));
+    for destination in destinations {
+        // The keys in `destination.equal` are left out here: they were there before, so a rollback must not delete
+        // them.
+        copies.made.extend(
+            destination
+                .copied
+                .iter()
+                .chain(&destination.in_doubt)
+                .map(|handle| (destination.number, *handle)),
+        );
 
-        let is_complete = other.copied.len().saturating_add(other.equal.len()) == handles.len();
-        let copied = match (other.failed.into_iter().next(), other.lost) {
+        let is_complete = destination.copied.len().saturating_add(destination.equal.len()) == handles.len();
+        let copied = match (destination.failed.into_iter().next(), destination.lost) {
             (Some((_, reason)), _) => Err(reason),
             (None, Some(error)) => Err(CopyError::Failed(error)),
             (None, None) if is_complete => Ok(()),
             // The source did not return all keys.
-            (None, None) => Err(CopyError::Failed(lost.clone().unwrap_or(ServerError::Interrupted))),
+            (None, None) => Err(CopyError::Failed(source_error.clone().unwrap_or(ServerError::Interrupted))),
         };
-        results.push((other.number, copied));
+        results.push((destination.number, copied));
     }
 
     results
@@ -262,10 +272,10 @@ async fn roll_back(cluster: &mut Cluster, copies: Copies) -> CreateError {
         let results =
             send_to_each(cluster, &[*number], DeleteKey { handle: *handle }).await.unwrap_or_default();
         for (number, result) in results {
-            let worst = deleted.entry(number).or_insert(Ok(()));
-            // The handle is invalid where a copy was in doubt and was not made.
+            let result_of_hsm = deleted.entry(number).or_insert(Ok(()));
+            // `made` includes copies that may not have arrived. For those, an invalid handle is no failure.
             if result.is_err() && result != Err(ServerError::Refused(Refusal::InvalidHandle)) {
-                *worst = result;
+                *result_of_hsm = result;
                 left.push((number, *handle));
             }
         }
@@ -273,8 +283,8 @@ async fn roll_back(cluster: &mut Cluster, copies: Copies) -> CreateError {
     CreateError::TooFew { copies, deleted: deleted.into_iter().collect(), left }
 }
 
-/// Returns the sorted handles that any HSM has found. A session key is on one HSM only, and so is a key that could not
-/// be copied.
+/// Returns the sorted handles that any HSM has found. The HSMs' lists can differ, because a session key is on one HSM
+/// only, and so is a key that could not be copied.
 #[must_use]
 pub fn found_anywhere(results: &ServerResults<Vec<KeyHandle>>) -> Vec<KeyHandle> {
     let found = results.iter().filter_map(|(_, result)| result.as_ref().ok());
@@ -313,7 +323,8 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
     let scope = scope_of_deletion(&found);
     let lacking: Vec<_> =
         cluster.server_numbers().into_iter().filter(|number| !scope.contains(number)).collect();
-    let key = if lacking.is_empty() { None } else { identify_token_key(cluster, &found, handle).await };
+    let key_to_fence =
+        if lacking.is_empty() { None } else { identify_token_key(cluster, &found, handle).await };
 
     let mut results =
         change(cluster, &scope, DeleteKey { handle }).await.map_err(|unchanged| match unchanged {
@@ -321,8 +332,9 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
             ChangeError::Refused(results) => DeleteError::Refused(results),
         })?;
 
-    let Some(key) = key else { return Ok(results) };
-    // The key's creation may still be on its way to the others.
+    let Some(key) = key_to_fence else { return Ok(results) };
+    // Another client may have just created the key, and its copies may still be on their way to the HSMs that lacked
+    // it. `FenceKey` makes those HSMs reject such a copy. Where a copy has arrived meanwhile, it is deleted too.
     for (number, fenced) in
         send_to_each(cluster, &lacking, FenceKey { key }).await.map_err(DeleteError::Unaskable)?
     {
@@ -337,7 +349,8 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
     Ok(results)
 }
 
-/// Returns the identity of a token key, unless only HSMs of earlier releases have it.
+/// Returns the handle together with the identity of the key that it refers to, which `FenceKey` needs. Returns `None`
+/// for a session key, or if no HSM reports the identity. HSMs of earlier releases do not.
 async fn identify_token_key(
     cluster: &mut Cluster,
     found: &ServerResults<KeyDescription>,
@@ -352,13 +365,13 @@ async fn identify_token_key(
     None
 }
 
-/// Returns whether the result comes from an HSM that has the key.
+/// Returns whether a response to `DescribeKey` shows that the HSM has the key, even if the user may not access it.
 fn is_from_holder<R>(result: &ServerResult<R>) -> bool {
     matches!(result, Ok(_) | Err(ServerError::Refused(Refusal::KeyAccessDenied)))
 }
 
-/// Returns the HSMs that may have the key. A token key may be on every HSM that does not deny it, even on one that did
-/// not respond. A session key is only where it was found.
+/// Returns the HSMs that may have the key. A token key may be on every HSM that has not called its handle invalid, even
+/// on an HSM that did not respond. A session key is only where it was found.
 fn scope_of_deletion(found: &ServerResults<KeyDescription>) -> Vec<usize> {
     let has_session_key = |result: &ServerResult<KeyDescription>| {
         result.as_ref().is_ok_and(|key| key.lifetime == Lifetime::Session)

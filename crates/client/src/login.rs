@@ -23,7 +23,7 @@ pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<ServerResults
     Ok(results)
 }
 
-/// Warns of whitespace at either end of a password that an HSM has refused.
+/// If an HSM has refused a login, and the password begins or ends with whitespace, warns of that whitespace.
 pub fn warn_if_refused(password: &Secret, results: &[(usize, ServerResult<()>)]) {
     if results.iter().any(|(_, result)| matches!(result, Err(ServerError::Refused(_)))) {
         files::warn_of_line_break(password.expose());
@@ -39,12 +39,14 @@ pub async fn log_out(cluster: &mut Cluster) -> Result<ServerResults<()>, Prepare
     send_to_each(cluster, &cluster.server_numbers(), Logout).await
 }
 
-/// Decides whether a login holds for the cluster. One accepting HSM is enough if the others are unreachable. Any
-/// refusal fails the login, because the user may be locked out on that HSM, or have another password there.
+/// Decides whether a login holds for the cluster. One accepting HSM is enough if the others were not reached. Any other
+/// error fails the login. After a refusal, for example, the user may be locked out on that HSM, or have another
+/// password there.
 ///
 /// # Errors
 ///
-/// Returns the decisive error, or `None` if there is no HSM.
+/// Returns the first error that fails the login. If no HSM was reached, returns the first HSM's error, or `None` if
+/// there is no HSM.
 pub fn outcome(results: &ServerResults<()>) -> Result<(), Option<&ServerError>> {
     let is_absence =
         |error: &&ServerError| matches!(error, ServerError::NotReached(_) | ServerError::Interrupted);
@@ -56,8 +58,9 @@ pub fn outcome(results: &ServerResults<()>) -> Result<(), Option<&ServerError>> 
     }
 }
 
-/// A login that other connections of the same program join with a ticket. That spares them the password check, which
-/// takes an HSM a tenth of a second.
+/// A login that other connections of the same program can *join*. After a login with the password, each HSM issues a
+/// *ticket*, which proves the login. Another connection presents the ticket instead of the password. That spares it the
+/// password check, which takes an HSM a tenth of a second.
 pub struct SharedLogin {
     login: Login,
     started: Instant,
@@ -76,7 +79,7 @@ struct LoginResponses {
 /// A login has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LoginError {
-    /// The decisive error.
+    /// The error of the HSM that made the login fail, as [`outcome`] selects it.
     #[error(transparent)]
     Failed(ServerError),
     /// The request could not be prepared, so it was not sent.
@@ -104,7 +107,7 @@ impl SharedLogin {
         Ok(Self::of(cluster, &cluster.server_numbers(), login).await)
     }
 
-    /// Takes over a login that these HSMs have accepted.
+    /// Makes a login that these HSMs have already accepted available to other connections, by requesting tickets.
     pub(crate) async fn of(cluster: &mut Cluster, scope: &[usize], login: Login) -> Self {
         let shared_login = Self { login, started: Instant::now(), responses: Mutex::default() };
         shared_login.get_tickets(cluster, scope).await;
@@ -124,22 +127,30 @@ impl SharedLogin {
 
     /// Logs in on each of the cluster's connections that has no login.
     pub async fn join(&self, cluster: &mut Cluster) {
-        let without = cluster.servers().iter().filter(|server| server.login().is_none());
-        for number in without.map(Server::number).collect::<Vec<_>>() {
+        let logged_out = cluster.servers().iter().filter(|server| server.login().is_none());
+        for number in logged_out.map(Server::number).collect::<Vec<_>>() {
             let _ = self.join_one(cluster, number).await;
         }
     }
 
-    /// Logs one connection in. An HSM that does not know the ticket gets the password, unless the ticket shows that it would
-    /// count as a wrong one. [`Refusal::LoginEnded`] means that the login is over, for the whole cluster.
+    /// Logs in on the connection to one HSM, with a ticket if possible, and otherwise with the password.
+    ///
+    /// If this HSM has issued no ticket, it is shown the ticket of another HSM. That ticket cannot log in, but it can
+    /// reveal that this HSM has a different password. The password is then not sent, because it would count as a failed
+    /// login.
+    ///
+    /// [`Refusal::LoginEnded`] means that the login is over, for the whole cluster.
     pub(crate) async fn join_one(&self, cluster: &mut Cluster, number: usize) -> ServerResult<()> {
         let id = hsm_id(cluster, number);
-        let own = self.responses().tickets.get(&id).cloned();
-        if let Some(ticket) = own.clone().or_else(|| self.responses().tickets.values().next().cloned()) {
+        let own_ticket = self.responses().tickets.get(&id).cloned();
+        if let Some(ticket) = own_ticket.clone().or_else(|| self.responses().tickets.values().next().cloned())
+        {
             let join = JoinLogin { user_type: self.login.user_type, name: self.login.name.clone(), ticket };
             match send_to_one(cluster, number, join).await {
+                // The HSM does not know the ticket, or supports no tickets, so the password is tried below.
                 Err(ServerError::Refused(Refusal::LoginFailure | Refusal::OlderRelease)) => {}
-                Err(ServerError::Refused(Refusal::PasswordChanged)) if own.is_some() => {
+                // This HSM has accepted the password earlier, so the password was changed during the login.
+                Err(ServerError::Refused(Refusal::PasswordChanged)) if own_ticket.is_some() => {
                     return Err(ServerError::Refused(Refusal::LoginEnded));
                 }
                 result => return result,
@@ -149,18 +160,19 @@ impl SharedLogin {
         if self.login.second_factor.is_some() {
             return Err(ServerError::Refused(Refusal::SecondFactorMissing));
         }
-        let wrong = Err(ServerError::Refused(Refusal::LoginFailure));
+        let wrong_password = Err(ServerError::Refused(Refusal::LoginFailure));
         if self.responses().refused.contains(&id) {
-            return wrong;
+            return wrong_password;
         }
 
-        // If this HSM issued the ticket, its response has shown that `closeSessions` has not ended the login. Any other
-        // HSM must tell that from the time of the login.
-        let result = match own {
+        // The password must not revive a login that an officer has ended with `closeSessions`. An HSM that issued the
+        // ticket would have responded with `LoginEnded` above. Any other HSM is told the age of the login, and compares
+        // it with the time at which it last closed the user's sessions.
+        let result = match own_ticket {
             Some(_) => send_to_one(cluster, number, self.login.clone()).await,
             None => cluster.repeat_login(number, self.login.clone(), self.started).await,
         };
-        if result == wrong {
+        if result == wrong_password {
             self.responses().refused.insert(id);
         }
         result?;
@@ -169,7 +181,8 @@ impl SharedLogin {
         Ok(())
     }
 
-    /// Without a ticket, the next connection gives the password again.
+    /// Requests a ticket from each of these HSMs, and stores it. Failures are ignored, because without a ticket the
+    /// next connection just sends the password again.
     async fn get_tickets(&self, cluster: &mut Cluster, scope: &[usize]) {
         let results = send_to_each(cluster, scope, GetTicket).await.unwrap_or_default();
         let tickets =

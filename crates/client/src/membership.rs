@@ -1,11 +1,14 @@
 //! Discovery: which addresses lead to the members of a cluster, and the health of each.
 //!
-//! The members are the HSMs that respond, and the HSMs that they list. A configured address may be a mapped port, an
-//! alias or out of date, so it counts only once the HSM behind it has identified itself. An address never changes its
-//! number.
+//! The members are the HSMs that respond, and the HSMs that those list as members. An *endpoint* is an address at which
+//! an HSM may be. It is either *configured* in the client's settings, or *listed* by an HSM. A configured address may
+//! be a mapped port, an alias or out of date, so it counts only once the HSM behind it has identified itself.
 //!
-//! The first HSM that responds decides which cluster the client serves. If another configured address contradicts it
-//! during the first discovery, the configuration is ambiguous, and the client serves neither cluster.
+//! The *number* of an endpoint is its index in `Membership::endpoints`, and never changes. To *probe* an endpoint is to
+//! connect to it if necessary, and to ask the HSM there for its identity and its list of members.
+//!
+//! The first HSM that responds decides which cluster the client serves. If another configured address leads to a
+//! different cluster during the first discovery, the configuration is ambiguous, and the client serves neither cluster.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -29,22 +32,26 @@ pub(crate) struct Membership {
 /// The cluster that the client serves.
 enum ServedCluster {
     /// No HSM has responded.
-    Open,
-    /// This address has responded first. The other configured addresses may still contradict it.
+    Unknown,
+    /// The endpoint with this number has responded first. The other configured addresses may still lead to a different
+    /// cluster.
     Proposed(usize, ClusterIdentity),
+    /// The first discovery has ended. From now on, an HSM of another cluster is just not used.
     Settled(ClusterIdentity),
-    Refused(MixedClustersError),
+    /// Two configured addresses lead to different clusters, so the client serves none.
+    Ambiguous(MixedClustersError),
 }
 
 /// An address at which an HSM may be.
 pub(crate) struct Endpoint {
+    /// The address, with everything else that is needed to connect to it.
     pub(crate) dial: Arc<Dial>,
     /// The member that is expected there, or `None` for a configured address.
     listed: Option<Member>,
     /// The HSM of this cluster that last responded there.
     pub(crate) seen: Option<HsmReport>,
     health: Health,
-    /// Session keys to delete when the HSM responds again.
+    /// Session keys that a caller has discarded while the HSM was unreachable. They are deleted when it responds again.
     pub(crate) discarded: Vec<KeyRef>,
 }
 
@@ -60,13 +67,14 @@ pub(crate) struct HsmReport {
 }
 
 impl Membership {
+    /// Returns the state before any discovery. `seeds` are the configured addresses.
     pub(crate) fn of(seeds: &[Dial]) -> Self {
         let endpoints = seeds.iter().map(|dial| Endpoint::new(dial.clone(), None)).collect();
-        Self { endpoints, members: (0..seeds.len()).collect(), served: ServedCluster::Open }
+        Self { endpoints, members: (0..seeds.len()).collect(), served: ServedCluster::Unknown }
     }
 
-    /// Returns the endpoints to probe: the members, and while one is missing also the configured addresses, because it
-    /// may be behind one of them.
+    /// Returns the endpoints to probe, which always include the members. During the first discovery, and while a member
+    /// is not up, they also include the configured addresses, because a missing member may be behind one of those.
     pub(crate) fn endpoints_to_probe(&self) -> Vec<usize> {
         let is_complete = self.is_settled() && self.members.iter().all(|number| self.is_up(*number));
         let is_candidate = |(number, endpoint): &(usize, &Endpoint)| {
@@ -92,13 +100,13 @@ impl Membership {
             ServedCluster::Proposed(_, cluster) | ServedCluster::Settled(cluster) => {
                 Some(cluster.key.clone())
             }
-            ServedCluster::Open | ServedCluster::Refused(_) => None,
+            ServedCluster::Unknown | ServedCluster::Ambiguous(_) => None,
         }
     }
 
     /// Returns why the client serves no cluster, if its configuration lists several.
     pub(crate) fn conflict(&self) -> Option<&MixedClustersError> {
-        if let ServedCluster::Refused(conflict) = &self.served { Some(conflict) } else { None }
+        if let ServedCluster::Ambiguous(conflict) = &self.served { Some(conflict) } else { None }
     }
 
     pub(crate) fn is_settled(&self) -> bool {
@@ -125,12 +133,14 @@ impl Membership {
         self.health(number).is_some_and(Health::is_silent)
     }
 
+    /// Returns the text that tells the user why a member cannot be used.
     pub(crate) fn absence_reason(&self, number: usize) -> String {
         let reason = || self.health(number).and_then(Health::reason).unwrap_or("the connection was lost");
         self.conflict().map_or_else(|| reason().to_owned(), ToString::to_string)
     }
 
-    /// Decides whether to probe an address, and how long to wait. A probe that is waited for starts the next backoff.
+    /// Returns how long to wait for a probe of an endpoint, or `None` if it is not probed now. If the caller is to
+    /// wait, the probe is recorded, which restarts the pause between two probes of a member that is silent or down.
     pub(crate) fn plan_probe(
         &mut self,
         number: usize,
@@ -151,12 +161,12 @@ impl Membership {
     ///
     /// Returns the reason if the HSM belongs to another cluster, or is not the member that is listed at the address.
     pub(crate) fn admit(&mut self, number: usize, seen: HsmReport) -> Result<(), String> {
-        if !self.is_own(number, &seen) {
+        if !self.is_of_served_cluster(number, &seen) {
             let is_configured = self.endpoints.get(number).is_some_and(|endpoint| endpoint.listed.is_none());
-            if let (ServedCluster::Proposed(first, _), true) = (&self.served, is_configured) {
+            if is_configured && let ServedCluster::Proposed(first, _) = &self.served {
                 let names = [number.min(*first), number.max(*first)].map(|number| self.name(number));
                 let [one, other] = names;
-                self.served = ServedCluster::Refused(MixedClustersError(one, other));
+                self.served = ServedCluster::Ambiguous(MixedClustersError(one, other));
             }
             return Err(foreign(&seen.hsm_id));
         }
@@ -172,13 +182,17 @@ impl Membership {
         }
     }
 
-    /// Updates the health of an address, and with it the list of members.
+    /// Updates the health of an endpoint, and with it the list of members. Logs a warning if a member has become
+    /// unusable, or is now unusable for another reason.
     pub(crate) fn record(&mut self, number: usize, observation: Observation) {
         let Some(endpoint) = self.endpoints.get_mut(number) else { return };
-        let before = endpoint.health.reason().map(str::to_owned);
+        let earlier_reason = endpoint.health.reason().map(str::to_owned);
         endpoint.observe(observation);
-        let new_reason =
-            endpoint.health.reason().map(str::to_owned).filter(|now| Some(now) != before.as_ref());
+        let new_reason = endpoint
+            .health
+            .reason()
+            .map(str::to_owned)
+            .filter(|reason| Some(reason) != earlier_reason.as_ref());
         self.update_members();
         if let Some(reason) = new_reason.filter(|_| self.members.contains(&number)) {
             tracing::warn!("{} is not reached: {reason}", self.name(number));
@@ -189,35 +203,39 @@ impl Membership {
         self.endpoints.get(number).map(|endpoint| &endpoint.health)
     }
 
-    /// Returns whether an HSM belongs to the client's cluster. The first HSM that reports the cluster's identity
-    /// defines it.
-    fn is_own(&mut self, number: usize, seen: &HsmReport) -> bool {
+    /// Returns whether an HSM belongs to the cluster that the client serves. The first HSM to respond defines that
+    /// cluster. If that HSM reported no cluster ID, the ID is taken from the first member that reports one.
+    fn is_of_served_cluster(&mut self, number: usize, seen: &HsmReport) -> bool {
         let cluster = match &mut self.served {
-            ServedCluster::Open => {
+            ServedCluster::Unknown => {
                 self.served = ServedCluster::Proposed(number, seen.cluster.clone());
                 return true;
             }
             ServedCluster::Proposed(_, cluster) | ServedCluster::Settled(cluster) => cluster,
-            ServedCluster::Refused(_) => return false,
+            ServedCluster::Ambiguous(_) => return false,
         };
-        // An HSM of an earlier release is told from a clone by its members: a clone has other node ids or addresses.
-        let mut known = self
+        // A cluster and its clone have the same key, and an HSM of an earlier release reports no cluster ID, so
+        // `matches` may be unable to decide. The HSM then belongs to the cluster if it lists a member that a known HSM
+        // lists too, because a clone has other node IDs or addresses.
+        let mut known_members = self
             .endpoints
             .iter()
             .filter_map(|endpoint| endpoint.seen.as_ref())
             .flat_map(|seen| &seen.members);
-        let is_own = cluster
+        let is_same_cluster = cluster
             .matches(&seen.cluster)
-            .unwrap_or_else(|| known.any(|member| seen.members.contains(member)));
-        if is_own {
+            .unwrap_or_else(|| known_members.any(|member| seen.members.contains(member)));
+        if is_same_cluster {
             cluster.id = cluster.id.or(seen.cluster.id);
         }
-        is_own
+        is_same_cluster
     }
 
+    /// Recomputes the members: the HSMs that are up and were not removed from the cluster, and every HSM that they
+    /// list. If that leaves no member, the previous list stays.
     fn update_members(&mut self) {
-        let all = self.responding();
-        let up: Vec<_> = all.iter().filter(|hsm| !hsm.is_removed(&all)).collect();
+        let responding = self.responding();
+        let up: Vec<_> = responding.iter().filter(|hsm| !hsm.is_removed(&responding)).collect();
         let mut members: Vec<_> = up.iter().map(|hsm| hsm.number).collect();
         let mut nodes: Vec<_> = up.iter().filter_map(|hsm| hsm.node_id()).collect();
         for hsm in up {
@@ -234,9 +252,11 @@ impl Membership {
         }
     }
 
-    /// Returns each HSM that is up once. A second address of the same HSM is marked as down.
+    /// Returns the HSMs that are up, without duplicates. If two endpoints lead to the same HSM, the second is marked as
+    /// down.
     fn responding(&mut self) -> Vec<Responding> {
-        // Members come first, so that an HSM with two names keeps its connections.
+        // The current members come first. If an HSM has two addresses, the one in use thus stays up, and keeps its
+        // connections.
         let others = (0..self.endpoints.len()).filter(|number| !self.members.contains(number));
         let mut up: Vec<Responding> = Vec::new();
         for number in self.members.iter().copied().chain(others) {
@@ -252,12 +272,16 @@ impl Membership {
         up
     }
 
-    /// Returns the endpoint at which a member that has not responded was last seen, or else adds its listed address.
+    /// Returns the endpoint for a member that another HSM lists, but that is not up itself.
+    ///
+    /// That is a known endpoint which has the member's address, or at which the member last responded, unless its
+    /// number is in `taken`. Otherwise a new endpoint is added, with the listed address and the other settings of
+    /// `template`.
     fn endpoint_of(&mut self, member: &Member, template: &Dial, taken: &[usize]) -> usize {
         let is_member_endpoint = |Endpoint { dial, listed, seen, .. }: &Endpoint| match (listed, seen) {
             (Some(listed), _) => listed == member,
             (None, seen) => {
-                dial.is_at(member) || seen.as_ref().and_then(|seen| seen.own(dial)) == Some(member)
+                dial.is_at(member) || seen.as_ref().and_then(|seen| seen.own_entry(dial)) == Some(member)
             }
         };
         let known = self
@@ -281,7 +305,7 @@ struct Responding {
 
 impl Responding {
     fn node_id(&self) -> Option<u32> {
-        self.seen.own(&self.dial).map(|own| own.node_id)
+        self.seen.own_entry(&self.dial).map(|own| own.node_id)
     }
 
     fn lists(&self, other: &Self) -> bool {
@@ -289,8 +313,9 @@ impl Responding {
             && self.seen.members.iter().any(|member| Some(member.node_id) == other.node_id())
     }
 
-    /// Returns whether this HSM lists others, none of which lists it. Such an HSM was removed while it was unreachable,
-    /// and may have users and keys that were deleted since.
+    /// Returns whether this HSM was removed from the cluster while it was unreachable. The sign is that it still lists
+    /// another HSM that is up, but no other HSM that is up lists it. A removed HSM must not be used, because it may
+    /// have users and keys that were deleted since.
     fn is_removed(&self, up: &[Self]) -> bool {
         self.node_id().is_some()
             && up.iter().any(|other| self.lists(other))
@@ -309,11 +334,13 @@ impl Endpoint {
 }
 
 impl HsmReport {
-    /// Returns the HSM's own entry in its list of members.
-    fn own(&self, dial: &Dial) -> Option<&Member> {
-        self.members
-            .iter()
-            .find(|member| self.node_id.map_or_else(|| dial.is_at(member), |own| own == member.node_id))
+    /// Returns the HSM's own entry in its list of members. The entry is found by the node ID, or by the address in
+    /// `dial` if the HSM reports no node ID.
+    fn own_entry(&self, dial: &Dial) -> Option<&Member> {
+        self.members.iter().find(|member| match self.node_id {
+            Some(node_id) => node_id == member.node_id,
+            None => dial.is_at(member),
+        })
     }
 }
 

@@ -1,8 +1,13 @@
 //! Decides which member a call tries next, and for how long. These are pure functions of the members' [`Health`] and
 //! the time.
 //!
-//! A member that falls silent costs one failover timeout. A call that cannot do without it waits [`GRACE`] longer, but that
-//! is a budget for the whole silence, and not for each call.
+//! A member is *silent* if it has kept a caller waiting, and *down* if it fails at once. A *probe* is an attempt to
+//! connect and log in to a member. A call makes one or two *passes* over the members. Each pass probes the members with
+//! some [`ProbeEffort`], and then offers the request to one member after another.
+//!
+//! When a member falls silent, a call waits for it for the *failover timeout* of the settings, and then turns to
+//! another member. A call that cannot do without the member waits [`GRACE`] longer. That time counts from the start of
+//! the silence, so the following calls do not each wait that long again.
 
 use std::time::{Duration, Instant};
 
@@ -11,9 +16,9 @@ use crate::health::Health;
 /// How hard a call tries to reach members that are silent or down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProbeEffort {
-    /// Members that failed a moment ago are skipped.
+    /// Members that failed or were probed less than [`BACKOFF`] ago are skipped.
     Routine,
-    /// All members are probed, but silent ones are not waited for.
+    /// All members are probed, but silent ones are waited for only briefly, if at all.
     Fresh,
     /// Silent members are waited for too, because the call would fail without them.
     Thorough,
@@ -24,7 +29,8 @@ pub(crate) enum ProbeEffort {
 pub(crate) enum RetryPolicy {
     /// The next member gets the request after the failover timeout.
     Failover,
-    /// The request takes seconds, so silence does not indicate a fault. The next member gets it only after a failure.
+    /// The request normally takes seconds, like generating an RSA key, so silence does not indicate a fault. The next
+    /// member gets the request only after a failure.
     AfterFailure,
     /// The request must not be done twice: after a lost response, only the same member gets it again.
     SameMember,
@@ -34,14 +40,15 @@ pub(crate) enum RetryPolicy {
     Off,
 }
 
-/// How long a call waits for a probe, from the moment that some member is ready.
+/// How long a call waits for the probe of one member. The time counts from the moment at which any member is ready for
+/// requests, because until then the call could only fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wait {
-    /// The probe's result is used only if it is ready.
+    /// The call does not wait, and uses the probe's result only if that has already arrived.
     No,
     /// The call waits long enough for a recovered member to respond. Silence does not count as a timeout.
     Brief(Duration),
-    /// No response in this time is a timeout.
+    /// The call waits this long. If the member has not responded by then, that is recorded as a timeout.
     Timeout(Duration),
 }
 
@@ -69,43 +76,49 @@ const BACKOFF: Duration = Duration::from_secs(1);
 /// How much longer than the failover timeout a member may stay silent before calls that need it fail.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// The time in which a member that has recovered connects and logs in.
+/// The time that a member which has recovered is given to accept a connection and a login.
 const RECOVERY: Duration = Duration::from_secs(2);
 
-/// The brief waits of a routine call and of any other call.
+/// The [`Wait::Brief`] for a silent member with [`ProbeEffort::Routine`].
 const ROUTINE_WAIT: Duration = Duration::from_millis(20);
+
+/// The [`Wait::Brief`] for a silent member with any greater effort.
 const BRIEF_WAIT: Duration = Duration::from_millis(200);
 
-/// Returns how long to wait for a probe of a member, or `None` if it is not probed now.
+/// Returns how long to wait for a probe of a member, or `None` if it is not probed now. `timeout` is the failover
+/// timeout.
 pub(crate) fn probe_wait(
     health: &Health,
     effort: ProbeEffort,
     timeout: Duration,
     now: Instant,
 ) -> Option<Wait> {
-    let is_due = |last: &Instant| now.duration_since(*last) >= BACKOFF;
-    let budget = timeout.saturating_add(GRACE);
+    let is_backoff_over = |last: &Instant| now.duration_since(*last) >= BACKOFF;
+    let longest_silence = timeout.saturating_add(GRACE);
 
     match (health, effort) {
         (Health::Down { last_probe, .. } | Health::Silent { last_probe, .. }, ProbeEffort::Routine)
-            if !is_due(last_probe) =>
+            if !is_backoff_over(last_probe) =>
         {
             None
         }
         (Health::Silent { .. }, ProbeEffort::Routine) => Some(Wait::Brief(ROUTINE_WAIT)),
         (Health::Silent { last_probe, .. }, ProbeEffort::Fresh) => {
-            Some(if is_due(last_probe) { Wait::Brief(BRIEF_WAIT) } else { Wait::No })
+            Some(if is_backoff_over(last_probe) { Wait::Brief(BRIEF_WAIT) } else { Wait::No })
         }
         (Health::Silent { since, last_timeout, .. }, ProbeEffort::Thorough) => {
-            let left = budget.saturating_sub(now.duration_since(*since));
-            Some(match is_due(last_timeout) {
-                true => Wait::Timeout(left.max(RECOVERY)),
-                false if left > BRIEF_WAIT => Wait::Timeout(left),
-                false => Wait::Brief(BRIEF_WAIT),
+            let left = longest_silence.saturating_sub(now.duration_since(*since));
+            Some(if is_backoff_over(last_timeout) {
+                // The member may have recovered since the last timeout, so it gets time to show that.
+                Wait::Timeout(left.max(RECOVERY))
+            } else if left > BRIEF_WAIT {
+                Wait::Timeout(left)
+            } else {
+                Wait::Brief(BRIEF_WAIT)
             })
         }
         (Health::Untried | Health::Up | Health::Down { .. }, ProbeEffort::Thorough) => {
-            Some(Wait::Timeout(budget))
+            Some(Wait::Timeout(longest_silence))
         }
         (Health::Untried | Health::Up | Health::Down { .. }, ProbeEffort::Routine | ProbeEffort::Fresh) => {
             Some(Wait::Timeout(timeout))
@@ -123,7 +136,8 @@ pub(crate) fn passes(policy: RetryPolicy) -> &'static [ProbeEffort] {
 }
 
 /// Returns the attempts of one pass. Members that had the keys come first, and within each group those that are ready.
-/// Otherwise the candidates keep their order.
+/// Otherwise the candidates keep their order. An attempt is limited to `timeout`, the failover timeout, only if the
+/// call has an alternative to waiting.
 pub(crate) fn attempts(
     mut candidates: Vec<Candidate>,
     policy: RetryPolicy,
@@ -131,7 +145,8 @@ pub(crate) fn attempts(
     timeout: Duration,
 ) -> Vec<Attempt> {
     let has_fallback = match policy {
-        // A busy cluster is not a hung one: the last pass waits for the response.
+        // If every member was too slow in the first pass, the cluster may just be busy. So the last pass, which is the
+        // thorough one, waits for the response.
         RetryPolicy::Failover => effort != ProbeEffort::Thorough && candidates.len() > 1,
         RetryPolicy::AfterFailure | RetryPolicy::SameMember | RetryPolicy::Off => false,
         RetryPolicy::GiveUp => true,

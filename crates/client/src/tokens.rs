@@ -1,4 +1,7 @@
-//! Quorum tokens, which other users sign to approve an operation.
+//! Gets quorum tokens, and submits their signatures.
+//!
+//! Some operations need the approval of several users. Each HSM issues a token for such an operation, and the users
+//! approve the operation by signing the tokens.
 
 use crate::cluster::{Cluster, PrepareError, PreparedRequest, Server, ServerError};
 use crate::dispatch::{ServerResults, send_to_each};
@@ -17,7 +20,8 @@ pub enum TokenError {
     Foreign,
 }
 
-/// Gets a token from each of these HSMs. A token for anything but this request is never returned.
+/// Gets a token from each of these HSMs. A token that does not match the request, or names another HSM, becomes
+/// [`TokenError::Foreign`].
 ///
 /// # Errors
 ///
@@ -30,21 +34,21 @@ pub async fn get_tokens(
     let results = send_to_each(cluster, scope, request.clone()).await?;
     let checked = results.into_iter().map(|(number, result)| {
         let hsm_id = cluster.servers().get(number).and_then(Server::hsm_id).unwrap_or_default();
-        let token = result.map_err(TokenError::Failed);
-        (
-            number,
-            token.and_then(
-                |token| if token.is_for(request, hsm_id) { Ok(token) } else { Err(TokenError::Foreign) },
-            ),
-        )
+        let token = match result {
+            Ok(token) if token.is_for(request, hsm_id) => Ok(token),
+            Ok(_) => Err(TokenError::Foreign),
+            Err(error) => Err(TokenError::Failed(error)),
+        };
+        (number, token)
     });
     Ok(checked.collect())
 }
 
-/// The results of submitting approvals, in their order. An HSM that fails on one does not get the later ones.
+/// The results of [`approve`]. Each list has one entry for each approval, in the order of the approvals. An HSM that
+/// fails on one approval does not get the later ones.
 #[derive(Default)]
 pub struct Submission {
-    /// The results of the dry runs.
+    /// The results of the dry runs, in which the HSMs check the approvals and change nothing.
     #[doc(alias = "dry_runs")]
     pub rehearsed: Vec<ServerResults<()>>,
     /// The results of the commits. They are empty if a dry run was refused.
@@ -66,21 +70,27 @@ pub async fn approve(
     let requests: Vec<_> = approvals.into_iter().map(PreparedRequest::new).collect::<Result<_, _>>()?;
     let mut accepting = scope.to_vec();
     let mut submission = Submission::default();
-    let narrow = |results: Vec<_>, accepting: &mut Vec<usize>| {
+    // Returns the results with their server numbers, and removes the HSMs that failed from `accepting`.
+    let drop_failed_hsms = |results: Vec<_>, accepting: &mut Vec<usize>| {
         let results: ServerResults<()> = accepting.iter().copied().zip(results).collect();
         accepting.retain(|number| results.contains(&(*number, Ok(()))));
         results
     };
     for request in &requests {
-        submission.rehearsed.push(narrow(cluster.dry_run(&accepting, request).await, &mut accepting));
+        submission
+            .rehearsed
+            .push(drop_failed_hsms(cluster.dry_run(&accepting, request).await, &mut accepting));
     }
     if submission.rehearsed.iter().flatten().any(|(_, result)| matches!(result, Err(ServerError::Refused(_))))
     {
         return Ok(submission);
     }
     for request in &requests {
-        submission.performed.push(narrow(cluster.execute(&accepting, request).await, &mut accepting));
+        submission
+            .performed
+            .push(drop_failed_hsms(cluster.execute(&accepting, request).await, &mut accepting));
     }
+    // When one HSM uses its token of a file, `dispatch` finds the file here, and deletes the other HSMs' tokens.
     cluster.approved.extend(files);
     cluster.approved.dedup();
     Ok(submission)

@@ -1,4 +1,4 @@
-//! Certificates and private keys in PEM files.
+//! Loads certificates and private keys from PEM files.
 
 use std::path::{Path, PathBuf};
 
@@ -50,7 +50,7 @@ pub fn load_only(path: &Path) -> Result<CertificateDer<'static>, PemError> {
     only(path, &files::read_regular(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
-/// Like [`load_chain`], for content that was already read.
+/// Like [`load_chain`], for content that was already read. `path` names the file in messages.
 ///
 /// # Errors
 ///
@@ -61,6 +61,7 @@ pub fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>
     let blocks = pem_blocks(path, content, is_certificate)
         .map_err(|error| PemError::Damaged(path.to_owned(), error))?;
     let certificates = blocks.iter().filter_map(|block| match block.tag() {
+        // A block that cannot be split stays whole, and fails later when it is parsed as a certificate.
         "TRUSTED CERTIFICATE" => unless_rejected(block.contents()).unwrap_or(Some(block.contents())),
         _ => Some(block.contents()),
     });
@@ -68,16 +69,20 @@ pub fn chain(path: &Path, content: &[u8]) -> Result<Vec<CertificateDer<'static>>
     if chain.is_empty() { Err(PemError::NoCertificate(path.to_owned())) } else { Ok(chain) }
 }
 
-/// Separates a certificate from the trust settings that OpenSSL appends. Returns `None` if they list rejected uses, which is
-/// how a system's bundle marks a CA that must not be trusted.
+/// Returns the certificate in a `TRUSTED CERTIFICATE` block, without the trust settings that OpenSSL appends to it.
+///
+/// Returns `None` if the settings list rejected uses, which is how a system's bundle marks a CA that must not be
+/// trusted.
 fn unless_rejected(der: &[u8]) -> der::Result<Option<&[u8]>> {
+    /// The context-specific tag of the field `reject` in OpenSSL's `X509_CERT_AUX`.
+    const REJECTED_USES: u32 = 0;
     let mut reader = SliceReader::new(der)?;
     let certificate = reader.tlv_bytes()?;
     let settings = if reader.is_finished() { &[] } else { AnyRef::decode(&mut reader)?.value() };
     let mut settings = SliceReader::new(settings)?;
     while !settings.is_finished() {
         let tag = AnyRef::decode(&mut settings)?.tag();
-        if tag.is_context_specific() && tag.number().value() == 0 {
+        if tag.is_context_specific() && tag.number().value() == REJECTED_USES {
             return Ok(None);
         }
     }
@@ -106,6 +111,8 @@ pub fn load_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
     let is_key = |label: &str| matches!(label, "PRIVATE KEY" | "RSA PRIVATE KEY" | "EC PRIVATE KEY");
     let block =
         first_pem_block(path, &content, is_key).map_err(|error| PemError::Damaged(path.to_owned(), error))?;
+    // An encrypted key has either the header `Proc-Type: 4,ENCRYPTED` or the label `ENCRYPTED PRIVATE KEY`. Both forms
+    // lead to `None` here, and are then recognized by the word `ENCRYPTED`.
     match block.filter(|block| block.headers().get("Proc-Type").is_none()) {
         Some(key) if key.tag() == "RSA PRIVATE KEY" => Ok(PrivateKeyDer::Pkcs1(key.into_contents().into())),
         Some(key) if key.tag() == "EC PRIVATE KEY" => Ok(PrivateKeyDer::Sec1(key.into_contents().into())),

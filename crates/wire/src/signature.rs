@@ -1,4 +1,5 @@
-//! Verifies certificate signatures: every algorithm that AWS allows for a trust anchor, and Ed25519.
+//! Verifies the signatures on certificates. Every algorithm that AWS allows for a trusted CA's certificate is
+//! supported, and so is Ed25519.
 
 use aws_lc_rs::digest::{self, Algorithm, Digest, SHA224, SHA256, SHA384, SHA512};
 use aws_lc_rs::signature::{
@@ -47,6 +48,7 @@ enum Hash {
     Sha512,
 }
 
+/// The signature algorithm that a certificate names.
 enum Scheme {
     Pkcs1(Hash),
     /// RSASSA-PSS, with the salt length.
@@ -55,6 +57,7 @@ enum Scheme {
     Ed25519,
 }
 
+// The OIDs of algorithms.
 const RSA: &str = "1.2.840.113549.1.1.1";
 const RSA_PSS: &str = "1.2.840.113549.1.1.10";
 const MGF1: &str = "1.2.840.113549.1.1.8";
@@ -66,7 +69,8 @@ impl KeyAlgorithm {
     #[must_use]
     pub fn of(key: &SubjectPublicKeyInfo<'_>) -> Self {
         let algorithm = key.algorithm.algorithm.to_id_string();
-        // An RSA key has NULL here, and `as_oid` does not look at the tag.
+        // The parameters of an EC key are the OID of its curve, but those of an RSA key are NULL. The tag is checked
+        // first, because `as_oid` ignores it.
         let parameters = key.algorithm.parameters.as_ref().filter(|parameters| parameters.tag() == Tag::Oid);
         let curve = parameters.and_then(|parameters| Some(parameters.as_oid().ok()?.to_id_string()));
         match (algorithm.as_str(), curve.as_deref()) {
@@ -116,6 +120,7 @@ pub fn check_signature(
     if is_valid { Ok(()) } else { Err(TrustError::Signature) }
 }
 
+/// Returns the scheme that an algorithm identifier names, or `None` if it is not supported.
 fn scheme(identifier: &AlgorithmIdentifier<'_>) -> Option<Scheme> {
     Some(match identifier.algorithm.to_id_string().as_str() {
         "1.2.840.113549.1.1.14" => Scheme::Pkcs1(Hash::Sha224),
@@ -142,21 +147,26 @@ fn pss(parameters: &RsaSsaPssParams<'_>) -> Option<Scheme> {
         _ => return None,
     };
     let mask = parameters.mask_gen_algorithm().ok()?;
-    let is_usual = mask.mgf.to_id_string() == MGF1 && mask.hash == *parameters.hash_algorithm_oid();
+    let is_mgf1_with_same_hash =
+        mask.mgf.to_id_string() == MGF1 && mask.hash == *parameters.hash_algorithm_oid();
     let salt = u16::try_from(parameters.salt_length()).ok()?;
-    (is_usual && parameters.trailer_field() == 1).then_some(Scheme::Pss(hash, salt.into()))
+    // RFC 4055 allows only the value 1 in the trailer field.
+    (is_mgf1_with_same_hash && parameters.trailer_field() == 1).then_some(Scheme::Pss(hash, salt.into()))
 }
 
+/// Returns the size of the modulus of a PKCS #1 public key, or 0 if the key cannot be parsed.
 fn modulus_bits(key: &[u8]) -> usize {
     let Ok((_, key)) = RSAPublicKey::from_der(key) else { return 0 };
-    let mut digits = key.modulus.iter().copied().skip_while(|byte| *byte == 0);
-    let first = digits.next().unwrap_or_default();
+    let mut significant_bytes = key.modulus.iter().copied().skip_while(|byte| *byte == 0);
+    let first = significant_bytes.next().unwrap_or_default();
     let bits_of_first = usize::try_from(u8::BITS.saturating_sub(first.leading_zeros())).unwrap_or_default();
-    digits.count().saturating_mul(8).saturating_add(bits_of_first)
+    significant_bytes.count().saturating_mul(8).saturating_add(bits_of_first)
 }
 
-/// A signature to verify. The `rsa` crate covers what AWS-LC lacks: RSA with SHA-224, and PSS with OpenSSL's
-/// default salt length.
+/// A signature to verify, with its message and the signer's public key.
+///
+/// AWS-LC verifies most signatures. The `rsa` crate verifies RSA with SHA-224, which AWS-LC lacks, and all PSS
+/// signatures, because AWS-LC does not accept OpenSSL's default salt length.
 struct SignedMessage<'a> {
     key: &'a [u8],
     message: &'a [u8],
@@ -184,8 +194,10 @@ impl SignedMessage<'_> {
 
     /// Verifies an ECDSA signature with any hash.
     ///
-    /// AWS-LC pairs each curve with only some hashes. ECDSA treats the digest as an integer truncated to the
-    /// curve's size, so the digest is padded or truncated to the size of `curve_hash`.
+    /// AWS-LC pairs each curve with only some hashes, and `curve_hash` is the hash that belongs to `curve`. The digest
+    /// is therefore resized and passed off as a digest of `curve_hash`. This does not change the result, because ECDSA
+    /// treats a digest as an integer, truncated to the curve's size. For P-384, a SHA-256 digest gets 16 leading zero
+    /// bytes, and a SHA-512 digest loses its last 16 bytes.
     fn verify_ecdsa(
         &self,
         hash: Hash,
@@ -193,10 +205,10 @@ impl SignedMessage<'_> {
         curve_hash: &'static Algorithm,
     ) -> bool {
         let digest = self.digest(hash);
-        let mut number = vec![0; curve_hash.output_len().saturating_sub(digest.as_ref().len())];
-        number.extend(digest.as_ref().iter().take(curve_hash.output_len()));
+        let mut resized = vec![0; curve_hash.output_len().saturating_sub(digest.as_ref().len())];
+        resized.extend(digest.as_ref().iter().take(curve_hash.output_len()));
         let key = UnparsedPublicKey::new(curve, self.key);
-        Digest::import_less_safe(&number, curve_hash)
+        Digest::import_less_safe(&resized, curve_hash)
             .and_then(|digest| key.verify_digest(&digest, self.signature))
             .is_ok()
     }

@@ -1,4 +1,7 @@
-//! rustls configurations with our own certificate verifiers.
+//! The rustls configurations for connections to an HSM, and the certificate verifiers of both ends.
+//!
+//! The verifiers of rustls do not suit a cluster: its certificate names no host, and may be X.509 version 1, which
+//! rustls cannot parse.
 
 use std::sync::Arc;
 
@@ -26,9 +29,10 @@ pub use crate::deprecated::Unusable;
 /// The servers that a client accepts.
 #[derive(Clone, Debug)]
 pub enum Trust {
-    /// Accepts a server whose certificate this CA issued.
+    /// Accepts a server whose certificate was issued by this CA, which belongs to the cluster's owner.
     Owner(Anchor),
-    /// Accepts any server. Nothing it sends may be trusted, and no secret may be sent to it.
+    /// Trusts no server, and therefore connects to any server without checking its certificate. Nothing that the server
+    /// sends may be trusted, and no secret may be sent to it.
     Nobody,
 }
 
@@ -47,8 +51,8 @@ pub fn client_config(trust: Trust, identity: Option<&TlsIdentity>) -> Result<Cli
     }))
 }
 
-/// Like [`client_config`], for an HSM that connects to another member of its cluster. If the peer requires a
-/// client certificate, the HSM presents the cluster's, which need not be X.509 version 3.
+/// Like [`client_config`], for an HSM that connects to another member of its cluster. If the peer requires a client
+/// certificate, the HSM presents `cluster`, the cluster's own certificate, which need not be X.509 version 3.
 ///
 /// # Errors
 ///
@@ -58,7 +62,8 @@ pub fn member_config(anchor: Anchor, cluster: CertifiedKey) -> Result<ClientConf
     Ok(finish_config(config_builder(Trust::Owner(anchor))?.with_client_cert_resolver(resolver)))
 }
 
-/// Checks that a certificate and key match. rustls's own check cannot parse a version 1 certificate.
+/// Pairs a client certificate with its key, after checking that they match. rustls's own check cannot parse a version 1
+/// certificate.
 fn certified_key(TlsIdentity { chain, key }: &TlsIdentity) -> Result<CertifiedKey, IdentityError> {
     let signer = aws_lc_rs::sign::any_supported_type(key)?;
     let leaf = chain.first().ok_or(Error::NoCertificatesPresented)?;
@@ -96,7 +101,7 @@ fn finish_config(mut config: ClientConfig) -> ClientConfig {
     // A resumed handshake sends no certificate, so the verifier would not run: an expired certificate or a
     // changed customerCA.crt would go unnoticed.
     config.resumption = Resumption::disabled();
-    // The server name is a placeholder, and a cluster's certificate names no host.
+    // Connections give rustls only a placeholder as the server name, because a cluster's certificate names no host.
     config.enable_sni = false;
     config.kx_selector = &PostQuantumAndClassical;
     config
@@ -108,7 +113,7 @@ fn finish_config(mut config: ClientConfig) -> ClientConfig {
 pub enum IdentityError {
     #[error("the private key is not the certificate's")]
     OtherKey,
-    /// The key type is unknown, or the certificate is not X.509 version 3.
+    /// The key type is unknown, or the certificate is missing or cannot be parsed.
     #[error("no usable client certificate and key ({0})")]
     Unsupported(Error),
 }
@@ -126,7 +131,7 @@ impl From<Error> for IdentityError {
 ///
 /// # Errors
 ///
-/// Fails if it cannot be used for connections.
+/// Fails if the certificate and its key cannot be used for connections.
 pub fn check(identity: &TlsIdentity) -> Result<(), IdentityError> {
     client_config(Trust::Nobody, Some(identity)).map(|_| ())
 }
@@ -140,6 +145,7 @@ pub(super) fn trust_error(error: &Error) -> Option<TrustError> {
     }
 }
 
+/// A client's verifier for the certificate and the handshake of an HSM.
 #[derive(Debug)]
 struct Verifier {
     trust: Trust,
@@ -185,7 +191,7 @@ impl ServerCertVerifier for Verifier {
             return Err(invalid(TrustError::KeyNotProved));
         }
         let algorithms = &self.provider.signature_verification_algorithms;
-        verify_raw(message, certificate, signature, algorithms)
+        verify_handshake_signature(message, certificate, signature, algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -193,7 +199,8 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-fn verify_raw(
+/// Verifies a TLS 1.3 handshake signature with the public key of a certificate, which may be X.509 version 1.
+fn verify_handshake_signature(
     message: &[u8],
     certificate: &CertificateDer<'_>,
     signature: &DigitallySignedStruct,
@@ -256,9 +263,10 @@ impl ClientCertVerifier for ClientsAndMembers {
         certificate: &CertificateDer<'_>,
         signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
+        // `self.clients` may be unable to parse these certificates, because rustls requires X.509 version 3.
         if *certificate == self.cluster || certificate::is_version_1(certificate) {
             let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms;
-            return verify_raw(message, certificate, signature, &algorithms);
+            return verify_handshake_signature(message, certificate, signature, &algorithms);
         }
         self.clients.verify_tls13_signature(message, certificate, signature)
     }
@@ -268,6 +276,7 @@ impl ClientCertVerifier for ClientsAndMembers {
     }
 }
 
+/// Wraps our verifier's error in a rustls error. `trust_error` extracts it again.
 fn invalid(reason: TrustError) -> Error {
     Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(reason))))
 }

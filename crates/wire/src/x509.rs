@@ -4,6 +4,7 @@ use der::asn1::{AnyRef, BitStringRef};
 use der::{Decode, Reader, SliceReader, Tag, TagNumber, Tagged};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::prelude::FromDer;
+use x509_parser::x509::X509Version;
 
 use super::trust_error::TrustError;
 
@@ -19,7 +20,7 @@ pub fn parse(der: &[u8]) -> Result<X509Certificate<'_>, TrustError> {
     }
 }
 
-/// Checks the validity period.
+/// Checks the validity period. `now` is in seconds since the Unix epoch.
 ///
 /// # Errors
 ///
@@ -38,12 +39,16 @@ pub fn check_dates(certificate: &X509Certificate<'_>, now: i64) -> Result<(), Tr
 /// webpki rejects.
 #[must_use]
 pub fn is_version_1(der: &[u8]) -> bool {
-    parse(der).is_ok_and(|certificate| certificate.version().0 == 0 && certificate.extensions().is_empty())
+    parse(der).is_ok_and(|certificate| {
+        certificate.version() == X509Version::V1 && certificate.extensions().is_empty()
+    })
 }
 
-/// Returns whether the bytes around the signed part are canonical DER, and name the same algorithm as the
-/// signed part. x509-parser accepts other encodings: without this check a certificate could be altered and
-/// still verify.
+/// Returns whether a certificate's envelope is canonical DER, and names the same algorithm as the signed part.
+///
+/// The envelope is everything that the signature does not cover: the outer sequence, the second copy of the algorithm,
+/// and the signature itself. x509-parser accepts other encodings there, so without this check a certificate could be
+/// altered and still verify.
 fn has_strict_envelope(der: &[u8]) -> bool {
     let envelope = AnyRef::from_der(der).and_then(|certificate| {
         certificate.sequence(|certificate| {

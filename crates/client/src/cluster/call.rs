@@ -1,4 +1,7 @@
-//! One request to one server. A call owns its link, so that the cluster can be used for other servers meanwhile.
+//! A *call* is one request to one server.
+//!
+//! A call takes the server's *link*, which is its TLS connection, and gives it back at the end. The call therefore does
+//! not borrow the cluster, which can be used for other servers meanwhile.
 
 use std::fmt::Display;
 use std::future::Future;
@@ -22,9 +25,10 @@ use wire::link::Link;
 /// A call that has ended, with the link that [`Cluster::finish`] returns to its server.
 pub struct CompletedCall<R> {
     number: usize,
-    /// `None` if no complete response arrived: the rest of it, or a late one, would be taken for the response to the
-    /// next request.
+    /// The link, if the call has one to give back. If no complete response arrived, the link is dropped, because the
+    /// rest of the response, or a late one, would be taken for the response to the next request.
     link: Option<Link>,
+    /// How the login on this server changes if the call has succeeded.
     login: LoginEffect,
     result: ServerResult<R>,
 }
@@ -38,13 +42,18 @@ pub(super) type CallFuture = Pin<Box<dyn Future<Output = RawCall> + Send>>;
 
 /// The parts of a request that do not depend on the operation's type.
 struct Outgoing {
+    /// The encoded request.
     call: Bytes,
+    /// The call's preconditions: the keys that its handles must still refer to, and the reservation to take or release.
     terms: Terms,
+    /// Who may send the request.
     access: Access,
     login: LoginEffect,
+    /// The first protocol version that can decode the request.
     since: u16,
     /// Whether the server makes a lasting change.
     is_commit: bool,
+    /// Builds the error for a missing response from its reason.
     no_response: fn(&dyn Display) -> ServerError,
     log: Option<RequestLog>,
 }
@@ -66,16 +75,20 @@ impl Cluster {
         completed.into_iter().map(|completed| self.complete(completed)).collect()
     }
 
+    /// Returns a call that sends a request to one server, as a dry run or for execution, depending on `K`.
     pub(super) fn call<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
         request: &PreparedRequest<O>,
     ) -> CallFuture {
-        // HSMs do not count a retaken reservation, and an unordered request has nothing to reserve.
+        // The protocol has no flag for a request that injected faults must not count. But HSMs do not count a request
+        // with `Reservation::Retake`, so that serves as the flag. It has no other effect on an unordered request, which
+        // is one that conflicts with no other client's change and so has nothing to reserve.
         let reservation = (self.is_uncounted && !request.is_ordered).then_some(Reservation::Retake);
         self.call_reserving::<O, K>(number, request, reservation)
     }
 
+    /// Like [`call`](Self::call), but also takes or releases a reservation on what the request changes.
     pub(super) fn call_reserving<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
@@ -88,12 +101,12 @@ impl Cluster {
         let since = request.since;
         let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;
 
-        let round = match (K::IS_COMMIT, reservation) {
+        let round_name = match (K::IS_COMMIT, reservation) {
             (false, Some(Reservation::Release)) => Some("release"),
             (false, _) => Some("dry run"),
             (true, _) => is_commit.then_some("commit"),
         };
-        let log = RequestLog::start(request.name, round);
+        let log = RequestLog::start(request.name, round_name);
 
         self.send(
             number,
@@ -128,9 +141,13 @@ impl Cluster {
             if link.version() < since {
                 return (Some(link), Err(ServerError::Refused(Refusal::OlderRelease)));
             }
-            let Ok(call) = (if link.version() < EIGHTH { Ok(call) } else { with_terms(call, &terms) }) else {
+            // Terms exist since version 8 of the protocol.
+            let encoded = if link.version() < EIGHTH { Ok(call) } else { with_terms(call, &terms) };
+            let Ok(call) = encoded else {
                 return (Some(link), Err(ServerError::Refused(Refusal::InvalidInput)));
             };
+            // After an interrupt, no commit is sent. Other requests are sent only if there is a grace period to
+            // respond.
             if interrupt.is_raised() && (is_commit || grace.is_zero()) {
                 return (Some(link), Err(ServerError::Interrupted));
             }
@@ -167,7 +184,8 @@ impl Cluster {
         if let Some(server) = self.servers.get_mut(number) {
             if server.login().is_some() && matches!(result, Err(ServerError::Refused(Refusal::NotLoggedIn))) {
                 self.was_logged_out = true;
-                // An officer has closed the user's sessions, perhaps while another server was down.
+                // An officer has closed the user's sessions. A server that was down at the time does not know that, so
+                // no retry may repeat the login there.
                 self.kept_logins.clear();
                 server.restore_link(None, Some(&LoginEffect::LoggedOut));
             }
@@ -180,8 +198,9 @@ impl Cluster {
         let Some(server) = self.servers.get_mut(number) else {
             return Err(ServerError::NotReached("no such server".to_owned()));
         };
-        // In limited commands mode the other end may be an impostor: it must not see a password, and its responses must
-        // not be taken for the cluster's.
+        // A server that is connected but not trusted has not proved that it belongs to the cluster, and may be an
+        // impostor. It gets only public requests, such as for the list of users: it must not see a password, and its
+        // other responses must not be taken for the cluster's.
         if !server.is_trusted() && access != Access::Public && server.is_connected() {
             return Err(ServerError::Limited);
         }
@@ -192,7 +211,8 @@ impl Cluster {
 }
 
 impl RawCall {
-    /// Returns a placeholder for a call that is still in progress.
+    /// Returns the result that the caller gets in place of a call which it no longer waits for. The real call
+    /// continues, and keeps the link.
     pub(super) fn overdue(number: usize, error: ServerError) -> Self {
         Self { number, link: None, login: LoginEffect::Unchanged, result: Err(error) }
     }
@@ -206,8 +226,8 @@ impl RawCall {
         (self.link, if matches!(self.result, Ok(Ok(_))) { self.login } else { LoginEffect::Unchanged })
     }
 
-    /// Decodes the response for this operation and round. A response of another kind drops the link, which is out of
-    /// step.
+    /// Decodes the response for this operation and round. If the response belongs to another operation or round, the
+    /// link is dropped, because its responses no longer match its requests.
     pub(super) fn decode<O: Operation, K: RoundKind<O>>(self) -> CompletedCall<K::Reply> {
         let Self { number, link, login, result } = self;
         let (link, result) = match result.map(K::decode) {

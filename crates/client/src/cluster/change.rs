@@ -1,4 +1,8 @@
-//! A change on every server of a scope or on none: all pass the dry run before any commits.
+//! Makes a change on every server of a scope, which is a list of server numbers, or on none.
+//!
+//! A change has two rounds. In the *dry run*, each server checks the request and *reserves* what it affects, such as
+//! one key, so that no other client's change comes in between. The *commit* then makes the change. No server commits
+//! before all have passed the dry run, or were left out.
 
 use std::mem::replace;
 use std::time::Instant;
@@ -17,8 +21,9 @@ pub trait Supervisor<O: Operation> {
     /// Decides what to do about a server that refused or did not respond, in either round.
     fn failed(&mut self, server: &Server, error: &ServerError) -> Choice;
 
-    /// Reports a server's result of the dry run. All results are reported before the first error is decided, because
-    /// that decision may end the change.
+    /// Reports a server's result of the dry run. All results are reported before the first call of
+    /// [`failed`](Self::failed), because its decision may end the change. A server that passes is reported again later,
+    /// because it may have passed only on a retry.
     fn dry_run_completed(&mut self, server: &Server, result: Result<(), &ServerError>) {
         #[expect(deprecated, reason = "earlier programs implement this method")]
         self.rehearsed(server, result);
@@ -51,18 +56,23 @@ pub enum Choice {
     Retry,
     /// Make the change without this server.
     LeaveOut,
-    /// Make the change on no server, if none has made it yet, and report nothing more.
+    /// In the dry run: make the change on no server, and report nothing more.
+    ///
+    /// In the commit, all servers have been sent the request already. This then only gives up on this server, and the
+    /// results of the others are still reported.
     Stop,
-    /// As `Stop`, but first report the results of the other servers.
+    /// Like `Stop`, but in the dry run the supervisor first gets to decide about the other servers that failed.
     Veto,
 }
 
 /// A change that has passed its dry run, and is ready for [`Cluster::commit`].
 #[derive(Debug, Default)]
 pub struct PreparedChange {
+    /// The servers that passed the dry run.
     servers: Vec<usize>,
     /// When the servers reserved the change, if they still hold the reservation.
     reserved: Option<Instant>,
+    /// The servers that were left out, each with the reason.
     missing: Vec<(usize, ServerError)>,
 }
 
@@ -84,7 +94,8 @@ impl PreparedChange {
         &self.servers
     }
 
-    /// Makes the commit reserve the change again. Any other request to a server since the dry run has ended its reservation.
+    /// Makes the commit reserve the change again. Call this after sending any other request to a server since the dry
+    /// run, because that request has ended the server's reservation.
     pub fn forget_reservation(&mut self) {
         self.reserved = None;
     }
@@ -111,8 +122,8 @@ impl Cluster {
         self.commit(prepared, request, supervisor).await
     }
 
-    /// Runs the first phase of [`change`](Self::change): a dry run on every server, which reserves and changes nothing
-    /// else.
+    /// Runs the first phase of [`change`](Self::change): a dry run on every server. It reserves what the change
+    /// affects, and changes nothing.
     pub async fn prepare<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -169,12 +180,14 @@ impl Cluster {
         request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> ChangeOutcome {
-        // An operator may have spent minutes at a prompt since the dry run. A reservation that is half expired is
-        // therefore taken again, so that the commit arrives in time. A single server that reserved nothing has no order
-        // to keep.
-        let needs_order = request.is_ordered && (self.servers.len() > 1 || prepared.reserved.is_some());
+        // An operator may have spent minutes at a prompt since the dry run, but a reservation expires after `LEASE`. If
+        // half of that time has passed, the reservation is taken again, so that the commit arrives in time.
+        //
+        // The reservation makes all servers apply conflicting changes in the same order. It is not needed for a request
+        // that conflicts with nothing, or if the cluster's only server has reserved nothing so far.
+        let needs_reservation = request.is_ordered && (self.servers.len() > 1 || prepared.reserved.is_some());
         prepared.reserved = prepared.reserved.filter(|since| since.elapsed() < LEASE / 2);
-        while needs_order
+        while needs_reservation
             && prepared.reserved.is_none()
             && !prepared.servers.is_empty()
             && !self.interrupt.is_raised()
@@ -187,7 +200,8 @@ impl Cluster {
         let PreparedChange { servers, missing, .. } = prepared;
         let mut outcome = ChangeOutcome { missing, ..ChangeOutcome::default() };
 
-        // Giving up early would only leave the outcome in doubt.
+        // The commit waits for each server until the call's own timeout. Giving up earlier would not stop the commit,
+        // and would only leave its outcome unknown.
         let wait_policy = replace(&mut self.wait_policy, WaitPolicy::Full);
         let results = self.commit_reserved(&servers, request).await;
         self.wait_policy = wait_policy;
@@ -209,7 +223,8 @@ impl Cluster {
         outcome
     }
 
-    /// Retries a request on one server for as long as it fails and the supervisor chooses to retry.
+    /// Retries a request on one server for as long as it fails and the supervisor chooses to retry. `result` is that of
+    /// the first attempt. A failure is returned with the supervisor's last choice.
     async fn retry_while_chosen<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
@@ -231,8 +246,9 @@ impl Cluster {
             tracing::debug!(server = number, ?choice, "after a failure");
 
             if matches!(error, ServerError::NoAnswer(_)) {
-                // Only a success ends the doubt. The lost call may still be under way and succeed after the server has
-                // refused a later one.
+                // The server may have made the change, and only a later success settles that. A later refusal does not,
+                // because the lost call may still be under way and succeed afterwards. So this error is returned in
+                // place of later ones.
                 in_doubt = Some(error.clone());
             }
             if choice != Choice::Retry {
@@ -243,15 +259,15 @@ impl Cluster {
         }
     }
 
-    /// Sends a request again. It logs in again only if the server requires that: a change that the server has already
-    /// made is confirmed without a login.
+    /// Sends a request again, after reconnecting if necessary. It logs in again only if the server requires that,
+    /// because a server confirms a change that it has already made even without a login.
     async fn retry<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
         request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> ServerResult<K::Reply> {
-        // A call without a response has dropped its link.
+        // If the failed call got no response, it has closed the connection.
         let mut reconnected = self.reconnect(&[number]).await.pop().map(|(_, outcome)| outcome);
         let result = self.call_one::<O, K>(number, request).await;
 
@@ -260,6 +276,7 @@ impl Cluster {
             _ => Ok(None),
         };
 
+        // `was` names a user who has to log in again, which is no longer true if the login was resumed.
         if let (Ok(Some(_)), Some(ReconnectOutcome::Trusted { was })) = (&resumed, &mut reconnected) {
             *was = None;
         }

@@ -1,13 +1,14 @@
-//! The configured servers, in order. A request goes to all servers of a scope concurrently, and yields one result for
-//! each.
+//! A [`Cluster`] has the connections to the configured servers, each of which is one HSM. The servers are numbered from
+//! 0, in order. A *scope* is a list of server numbers. A request goes to all servers of a scope concurrently, and
+//! yields one result for each.
 //!
 //! # How a change reaches every server or none
 //!
-//! [`Cluster::change`] has two phases. The first is a *dry run*: every server decides the request and changes nothing.
-//! The *commit* follows only when all have agreed, or the caller's [`Supervisor`] has left out those that have not.
-//! Each change has an id, and a server that has already made the change with that id repeats its response, so a retry
-//! is safe. The dry run also *reserves* the user, key or setting, so that the changes of several clients have one order
-//! on all servers.
+//! [`Cluster::change`] has two phases, or *rounds*. The first is a *dry run*: every server checks whether it would
+//! accept the request, and changes nothing. The *commit* follows only when all servers have agreed, or the caller's
+//! [`Supervisor`] has left out those that have not. Each change has an id, and a server that has already made the
+//! change with that id repeats its response, so a retry is safe. The dry run also *reserves* the user, key or setting
+//! for this client, so that all servers make the changes of several clients in the same order.
 //!
 //! A server that dies, stalls or sends garbage yields a result, too: a [`ServerError`]. Its connection is dropped;
 //! [`Cluster::reconnect`] opens a new one, on which nobody is logged in.
@@ -27,7 +28,7 @@
 //! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
 //! # let dials = testbed.dev().ok_or("no cluster")?.dials.clone();
 //! # tokio::runtime::Runtime::new()?.block_on(async {
-//! // `Dial::new` makes a dial from a server of the configuration.
+//! // A `Dial` has what is needed to connect to one server. `Dial::new` makes it from the configuration.
 //! let mut cluster = Cluster::new(dials, Limits::default(), Interrupt::default());
 //! let servers = cluster.server_numbers();
 //! cluster.open(&servers, |_| (), |_, _| ()).await;
@@ -105,10 +106,11 @@ pub struct Cluster {
     pub(crate) servers: Vec<Server>,
     limits: Limits,
     interrupt: Interrupt,
-    /// How long a server may still take to respond to a request when the interrupt is raised.
+    /// After an interrupt, a request is abandoned only once it has been waiting for this long.
     grace: Duration,
-    /// The logins that a retry may repeat, by server.
+    /// The logins that a retry may repeat after it has reconnected, by server number.
     kept_logins: BTreeMap<usize, KeptLogin>,
+    /// The servers whose responses are outstanding.
     pending: PendingServers,
     pub(crate) wait_policy: WaitPolicy,
     /// The timer of the wait policy. It is reused between calls, because resetting a timer is cheaper than registering
@@ -116,19 +118,20 @@ pub struct Cluster {
     timer: Option<Pin<Box<Sleep>>>,
     /// Whether an HSM has ended a login on a connection that is still open.
     pub(crate) was_logged_out: bool,
-    /// The token files whose approvals were submitted, and may be unused.
+    /// The contents of the quorum token files whose approvals were submitted, and whose tokens may still be unused.
     pub(crate) approved: Vec<Vec<u8>>,
-    /// The only cluster that new connections may lead to.
+    /// If this is set, a new connection fails if it leads to any other cluster.
     pub(crate) pinned: Option<ClusterIdentity>,
-    /// Whether the servers are [pinned](Self::pin_servers) to their HSMs.
+    /// Whether a new connection fails if it leads to the HSM or the cluster of another server: see
+    /// [`pin_servers`](Self::pin_servers).
     are_servers_pinned: bool,
-    /// Whether the current requests are [uncounted](Self::uncounted).
+    /// Whether injected faults must not count the current requests: see [`uncounted`](Self::uncounted).
     pub(crate) is_uncounted: bool,
 }
 
 /// The outcome of reconnecting to a server.
 pub enum ReconnectOutcome {
-    /// There is a connection again.
+    /// There is a connection again, and the server has proved that it belongs to the cluster.
     Trusted {
         /// The user who was logged in on the lost connection and has to log in again.
         was: Option<LoggedInUser>,
@@ -167,8 +170,11 @@ impl Cluster {
         std::mem::replace(&mut self.limits.call, limit)
     }
 
-    /// Makes an interrupt give up only on servers that take longer than `grace` to respond. The others keep their
-    /// connections, and still get every request except a commit. Without a grace period, an interrupt ends all requests.
+    /// Sets a grace period for interrupts. Without one, an interrupt ends all requests at once, and the servers that
+    /// have not responded yet lose their connections.
+    ///
+    /// With a grace period, an interrupt gives up only on the servers that take longer than `grace` to respond. The
+    /// other servers keep their connections, and still get every request except the commit of a change.
     pub fn set_interrupt_grace(&mut self, grace: Duration) {
         self.grace = grace;
     }
@@ -185,13 +191,13 @@ impl Cluster {
         &self.servers
     }
 
-    /// Returns two configured servers that are the same HSM, if any. A change on that HSM would be reported as a change
-    /// on two.
+    /// Returns two configured servers that are the same HSM, if any. With such a configuration, a change on one HSM
+    /// would be reported as a change on two.
     #[must_use]
     pub fn duplicate_servers(&self) -> Option<(&Server, &Server)> {
-        self.servers.iter().enumerate().find_map(|(at, one)| {
+        self.servers.iter().enumerate().find_map(|(position, one)| {
             let is_same = |other: &&Server| one.hsm_id().is_some() && other.hsm_id() == one.hsm_id();
-            let other = self.servers.iter().skip(at.saturating_add(1)).find(is_same)?;
+            let other = self.servers.iter().skip(position.saturating_add(1)).find(is_same)?;
             Some((one, other))
         })
     }
@@ -213,7 +219,7 @@ impl Cluster {
         let limits = self.limits;
         let deadline = Instant::now() + self.grace;
         let chosen = scope.iter().filter_map(|number| self.servers.get(*number));
-        let opening: Vec<_> = chosen
+        let tasks: Vec<_> = chosen
             .map(|server| {
                 let number = server.number();
                 let dial = server.dial();
@@ -226,7 +232,7 @@ impl Cluster {
             })
             .collect();
 
-        for (number, mut opening) in opening {
+        for (number, mut opening) in tasks {
             let Some(server) = self.servers.get(number) else { continue };
             before(server);
 
@@ -243,6 +249,7 @@ impl Cluster {
                 }
             };
 
+            // The address may now lead to an HSM or a cluster that this server must not use.
             let misdirection = self.misdirection(server, &mut opened);
             let Some(server) = self.servers.get_mut(number) else { continue };
             if let Some(reason) = misdirection {
@@ -289,8 +296,8 @@ impl Cluster {
         results
     }
 
-    /// Has these servers decide a request concurrently, without changing anything. The results are in the order of
-    /// `scope`.
+    /// Has these servers check concurrently whether they would accept a request, without changing anything. The results
+    /// are in the order of `scope`.
     pub async fn dry_run<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -310,7 +317,8 @@ impl Cluster {
         self.call_all::<O, Execute>(scope, request).await
     }
 
-    /// Executes an operation that changes nothing, such as a listing, on these servers concurrently.
+    /// Executes an operation on these servers concurrently, without a dry run. This is meant for operations that change
+    /// nothing, such as a listing.
     ///
     /// # Errors
     ///
@@ -324,8 +332,9 @@ impl Cluster {
         Ok(self.execute(scope, &PreparedRequest::new(operation)?).await)
     }
 
-    /// Reads page after page from each of these servers; none waits for another. `next` returns the request for the
-    /// following page, if there is one. The results are in the order of `scope`.
+    /// Reads a long list from each of these servers, one page (that is, one response) after another. No server waits
+    /// for another. `first` requests the first page. `next` is given a page, and returns the request for the following
+    /// page, if there is one. The results are in the order of `scope`.
     ///
     /// # Errors
     ///
@@ -337,22 +346,22 @@ impl Cluster {
         next: impl Fn(&O::Reply) -> Option<O>,
     ) -> Result<Vec<ServerResult<Vec<O::Reply>>>, PrepareError> {
         let first = PreparedRequest::new(first)?;
-        let mut read: Vec<ServerResult<Vec<_>>> = scope.iter().map(|_| Ok(Vec::new())).collect();
+        let mut results: Vec<ServerResult<Vec<_>>> = scope.iter().map(|_| Ok(Vec::new())).collect();
 
         let calls = scope
             .iter()
             .enumerate()
-            .map(|(at, number)| indexed(at, self.call::<O, Execute>(*number, &first)));
+            .map(|(position, number)| indexed(position, self.call::<O, Execute>(*number, &first)));
         let mut calls: FuturesUnordered<_> = calls.collect();
 
-        while let Some((at, completed)) = calls.next().await {
+        while let Some((position, completed)) = calls.next().await {
             let result = self.complete(completed.decode::<O, Execute>());
-            let Some((number, pages)) = scope.get(at).zip(read.get_mut(at)) else { continue };
+            let Some((number, pages)) = scope.get(position).zip(results.get_mut(position)) else { continue };
             match result {
                 Ok(page) => {
                     if let Some(more) = next(&page) {
                         calls.push(indexed(
-                            at,
+                            position,
                             self.call::<O, Execute>(*number, &PreparedRequest::new(more)?),
                         ));
                     }
@@ -364,11 +373,14 @@ impl Cluster {
             }
         }
 
-        Ok(read)
+        Ok(results)
     }
 
-    /// Runs `work`, whose reads and logins do not count toward an injected fault's `after N`. This is for requests that
-    /// depend on who is watching, such as those for a warning: N must denote the same request with and without them.
+    /// Runs `work` so that its reads and logins do not count toward injected faults.
+    ///
+    /// A test can make an HSM fail after a number of requests, as in `server 1 dies after 2`. Some requests are sent
+    /// only in some sessions, for example those that only serve to warn the operator. If they were counted, the fault
+    /// would hit a different request depending on whether they were sent.
     pub async fn uncounted<T>(&mut self, work: impl AsyncFnOnce(&mut Self) -> T) -> T {
         let previous = std::mem::replace(&mut self.is_uncounted, true);
         let result = work(self).await;
@@ -415,6 +427,6 @@ impl Cluster {
 }
 
 /// Tags a call with its server's position in a scope.
-async fn indexed(at: usize, future: CallFuture) -> (usize, RawCall) {
-    (at, future.await)
+async fn indexed(position: usize, future: CallFuture) -> (usize, RawCall) {
+    (position, future.await)
 }
