@@ -1,4 +1,4 @@
-//! `--hsm-type` and `--mode`, for every program that creates a cluster.
+//! The options `--hsm-type` and `--mode`, for every program that creates a cluster.
 
 use std::fmt;
 
@@ -48,7 +48,8 @@ enum Mode {
 pub struct ClusterModeError;
 
 impl TypeArguments {
-    /// Parses the arguments of a `#! cluster` directive: nothing, a type, or a type and a mode.
+    /// Parses the words after the number in a script's line such as `#! cluster 2 hsm2m.medium FIPS`. They are a type
+    /// and a mode, or `hsm1.medium` alone, or nothing.
     pub(crate) fn parse(words: &[&str]) -> Option<Self> {
         let (hsm_type, mode) = match words {
             [] => return Some(Self::default()),
@@ -94,7 +95,7 @@ impl From<ClusterType> for TypeArguments {
     }
 }
 
-/// Formats the arguments of a `#! cluster` directive.
+/// Formats the type and the mode for a `#! cluster` directive, as in `hsm2m.medium FIPS`.
 impl fmt::Display for TypeArguments {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let values = [

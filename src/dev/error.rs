@@ -57,7 +57,7 @@ pub enum DevError {
     /// No backup could be taken for a clone.
     #[error(transparent)]
     Backup(#[from] BackupError),
-    /// The HSM to clone has stopped.
+    /// The HSM to clone has stopped, or the thread that starts an HSM has panicked.
     #[error("the HSM is not running")]
     NotRunning,
     /// The HSM type does not support the mode.

@@ -1,7 +1,10 @@
 //! Sharing of a stored cluster between programs: one runs the HSMs, and the others join it.
 //!
-//! While the HSMs run, `dev.json` in the cluster's directory lists their addresses. File locks track the programs,
-//! because the system releases the locks of a killed process. On a file system without locks, the HSMs stop with the
+//! While the HSMs run, `dev.json` in the cluster's directory lists their addresses. Each program that joins holds a
+//! shared lock on the cluster's configuration file, so the program that runs the HSMs can tell whether it has clients.
+//! The system releases that lock even if the client is killed.
+//!
+//! A failure to take a lock is ignored, because some file systems have no locks. On those, the HSMs stop with the
 //! program that runs them.
 
 use std::fs::{self, File, TryLockError};
@@ -16,7 +19,8 @@ const SOCKETS: &str = "dev.json";
 
 /// Publishes the addresses of the HSMs.
 pub(super) fn write_sockets(directory: &Path, sockets: &[SocketAddr]) -> io::Result<()> {
-    // Not `files::replace`, which syncs: the addresses end with this process, and a temporary cluster syncs nothing.
+    // `files::replace` would sync the file to disk. That is needless for addresses that end with this process, and a
+    // temporary cluster is meant to sync nothing.
     let written = tempfile::NamedTempFile::new_in(directory)?;
     serde_json::to_writer(&written, sockets)?;
     // The rename is atomic, so no reader sees a partial file. The file keeps the mode 0600 of a temporary file.
@@ -55,7 +59,8 @@ pub(super) fn lock(directory: &Path) -> io::Result<File> {
     Ok(guard)
 }
 
-/// Restores the permissions of an HSM's directory, which git does not keep.
+/// Removes the access of the group and of others from an HSM's directory and its files. A cluster may have been checked
+/// out from git, which does not keep these permissions.
 pub(super) fn make_private(hsm: &Path) -> io::Result<()> {
     let files = fs::read_dir(hsm)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
     for path in files.into_iter().chain([hsm.to_owned()]).filter(|path| !path.is_symlink()) {

@@ -47,6 +47,7 @@ pub(super) fn attest(
 ) -> AttestationVerdict {
     let proof =
         session.watched(async |cluster| attestation::attest(cluster, nodes, handles, as_expected).await);
+    // If a node has returned an error instead of its statement, record that error for the summary of the failure.
     if let Err(AttestationError::Silent(node, failure)) = &proof {
         session.record_errors([(*node, failure)].into_iter());
     }

@@ -1,4 +1,5 @@
-//! The result codes of calls and nodes, and their messages.
+//! The result codes that `key_mgmt_util` prints, and their messages. There is one code for each node (an HSM), and one
+//! for the whole call, such as `Cfm3DeleteKey`.
 
 use client::cluster::ServerError;
 use client::copying::CopyError;
@@ -11,7 +12,8 @@ pub struct Code(pub u32);
 /// A node's number and its result code.
 pub type NodeState = (usize, Code);
 
-/// The codes that do not come from an HSM. Those from 0x30010000 on are our own.
+/// The messages that this tool supplies itself. Any other code has the message of the HSM's error, a [`Refusal`]. The
+/// codes that begin with 0x3001 are our own.
 const TEXTS: &[(Code, &str)] = &[
     (Code::SUCCESS, "HSM Return: SUCCESS"),
     (Code::INVALID_USER_TYPE, "HSM Error: Invalid User Type."),
@@ -40,9 +42,10 @@ impl Code {
     pub const WRONG_PASSWORD: Self = Self(0x4000_0049);
     /// The node received a change but did not respond.
     pub const UNKNOWN_OUTCOME: Self = Self(0x3001_0001);
-    /// The node is in limited commands mode, and receives only public requests.
+    /// The node has not proved that it belongs to the cluster, which the tools call limited commands mode. It receives
+    /// only public requests.
     pub const NOT_PROVED: Self = Self(0x3001_0002);
-    /// The node issued a different token than was requested. That token must not be signed.
+    /// The node issued a different quorum token than was requested. That token must not be signed.
     pub const FOREIGN_TOKEN: Self = Self(0x3001_0003);
 
     /// Returns the code for a node's response.
@@ -96,7 +99,7 @@ impl Code {
     /// Returns whether the code describes a node's state, and not an HSM's response.
     #[must_use]
     pub fn is_of_cluster(self) -> bool {
-        // AWS numbers cluster and node states from 0x30000000.
+        // AWS numbers cluster and node states from 0x30000000, so the first of their eight hex digits is 3.
         self.0 >> 28 == 3
     }
 }

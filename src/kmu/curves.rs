@@ -1,8 +1,9 @@
-//! The curves that have an ID in AWS's KMU.
+//! The curves that have an ID in AWS's `key_mgmt_util`.
 
 use protocol::key::Curve;
 
-/// Each curve's ID and name, and its value if keys can be generated on it.
+/// Each curve's ID, its name, and the [`Curve`] for a request, which is `None` if keys cannot be generated on the
+/// curve.
 pub(super) const CURVES: &[(u32, &str, Option<Curve>)] = &[
     (1, "NID_X9_62_prime192v1", None),
     (2, "NID_X9_62_prime256v1", Some(Curve::P256)),

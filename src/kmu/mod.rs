@@ -1,7 +1,10 @@
-//! The commands of `key_mgmt_util`. Each has its own file, and an entry in [`COMMANDS`].
+//! The commands of `key_mgmt_util` (KMU). Each has its own file, and an entry in [`COMMANDS`].
 //!
-//! A [`Command`] declares its name, arguments and action. Help, completion, redaction and usage errors are all derived
-//! from that declaration. [`Build`] formats the result lines and status blocks, and [`client::keys`] explains how a new
+//! A [`Command`] declares its name, arguments and action. Help, completion, the masking of passwords and usage errors
+//! are all derived from that declaration.
+//!
+//! The output imitates AWS's KMU, which calls an HSM a *node*. Most commands print a *result line* with the overall
+//! code, and a *status block* with the code of each node. [`Build`] formats both. [`client::keys`] explains how a new
 //! key reaches every HSM.
 
 mod advice;

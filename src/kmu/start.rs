@@ -1,4 +1,7 @@
-//! Starts a session: connects to the nodes, and prints the text before the first prompt.
+//! Starts a session of `key_mgmt_util`: connects to the nodes (the HSMs), and prints the text before the first prompt.
+//!
+//! A node is *trusted* once it has proved that it belongs to the cluster. It is *limited* if it is connected, but has
+//! not.
 
 use std::fmt::Display;
 
@@ -7,6 +10,7 @@ use super::commands::help::list;
 use crate::common::{TrustAdvice, start_advice, trust_advice};
 use client::cluster::{Limitation, OpenOutcome, Server};
 
+/// The text with which AWS's tool starts. The number of the FIPS mode follows.
 const INITIALIZED: &str = "
 \tCfm3Initialize() returned app id : 01000000 
 
@@ -41,14 +45,15 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         None => {}
     }
 
-    // A copy would go back to the HSM that created the key, and count as a second holder.
+    // If two nodes were the same HSM, a new key would be copied to the HSM that created it, and would seem to be on two
+    // HSMs.
     let duplicate = session.cluster.duplicate_servers().map(|(one, other)| format!("{one} and {other}"));
     if let Some(both) = duplicate {
         session.print(&format!("\n{both} are the same HSM, exiting...\n"));
         return false;
     }
 
-    // Otherwise keys would be copied from one cluster to another.
+    // All nodes must belong to one cluster, now and after reconnecting, or keys would be copied between clusters.
     if let Err(mixed) = session.cluster.pin() {
         session.print(&format!("\n{mixed}, exiting...\n"));
         return false;
@@ -67,6 +72,7 @@ pub fn start_up(session: &mut Session<'_>) -> bool {
         return false;
     }
 
+    // The user knows the nodes by their numbers, so a reconnection must not lead to another node's HSM.
     session.cluster.pin_servers();
 
     let connected = session.cluster.servers().iter().find(|server| server.is_trusted());

@@ -9,7 +9,8 @@ use crate::outcome::Outcome;
 pub enum Stop {
     /// The command failed. The text gives the reason, and has not been printed yet.
     Failed(String),
-    /// The operation failed on some or all HSMs. `text` is the report, which has not been printed yet.
+    /// The operation failed on some or all HSMs. `text` is the report, which has not been printed yet. `reason` is one
+    /// line for the summary on standard error.
     #[expect(missing_docs, reason = "the names say it")]
     Reported { reason: String, text: String },
     /// The operator did not answer a prompt.
@@ -27,12 +28,12 @@ impl Stop {
         Self::Failed(text.into())
     }
 
-    /// Creates a failure with the result code that `text` shows.
+    /// Creates a failure whose reason is the message of `code`. `text` is the report, which shows that code.
     pub(super) fn returned(code: Code, text: String) -> Self {
         Self::Reported { reason: without_kind(code.meaning()).to_owned(), text }
     }
 
-    /// Creates a failure on some of these nodes.
+    /// Creates a failure whose reason is the error of the first of these nodes that has failed.
     pub(super) fn of_nodes(states: &[NodeState], text: String) -> Self {
         match states.iter().find(|(_, code)| *code != Code::SUCCESS) {
             Some((node, code)) => {
@@ -54,7 +55,9 @@ impl Stop {
         }
     }
 
-    /// Prints the failure's text, followed by the cause as a hint. The text itself must stay as AWS's KMU prints it.
+    /// Adds an explanation to a failure, if `cause` has one. The failure's text must stay as AWS's `key_mgmt_util`
+    /// prints it. So this function prints the text, then the cause as a hint, and returns a failure with nothing left
+    /// to print.
     pub(super) fn with_cause(self, session: &mut Session<'_>, cause: Option<String>) -> Self {
         match (self, cause) {
             (Self::Failed(text) | Self::Reported { text, .. }, Some(cause)) => {

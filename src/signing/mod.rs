@@ -1,6 +1,8 @@
 //! Offline signing by officers, and its files: tokens, approval files and authentication data.
 //!
-//! The three tools accept signatures made here or by openssl, which are identical.
+//! An *officer* is a user who signs with an RSA key that is kept outside the HSMs: to approve an operation that needs a
+//! quorum, to register that key, or as a second factor. The signatures made here are identical to those of openssl, so
+//! `cloudhsm_mgmt_util`, `key_mgmt_util` and `cloudhsm-cli` accept either.
 //!
 //! This module parses PEM with the `pem` crate, and not with rustls-pki-types like the rest of the project. The latter
 //! supports neither encrypted private keys, nor their legacy headers, nor a block that was pasted as one line.

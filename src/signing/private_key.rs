@@ -1,4 +1,5 @@
-//! Loads plain or encrypted private keys from PEM, and signs with them.
+//! Loads the private key of an officer, who signs approvals and second factors with it outside the HSMs. The key is in
+//! PEM, and may be encrypted.
 
 use aws_lc_rs::digest::{Digest, SHA256};
 use aws_lc_rs::encoding::{AsDer, PublicKeyX509Der};
@@ -19,7 +20,8 @@ pub use crate::deprecated::private_key::*;
 /// An officer's private key, which is always RSA with 2048 bits.
 pub struct PrivateKey {
     pair: RsaKeyPair,
-    /// The PEM label of its public key.
+    /// The PEM label under which the public key is written. It is `PUBLIC KEY`, except for the throw-away keys of
+    /// tests.
     label: &'static str,
 }
 
@@ -121,7 +123,8 @@ impl PrivateKeyPem {
             KeyEncoding::LegacyPkcs1(cipher) => {
                 let pkcs1 =
                     legacy::decrypt(cipher, &self.content, phrase()?).ok_or(PrivateKeyError::PassPhrase)?;
-                // With a wrong passphrase, the padding is still valid about once in 256 tries.
+                // With a wrong passphrase, the padding is still valid about once in 256 tries. So a result that is not
+                // a key is reported as a wrong passphrase too.
                 return require_2048_bits(
                     RsaKeyPair::from_der(&pkcs1).map_err(|_| PrivateKeyError::PassPhrase)?,
                 );
@@ -135,6 +138,7 @@ impl PrivateKeyPem {
 }
 
 fn require_2048_bits(pair: RsaKeyPair) -> Result<PrivateKey, PrivateKeyError> {
+    // An RSA signature is as long as the modulus: 256 bytes for 2048 bits.
     if pair.public_modulus_len() != SIGNATURE {
         return Err(PrivateKeyError::NotRsa);
     }

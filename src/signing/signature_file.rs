@@ -1,4 +1,4 @@
-//! Reads signature files.
+//! Reads a signature file, which holds the raw bytes of one RSA-2048 signature.
 
 use files::{AccessError, read};
 use protocol::quorum::SIGNATURE;
@@ -16,7 +16,8 @@ pub enum SignatureFileError {
     Length(usize),
 }
 
-/// The largest file, in bytes, whose exact size the error message reports.
+/// The most bytes that are read. This is far more than a signature, so that the error can give the length of a wrong
+/// file.
 const MAX_FILE: u64 = 64 * 1024;
 
 /// Reads the signature in a file.

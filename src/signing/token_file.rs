@@ -1,4 +1,5 @@
-//! Reads and writes quorum token files.
+//! Reads and writes quorum token files. Such a file has one token from each HSM, concatenated, and the approvers sign
+//! it as a whole.
 
 use files::{self, AccessError, OverwriteError, Readers, pem_lines, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, Token, TokenFileError};
@@ -52,7 +53,8 @@ pub fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokensError> 
     if servers > MAX_TOKENS {
         return Err(WriteTokensError::TooMany(servers));
     }
-    // A registration token is any short file, but never a private key.
+    // A registration token, which a user signs to register a key, may be any short file. But a short file in PEM may be
+    // a private key, and must not be overwritten.
     let is_registration = |length| is_short(length) && !is_pem(path);
     let is_token_file = |length| is_registration(length) || load(path).is_ok();
     Ok(files::must_be_free(path, "a token file", is_token_file)?)
@@ -68,6 +70,7 @@ pub fn write(path: &str, tokens: &[Token]) -> Result<(), WriteTokensError> {
     Ok(files::write(path, &bytes, Readers::Everybody).map_err(OverwriteError::System)?)
 }
 
+/// Returns whether a file has a PEM block. Only short files are checked, so the limit of 1024 bytes is ample.
 fn is_pem(path: &str) -> bool {
     read(path, 1024).is_ok_and(|content| pem_lines(&content).contains("-----BEGIN "))
 }
