@@ -1,8 +1,9 @@
 //! A development cluster: HSMs that run inside another program, on ephemeral loopback ports.
 //!
 //! The HSMs always have the names, addresses and ids that `hsmd cluster init` assigns, so that two sessions print the
-//! same output. Only the sockets differ, so that several clusters can run at once. The exception is `hsmd exec --net`,
-//! whose HSMs listen on the addresses that name them.
+//! same output. An address such as 127.0.1.1 only names an HSM, which really listens on an ephemeral port, so that
+//! several clusters can run at once. The exception is `hsmd exec --net`, whose HSMs listen on the addresses that name
+//! them.
 //!
 //! Several programs can share a cluster that is stored in a directory. The first one runs the HSMs, and exits last.
 
@@ -64,12 +65,13 @@ enum Role {
 struct Hsms {
     runtime: Runtime,
     running: Vec<RunningHsm>,
-    /// The address that precedes those of the HSMs. `None` if they are on ephemeral ports.
+    /// The address just below that of the first HSM, or `None` if the HSMs listen on ephemeral ports.
     net: Option<Ipv4Addr>,
 }
 
 impl Hsms {
     /// Blocks on a separate thread, because the caller may be inside another runtime, where blocking would panic.
+    /// Returns `None` if `work` panics.
     fn block_on<T: Send>(&self, work: impl Future<Output = T> + Send) -> Option<T> {
         thread::scope(|scope| scope.spawn(|| self.runtime.block_on(work)).join()).ok()
     }
@@ -108,7 +110,8 @@ impl DevCluster {
         Self::start_throwaway(kind, nodes, None, &temporary_directory()?.path().join("cluster"))
     }
 
-    /// Starts or joins the cluster in a directory, which must be of this type if it exists.
+    /// Starts or joins the cluster in a directory that outlives this program. If `kind` chooses a type, an existing
+    /// cluster must have that type.
     pub(crate) fn start_kept(
         kind: TypeArguments,
         nodes: Option<u32>,
@@ -144,7 +147,8 @@ impl DevCluster {
         for hsm in hsm_directories(directory)? {
             sharing::make_private(&hsm).map_err(failed)?;
         }
-        // Like a fault, a number that nothing has taken ends with the program that runs the HSMs.
+        // The directive `#! next` chooses the next key handle or user ID. An earlier run may have left such a number
+        // unused. Like an injected fault, that choice must not outlast the program that ran the HSMs.
         let numbering = Numbering::in_directory(directory);
         numbering.update_if_used(ChosenNumbers::clear_waiting).map_err(failed)?;
 
@@ -166,10 +170,10 @@ impl DevCluster {
         let config = Config::load(&directory.join(CONFIG))?;
         let dials = sockets.iter().zip(config.servers()).map(|(socket, server)| dial(*socket, server));
         let dials = dials.collect::<Result<Vec<_>, _>>()?;
-        // A killed program leaves its addresses behind, and the ports may have been reused since. A trusted handshake
-        // proves that the listener is an HSM of this cluster.
+        // A killed program leaves its addresses behind, and the ports may have been reused since. So join only if a
+        // listener proves in a handshake that it is an HSM of this cluster.
         let runtime = Builder::new_current_thread().enable_all().build().map_err(DevError::Threads)?;
-        let Some(cluster_type) = runtime.block_on(type_of_any(&dials)) else { return Ok(None) };
+        let Some(cluster_type) = runtime.block_on(ask_cluster_type(&dials)) else { return Ok(None) };
         check_size(directory, nodes, dials.len())?;
         let registration = sharing::register_client(directory);
         let registration = registration.map_err(|error| DevError::Sharing(directory.to_owned(), error))?;
@@ -198,7 +202,7 @@ impl DevCluster {
         faults::inject(&self.injectors(), fault, None).map(drop)
     }
 
-    /// Returns one injector for each HSM.
+    /// Returns one injector of faults for each HSM.
     pub(crate) fn injectors(&self) -> Vec<Injector> {
         match &self.role {
             Role::Host(Hsms { runtime, running, .. }, _) => {
@@ -208,7 +212,7 @@ impl DevCluster {
         }
     }
 
-    /// Makes the HSMs that this program runs take the numbers of `#! next`.
+    /// Makes the HSMs that this program runs use the key handles and user IDs that `#! next` directives choose.
     pub(crate) fn set_numbering(&self, numbering: &Numbering) {
         let Role::Host(hsms, _) = &self.role else { return };
         for engine in hsms.running.iter().filter_map(RunningHsm::engine) {
@@ -255,8 +259,11 @@ impl DevCluster {
         }
     }
 
-    /// Runs the HSMs of a directory, on the given sockets where those are free. With the `net` of that directory, they
-    /// listen where their settings say, or not at all.
+    /// Runs the HSMs of a directory. Each HSM listens on its entry in `sockets` if that is free, and otherwise on an
+    /// ephemeral port.
+    ///
+    /// If `net` is given, it is the address just below the first HSM's, with which the cluster was created. Each HSM
+    /// then listens on the address in its settings, and fails to start if it cannot.
     fn run(
         directory: &Path,
         nodes: Option<u32>,
@@ -294,7 +301,8 @@ impl DevCluster {
     }
 }
 
-async fn type_of_any(dials: &[Dial]) -> Option<ClusterType> {
+/// Returns the type of the first HSM that proves that it belongs to the cluster, or `None` if no HSM does.
+async fn ask_cluster_type(dials: &[Dial]) -> Option<ClusterType> {
     let limits = Limits::default();
     for dial in dials {
         if let OpenOutcome::Trusted(link) = dial.open(&limits).await {
@@ -353,7 +361,7 @@ fn init_if_absent(
 fn new_cluster(nodes: u32, net: Ipv4Addr, durability: Durability) -> NewCluster {
     let password_hash = match durability {
         Durability::Durable => HashCost::default(),
-        // No hash outlives this program.
+        // The hashes end with this program, so they need not be costly to crack.
         Durability::Temporary => HashCost::LEAST,
     };
     NewCluster { nodes, net, port: PORT, names: Names::Numbered, password_hash, vouching: CaChoice::MadeHere }

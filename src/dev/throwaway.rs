@@ -1,4 +1,7 @@
-//! A development cluster in a directory that its caller removes afterwards.
+//! A throw-away cluster: a development cluster in a directory that the caller removes afterwards.
+//!
+//! Several functions take a `net`, which is the address just below that of the first HSM. With 10.0.2.8, the HSMs
+//! listen on 10.0.2.9, 10.0.2.10 and so on. Without a `net`, they listen on ephemeral loopback ports.
 
 use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -33,20 +36,23 @@ pub(crate) fn temporary_parent(directory: &Path) -> Option<&Path> {
     directory.parent().filter(|parent| parent.file_name().is_some_and(is_temporary))
 }
 
-/// Returns the sockets of a cluster that `hsmd exec` runs, given its directory or that of one of its HSMs. The files in
-/// those directories have only the HSMs' names. Returns `None` for any other cluster.
+/// Returns the sockets on which the HSMs of a temporary cluster listen, such as the cluster of `hsmd exec`. `directory`
+/// is that of the cluster or of one of its HSMs. Returns `None` for any other cluster.
+///
+/// The configuration and the settings in those directories have only the addresses that name the HSMs, such as
+/// 127.0.1.1, and not their ephemeral ports.
 pub(crate) fn temporary_sockets(directory: &Path) -> Option<Vec<SocketAddr>> {
     let directory = directory.canonicalize().ok()?;
-    let cluster = if directory.join(SETTINGS).exists() { directory.parent()? } else { &directory };
-    // A clone's directory is inside that of its original.
+    let is_hsm_directory = directory.join(SETTINGS).exists();
+    let cluster = if is_hsm_directory { directory.parent()? } else { &directory };
+    // A clone's directory is inside that of the cluster it was cloned from, so look further up than the parent.
     let is_temporary = cluster.ancestors().any(|ancestor| temporary_parent(ancestor).is_some());
     let sockets = sharing::read_sockets(cluster);
     if is_temporary && !sockets.is_empty() { Some(sockets) } else { None }
 }
 
 impl DevCluster {
-    /// Starts a new cluster. It syncs nothing, and uses the cheapest password hash. With a `net`, its HSMs listen on the
-    /// addresses that follow it.
+    /// Starts a new cluster, which syncs no file to disk and uses the cheapest password hash.
     pub(crate) fn start_throwaway(
         kind: TypeArguments,
         nodes: Option<u32>,
@@ -57,7 +63,7 @@ impl DevCluster {
         Self::run(directory, nodes, net, &[], Durability::Temporary)
     }
 
-    /// Starts a clone. With a `net`, its HSMs listen on the addresses that follow it.
+    /// Starts a clone: a new throw-away cluster whose HSMs are restored from `backup`.
     pub(crate) fn start_clone(
         backup: &Backup,
         nodes: u32,
@@ -69,14 +75,15 @@ impl DevCluster {
         Self::run(directory, Some(nodes), net, &[], Durability::Temporary)
     }
 
-    /// Returns the `net` for a clone, if this cluster has one: the address of its last HSM.
+    /// Returns the `net` for a clone, which is the address of this cluster's last HSM. Returns `None` if this cluster
+    /// was started without a `net`.
     pub(crate) fn next_net(&self) -> Option<Ipv4Addr> {
         let Role::Host(hsms, _) = &self.role else { return None };
         let count = u32::try_from(hsms.running.len()).ok()?;
         Some(u32::from(hsms.net?).saturating_add(count).into())
     }
 
-    /// Returns a backup of the first HSM of this cluster, whose directory is given.
+    /// Returns a backup of this cluster's first HSM. `directory` is that of the cluster.
     pub(crate) fn backup(&self, directory: &Path) -> Result<Backup, DevError> {
         let hsm = self.snapshots().into_iter().next().ok_or(DevError::NotRunning)?;
         Ok(Backup::with(&directory.join("hsm0"), hsm)?)
@@ -89,7 +96,8 @@ impl DevCluster {
             .map_err(|error| DevError::Sharing(directory.to_owned(), error))
     }
 
-    /// Makes the HSMs list each other by their real sockets, replicate keys, and count the requests that AWS would reject.
+    /// Prepares the HSMs for other programs, such as the child of `hsmd exec`. The HSMs then list each other by the
+    /// sockets on which they really listen, replicate keys, and count the requests that AWS would reject.
     pub(crate) fn serve_programs(&self, violations: &Arc<Violations>) {
         let Role::Host(hsms, _) = &self.role else { return };
         let members = self.members();

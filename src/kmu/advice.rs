@@ -1,4 +1,4 @@
-//! Advice after an HSM error, which AWS's KMU leaves to its user guide.
+//! Tells the user what to do after an HSM error. AWS's `key_mgmt_util` leaves such advice to its user guide.
 
 use super::{COMMANDS, Command, Session};
 use crate::command::{Kind, ParsedArgs};
@@ -11,18 +11,23 @@ use protocol::user::{ListUsers, UserType};
 
 const CREATE_USER: &str = "A CO creates users in cloudhsm_mgmt_util: createUser";
 
-/// `createUser` could leave the user with two passwords. The console's server numbers need not be this tool's.
+/// The advice if only some HSMs have the user. It does not suggest `createUser`, which could leave the user with two
+/// passwords. It names no server, because the numbers in `cloudhsm_mgmt_util` need not be those in this tool.
 const SYNC_USER: &str = "Another HSM has this user. A CO copies it from there, unless the user was being deleted, in the \
     server mode of cloudhsm_mgmt_util: syncUser";
 
-/// The HSM does not say which cause applies, so the advice names both.
-const MARKED_KEY: &str = "\
+/// The advice if the HSM refuses to use a key for data, because the key may protect other keys. The HSM does not say
+/// which of two causes applies, so the advice names both.
+const KEY_PROTECTS_KEYS: &str = "\
 The key of -w, its pair or a copy is or was trusted, or a trusted RSA key has unwrapped it by plain OAEP.
 That is permanent. Use a separate key for data, and transfer it with RSA-AES (-m 7) in place of plain OAEP (-m 8).";
 
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
-    let (refusal, nodes) = session.refused.take().filter(|_| !session.interrupt.is_raised())?;
+    let (refusal, nodes) = session.refused.take()?;
+    if session.interrupt.is_raised() {
+        return None;
+    }
     let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok()?;
     let value = |kind| args.values().find(|(argument, _)| argument.kind == kind).map(|(_, word)| word);
 
@@ -36,48 +41,52 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let advice =
                 after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
 
+            // Without advice so far, none of the nodes that refused the login lists the user. Another node may have
+            // accepted the login, or the name may be misspelt.
             let advice = advice.or_else(|| {
-                let mut logins = session
+                let mut other_logins = session
                     .cluster
                     .servers()
                     .iter()
                     .filter(|node| !nodes.contains(&node.number()))
                     .filter_map(Server::login);
                 if refusal == Refusal::NoSuchUser
-                    && logins.any(|user| user.user_type == user_type && user.name.eq_ignore_ascii_case(name))
+                    && other_logins
+                        .any(|user| user.user_type == user_type && user.name.eq_ignore_ascii_case(name))
                 {
                     return Some(SYNC_USER.to_owned());
                 }
-                let admitted = users.iter().flatten().filter(|user| session.logins.include(user.user_type));
-                did_you_mean(admitted, name).map(|text| format!("{text} {CREATE_USER}"))
+                let may_log_in = users.iter().flatten().filter(|user| session.logins.include(user.user_type));
+                did_you_mean(may_log_in, name).map(|text| format!("{text} {CREATE_USER}"))
             });
             Some(session.with_dev_dir(advice.unwrap_or(CREATE_USER.to_owned()), "cloudhsm_mgmt_util"))
         }
+        // A quorum has not approved the operation, but the HSM does not say for which of the keys.
         Refusal::MxnAuthFailed => {
             let handles = args.values().filter(|(argument, _)| argument.kind == Kind::Handle);
             let mut keys = handles.filter_map(|(_, word)| word.parse().ok()).map(KeyHandle);
-            keys.find_map(|key| approvals(session, command, key, &nodes))
+            keys.find_map(|key| approval_advice(session, command, key, &nodes))
         }
-        Refusal::TrustedKeyDecrypts => Some(MARKED_KEY.to_owned()),
+        Refusal::TrustedKeyDecrypts => Some(KEY_PROTECTS_KEYS.to_owned()),
         _ => None,
     }
 }
 
 /// Returns advice if this key needs approvals that the session lacks.
-fn approvals(
+fn approval_advice(
     session: &mut Session<'_>,
     command: &Command,
     key: KeyHandle,
     nodes: &[usize],
 ) -> Option<String> {
-    let node = nodes.get(..1)?;
+    let first_node = nodes.get(..1)?;
     let service = command.permission.and_then(|permission| permission.service).unwrap_or(Service::UseKey);
-    let m = replies(session.execute(node, DescribeKey { handle: key })).pop()?.m_value;
-    let tokens = replies(session.execute(node, ListTokens)).pop()?;
+    let required = replies(session.execute(first_node, DescribeKey { handle: key })).pop()?.m_value;
+    let tokens = replies(session.execute(first_node, ListTokens)).pop()?;
     let approvals = ApprovalStatus::of_token(&tokens, &session.tokens, (service, key));
-    let approvals = approvals.unwrap_or(ApprovalStatus::none_of(m));
+    let approvals = approvals.unwrap_or(ApprovalStatus::none_of(required));
     let get_token = format!("getToken -s {} -k {key} -f <token-file>", service.number());
-    (m > 1 && approvals.are_missing())
+    (required > 1 && approvals.are_missing())
         .then(|| approvals.advice(&get_token, "approveToken -f <approval-file>"))
 }
 

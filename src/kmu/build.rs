@@ -1,4 +1,7 @@
-//! The messages that differ between the two known builds of AWS's KMU.
+//! The messages that differ between the two known builds of AWS's `key_mgmt_util` (KMU).
+//!
+//! AWS's KMU prints a *result line* for each *call* of its library, such as `Cfm3DeleteKey`. This tool has no such
+//! library, but prints the same lines.
 
 use super::code::NodeState;
 use super::frame::line;
@@ -18,8 +21,8 @@ pub enum Build {
     B,
 }
 
-/// Calls of AWS's library, and how their result lines start in builds A and B. All other calls use `Cfm3<call>
-/// returned`.
+/// The calls whose result lines are irregular. Each entry has this tool's name for the call, and the start of the line
+/// in builds A and B. For all other calls, the line starts with `Cfm3<call> returned`.
 const CALLS: &[(&str, [&str; 2])] = &[
     ("ExportWrapKey", ["Cfm3WrapKey returned", "Cfm3ExportWrapKey returned"]),
     ("ExportUnwrapKey", ["Cfm3UnWrapHostKey returned", "Cfm3ExportUnwrapKey returned"]),
@@ -35,7 +38,7 @@ const CALLS: &[(&str, [&str; 2])] = &[
     ("getCaviumPrivKey", ["getCaviumPrivKey returned"; 2]),
 ];
 
-/// Phrases that only build A prints. The first follows every login.
+/// Phrases that only build A prints. Any session with a login has the first phrase.
 const ONLY_IN_A: [&str; 9] = [
     "Cluster Error Status",
     "and err state",
@@ -48,12 +51,17 @@ const ONLY_IN_A: [&str; 9] = [
     "Private Key Unwrapped",
 ];
 
+/// The number of handles that `findKey` prints on one line.
+const HANDLES_PER_LINE: usize = 15;
+
 impl Build {
     /// Returns whether a saved session has wording that only build A prints.
     pub(crate) fn shows_a(session: &str) -> bool {
-        // Build B prints the reason for a failure on a line of its own.
-        let is_failure = |line: &str| line.contains(" returned: 0x") && line.contains("HSM Error");
-        session.lines().any(|line| is_failure(line) || ONLY_IN_A.iter().any(|phrase| line.contains(phrase)))
+        // Only build A prints the code and the reason of a failure on the same line.
+        let is_one_line_failure = |line: &str| line.contains(" returned: 0x") && line.contains("HSM Error");
+        session
+            .lines()
+            .any(|line| is_one_line_failure(line) || ONLY_IN_A.iter().any(|phrase| line.contains(phrase)))
     }
 
     /// Parses a build's name.
@@ -100,7 +108,7 @@ impl Build {
         finish(code, self.returned(call, code) + &self.status(states))
     }
 
-    /// Formats the output of `sign`. `written` reports whether the signature file was written.
+    /// Formats the output of `sign`. `written` is the message that says whether the signature file was written.
     pub(super) fn signed(self, written: &str, code: Code, states: &[NodeState]) -> String {
         match self {
             Self::A => self.returned("Sign", code) + &format!("\n{written}\n") + &self.status(states),
@@ -164,7 +172,8 @@ impl Build {
         if others == 0 { line(&owner) } else { line(&owner) + &line(&shared) }
     }
 
-    /// Returns the number of attributes in a full dump, and the overhead in bytes that its reported size includes.
+    /// Returns two numbers for a dump of all attributes by `getAttribute`: the most attributes that the dump has, and
+    /// the fixed number of bytes that its summary adds to their size.
     pub(super) fn dump(self) -> (usize, usize) {
         match self {
             // This build's dump ends at the public exponent.
@@ -203,7 +212,8 @@ fn private_key(handles: &[KeyHandle], verb: &str) -> String {
 }
 
 fn format_handles(handles: &[KeyHandle], separator: &str) -> String {
-    let lines = handles.chunks(15).map(|line| line.iter().map(ToString::to_string).collect::<Vec<_>>());
+    let lines =
+        handles.chunks(HANDLES_PER_LINE).map(|line| line.iter().map(ToString::to_string).collect::<Vec<_>>());
     lines.map(|line| line.join(", ")).collect::<Vec<_>>().join(separator)
 }
 

@@ -1,4 +1,4 @@
-//! Creates keys through the client library, and reports the progress as AWS's KMU does.
+//! Creates keys through the client library, and reports the progress as AWS's `key_mgmt_util` (KMU) does.
 
 use super::attest::{AsExpected, AttestationVerdict, attest};
 use super::frame::line;
@@ -12,7 +12,7 @@ use protocol::key::KeyHandle;
 /// The format in which a new key is reported.
 #[derive(Clone, Copy)]
 pub(super) struct KeyReport {
-    /// The name of the call in the result line.
+    /// The name in the result line, such as `CreatePublicKey` for `Cfm3CreatePublicKey returned: 0x00`.
     pub(super) call: &'static str,
     /// Formats the text after that line, if the key is kept.
     pub(super) details: fn(&[KeyHandle]) -> String,
@@ -20,12 +20,14 @@ pub(super) struct KeyReport {
 
 /// The conditions for keeping a new key.
 pub(super) struct Conditions<'a> {
+    /// The HSMs that the key goes to, and how many of them it must reach.
     pub(super) reach: Placement,
     /// The check of the attested attributes, if `-attest` is given.
     pub(super) attested: Option<AsExpected<'a>>,
 }
 
-/// Creates a key or a key pair on one of these nodes, copies it to the others, and returns the text to print.
+/// Creates a key or a key pair on one of the `candidates`, copies it to the other nodes, and returns the text to print.
+/// `handles` extracts the handles of the new keys from the operation's reply.
 pub(super) fn create<O: Operation>(
     session: &mut Session<'_>,
     candidates: &[usize],
@@ -90,6 +92,7 @@ fn progress_lines(build: Build, call: &str, reach: Placement, progress: &Progres
     }
 }
 
+/// Returns the failure for a key that was not created, or was deleted again. Its text names any copy that may be left.
 fn creation_error(session: &mut Session<'_>, call: &str, reason: CreateError) -> Stop {
     let build = session.build;
     let (code, mut text, hints): (Code, String, Vec<String>) = match reason {
@@ -107,12 +110,13 @@ fn creation_error(session: &mut Session<'_>, call: &str, reason: CreateError) ->
         }
         CreateError::TooFew { copies, deleted, left } => {
             session.record_copy_errors(&copies);
-            let states = super::session::states(&session.with_errors_recorded(deleted));
+            // The text shows how the deletion went, but the command fails with the code of the copying.
+            let deletions = super::session::states(&session.with_errors_recorded(deleted));
             let hint = |(node, handle)| {
                 format!("Key handle {handle} may be left on node id {node}; deleteKey -k {handle} removes it")
             };
-            let text = build.returned("DeleteKey", Code::of_all(&states)) + &build.status(&states);
-            (Code::of_all(&self::states(&copies)), text, left.into_iter().map(hint).collect())
+            let text = build.returned("DeleteKey", Code::of_all(&deletions)) + &build.status(&deletions);
+            (Code::of_all(&states(&copies)), text, left.into_iter().map(hint).collect())
         }
     };
 

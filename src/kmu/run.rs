@@ -1,4 +1,4 @@
-//! Runs one command line.
+//! Runs one command line of `key_mgmt_util` (KMU), reports any failure, and logs the command.
 
 use super::advice::advice;
 use super::commands::help::{list, page};
@@ -16,8 +16,10 @@ pub fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
         && let Ok(command) = COMMANDS.find(word)
     {
         let line = format!("Command:  {}", redact_complete_line(|line| COMMANDS.redact(line), line));
+        // The log also names the users whose IDs are among the arguments. They are looked up on the first node.
         let ids = COMMANDS.user_ids(command, arguments);
-        session.log_command(command.name, &line, outcome, (0, &ids));
+        let first_node = 0;
+        session.log_command(command.name, &line, outcome, (first_node, &ids));
     }
     outcome
 }
@@ -27,7 +29,8 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
     let command = match COMMANDS.find(word) {
         Ok(command) => command,
         Err(unknown) => {
-            // AWS's KMU prints only the list, which would not show in a log what went wrong.
+            // AWS's KMU prints only the list of commands, so a log would not show what went wrong. This tool also
+            // quotes the line, and masks every word of it if the whole line may be a password.
             let line = line.trim_ascii();
             let line =
                 if session.console.masks_line() { redact_every_word(line) } else { COMMANDS.redact(line) };
@@ -42,7 +45,7 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
     session.refused = None;
     let usage = match COMMANDS.read(command, arguments) {
         Ok(action) => {
-            // Commands that contact no HSM, such as `help`, must not wait for one.
+            // A command without a permission, such as `help`, contacts no HSM, and must not wait for a reconnection.
             if command.permission.is_some() {
                 session.reconnect();
             }
@@ -69,6 +72,7 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
         Err(usage) => usage,
     };
 
+    // A request for help arrives as a usage error, but is no failure.
     if usage == UsageError::Asked {
         session.print(&page(command));
         return Outcome::Done;

@@ -1,4 +1,7 @@
-//! The session in which commands run: the cluster, the console, and settings.
+//! The session in which the commands of `key_mgmt_util` (KMU) run: the cluster, the console, and settings.
+//!
+//! This tool calls an HSM a *node*. A `scope` lists the nodes that a request goes to, by number. A node's *state* is
+//! its result code, which the *status block* at the end of a command's output shows.
 
 use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
@@ -30,9 +33,10 @@ pub struct Session<'a> {
     pub logins: Logins,
     /// The build of AWS's KMU whose wording is used.
     pub build: Build,
-    /// The current command's last HSM error, and the nodes that returned it.
+    /// The current command's last HSM error, and the nodes that returned it. If the command fails, its summary and the
+    /// advice are based on this error.
     pub(super) refused: Option<(Refusal, Vec<usize>)>,
-    /// The tokens that this session has obtained.
+    /// The quorum tokens that this session has obtained.
     pub(super) tokens: Vec<IssuedToken>,
 }
 
@@ -55,7 +59,7 @@ impl<'a> DerefMut for Session<'a> {
 pub enum Logins {
     /// Only CUs, as in AWS's KMU.
     CryptoUsers,
-    /// Also COs and the AU, for a single command that they may run.
+    /// Also COs and the AU. This applies when `singlecmd` runs a command that these users may run.
     Everybody,
 }
 
@@ -151,6 +155,7 @@ impl<'a> Session<'a> {
     /// Records the last HSM error of the nodes that were tried in turn, and returns their states.
     pub(super) fn record_operation_error(&mut self, reason: &DispatchError) -> Vec<NodeState> {
         match reason {
+            // The request was sent to no node. Its error is shown as that of node 0.
             DispatchError::Unaskable(error) => vec![(0, error.refusal().into())],
             DispatchError::Failed(failures) => {
                 self.record_errors(failures.iter().map(|(node, failure)| (*node, failure)));
@@ -159,6 +164,8 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// Records the last HSM error among these failures, with all nodes that returned the same error. A failure that
+    /// does not come from an HSM, such as a lost connection, is ignored.
     pub(super) fn record_errors<'f>(&mut self, failures: impl Iterator<Item = (usize, &'f ServerError)>) {
         let refusals = failures.filter_map(|(node, failure)| match failure {
             ServerError::Refused(refusal) => Some((node, *refusal)),
@@ -190,7 +197,8 @@ impl<'a> Session<'a> {
             }
         }
 
-        // The status block has only a code, which is that of an HSM that is down.
+        // A node whose address has led to the wrong HSM counts as down. The status block would only call it
+        // unavailable, so a warning gives the reason.
         for server in self.core.cluster.servers().iter().filter(|server| server.is_misdirected()) {
             self.core.console.warn(&super::start::format_unavailable(server, &server.down_reason()));
         }
@@ -220,21 +228,24 @@ pub(super) fn any_success<R>(responses: &ServerResults<R>) -> Code {
     if has_success { Code::SUCCESS } else { Code::of_none(&states(responses)) }
 }
 
-/// Returns the first successful response, or else the most informative error. "No such key" is the least informative.
+/// Returns the first successful response, or else the most informative error.
+///
+/// "No such key" says little, because a key need not be on every node. So any other error of an HSM comes first. But
+/// "no such key" still says more than that a node is unavailable.
 pub(super) fn first<R>(responses: ServerResults<R>) -> Result<R, Code> {
     let states = states(&responses);
     let no_key = Code::from(Refusal::InvalidHandle);
-    let refused = states.iter().copied().filter(|(_, code)| *code != no_key).collect::<Vec<_>>();
-    let unknown = || Code::of_none(&states);
+    let other_errors = states.iter().copied().filter(|(_, code)| *code != no_key).collect::<Vec<_>>();
     let success = responses.into_iter().find_map(|(_, response)| response.ok());
-    success.ok_or_else(|| match Code::of_none(&refused) {
-        Code::UNAVAILABLE => unknown(),
+    success.ok_or_else(|| match Code::of_none(&other_errors) {
+        Code::UNAVAILABLE => Code::of_none(&states),
         code => code,
     })
 }
 
+/// Returns the responses for a request that could not be prepared, as if every node had refused it.
 fn not_sent<R>(scope: &[usize], error: &PrepareError) -> ServerResults<R> {
-    // This tool reports results only as codes.
+    // This tool prints only a code and its fixed message, so the details go to the debug log.
     tracing::debug!(%error, "request not sent");
     scope.iter().map(|number| (*number, Err(ServerError::Refused(error.refusal())))).collect()
 }

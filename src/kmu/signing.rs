@@ -46,17 +46,18 @@ pub(super) fn mechanism(args: &ParsedArgs<'_>) -> Result<Option<SignMechanism>, 
     Ok(known.map(|(_, scheme, hash)| SignMechanism { scheme: *scheme, hash: *hash }))
 }
 
-/// Returns the mechanism if it exists and suits the key. If no HSM describes the key, the check is left to the HSMs.
+/// Returns the mechanism if it exists and suits the key's type. If no HSM returns the key's attributes, the mechanism
+/// passes, and the HSMs judge the request itself.
 pub(super) fn checked_mechanism(
     session: &mut Session<'_>,
     mechanism: Option<SignMechanism>,
     key: KeyHandle,
 ) -> Result<SignMechanism, Stop> {
-    let unsupported = "Unsupported hash type/provided key not valid for signature mechanism";
-    let unsupported = || Stop::failed(line(unsupported));
+    let message = "Unsupported hash type/provided key not valid for signature mechanism";
+    let unsupported = || Stop::failed(line(message));
     let mechanism = mechanism.ok_or_else(unsupported)?;
-    let fits = |key: Attributes| key.key_type == mechanism.scheme.key_type();
-    let fits = attributes(session, key).is_none_or(fits);
+    let has_right_type = |key: Attributes| key.key_type == mechanism.scheme.key_type();
+    let fits = attributes(session, key).is_none_or(has_right_type);
     if fits { Ok(mechanism) } else { Err(unsupported()) }
 }
 

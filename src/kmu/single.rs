@@ -1,4 +1,10 @@
-//! The `singlecmd` mode, which runs one command from the program's arguments, optionally after a login.
+//! The `singlecmd` mode, which runs one command from the program's arguments, optionally after a login:
+//!
+//! ```text
+//! key_mgmt_util singlecmd loginHSM -u CU -s alice -p secret12 findKey
+//! ```
+//!
+//! Nothing separates the login from the command, so the login ends after a fixed number of words.
 
 use super::{COMMANDS, Logins, Session, run_line};
 use crate::command::PROMPTED;
@@ -23,10 +29,10 @@ pub enum SingleError {
     /// password in it is masked.
     #[error("singlecmd: {0:?} is empty or contains whitespace, which separates words")]
     Blank(String),
-    /// The password ends in a line break. The message does not show it.
+    /// The password ends in a line break. The field is a sentence that says so, without showing the password.
     #[error("singlecmd: {0} A script can pass it with loginHSM -env NAME.")]
     LineBreak(&'static str),
-    /// The command has moved into the password's place, as after an unset variable.
+    /// The command has moved into the password's place, as in `-p $PASSWORD findKey` if that variable is not set.
     #[error("singlecmd: the password is missing: -p is followed by the name of a command")]
     NoPassword,
 }
@@ -34,7 +40,7 @@ pub enum SingleError {
 /// The number of words in a login: the command, and three options with their values.
 const LOGIN_WORDS: usize = 7;
 
-/// The number of words in a login with `-hpswd`, which has no value.
+/// The number of words in a login with `-hpswd`, which prompts for the password and so has no value.
 const PROMPTED_LOGIN_WORDS: usize = 6;
 
 impl SingleCommand {
@@ -52,16 +58,19 @@ impl SingleCommand {
         if let Some(word) = blank_word(login).or_else(|| blank_word(command)) {
             return Err(SingleError::Blank(word));
         }
+        // A password may happen to be a command's name. So it counts as missing only if no command follows the login.
         let is_command = |word: &String| COMMANDS.get(word).is_some();
-        let has_command = !login.is_empty() && command.first().is_some_and(is_command);
+        let has_command_after_login = !login.is_empty() && command.first().is_some_and(is_command);
         if words.first().is_some_and(|word| is_login(word))
             && password.is_some_and(is_command)
-            && !has_command
+            && !has_command_after_login
         {
             return Err(SingleError::NoPassword);
         }
-        // The error about an unknown command would show a doubled password.
-        if command.is_empty() || (!login.is_empty() && !has_command && command.first() == password) {
+        // If the password is given twice, the second one is in the command's place. The error about an unknown command
+        // would print it, so report a missing command instead.
+        let repeats_password = !login.is_empty() && !has_command_after_login && command.first() == password;
+        if command.is_empty() || repeats_password {
             return Err(SingleError::Nothing);
         }
         let login = Some(login.to_vec()).filter(|login| !login.is_empty());
@@ -86,8 +95,8 @@ impl SingleCommand {
         Some(run_line(session, &self.command.join(" ")))
     }
 
-    /// Returns the users who may log in. AWS's KMU allows only CUs, which would make the commands for other users
-    /// useless.
+    /// Returns the users who may log in. AWS's `key_mgmt_util` allows only CUs. This tool also allows COs and the AU if
+    /// the HSMs let them run the command, because they could not use that command otherwise.
     fn logins(&self) -> Logins {
         let command = self.command.first().and_then(|word| COMMANDS.find(word).ok());
         match command.and_then(|command| command.permission).map(|permission| permission.access) {
@@ -113,6 +122,8 @@ fn is_login(word: &str) -> bool {
 fn blank_word(words: &[String]) -> Option<String> {
     let is_split = |word: &String| word.is_empty() || word.contains(|at: char| at.is_ascii_whitespace());
     let (before, rest) = words.split_at(words.iter().position(is_split)?);
+    // Only the whole line shows which words are passwords. Masking keeps the number of characters, so the word is at
+    // the same position in the masked line. Each earlier word is followed by one space.
     let start = before.iter().map(|word| word.chars().count() + 1).sum();
     let redacted = redact_complete_line(|line| COMMANDS.redact(line), &words.join(" "));
     Some(redacted.chars().skip(start).take(rest.first()?.chars().count()).collect())

@@ -1,4 +1,7 @@
-//! The options that all commands for creating keys share.
+//! The options that the commands for creating keys share. A [`Template`] holds their values, and creates the key.
+//!
+//! Not every such command declares every option. `ParsedArgs::takes` tells whether the command declares an option, and
+//! `ParsedArgs::has` whether the user has given it.
 
 use std::time::Duration;
 
@@ -32,6 +35,9 @@ pub(super) const TIMEOUT: Argument = Argument::option("-timeout", "seconds", Kin
     .help("with -min_srv: how long copying is retried before the key is deleted");
 pub(super) const USERS: Argument = Argument::option("-u", "user-ids", Kind::UserIds, "User ids")
     .help("comma-separated IDs of the CUs to share the secret or private key with");
+
+/// The most users whose approval a key can require.
+const MAX_M_VALUE: u8 = 8;
 
 /// The options for a new key of any type.
 pub(super) struct Template {
@@ -87,7 +93,8 @@ impl Template {
         self.run(session, &candidates, |template| GenerateKey { spec, template }, Vec::clone, report)
     }
 
-    /// Creates keys on one of these nodes, with the operation that `operation` builds from this template.
+    /// Creates keys on one of the `candidates`, with the request that `operation` builds from this template. `handles`
+    /// extracts the handles of the new keys from the reply.
     pub(super) fn run<O: Operation>(
         self,
         session: &mut Session<'_>,
@@ -113,10 +120,12 @@ impl Template {
         let as_expected = |attributes: &Attributes| matches_template(&expected, attributes);
         let attested: Option<AsExpected<'_>> = if self.is_attested { Some(&as_expected) } else { None };
         let conditions = Conditions { reach, attested };
+        // If the label or the ID is too long, the HSMs only call the input invalid, so a hint gives the cause.
         let cause = length_advice(&expected.label).or_else(|| length_advice(&expected.id));
 
         let mut text = create(session, candidates, operation(template), handles, &conditions, report)
             .map_err(|stop| stop.with_cause(session, cause))?;
+        // A `-min_srv` above the number of nodes was taken to mean all nodes, so say that all have the key.
         if self.minimum.exceeds_cluster(session) {
             let nodes = session.node_numbers().len();
             text.push_str(&format!(
@@ -163,8 +172,8 @@ impl MinimumOptions {
         Ok(Self { nodes, timeout: timeout.map(|seconds| Duration::from_secs(seconds.into())) })
     }
 
-    /// Returns the number of nodes that must hold a new key. A number above the cluster's size is reported, and means
-    /// all nodes.
+    /// Returns how many of this session's nodes must hold a new key, and how long copying is retried. If `-min_srv` is
+    /// above the number of nodes, this function prints a message and requires all nodes.
     pub(super) fn on(self, session: &mut Session<'_>) -> Minimum {
         let timeout = self.timeout;
         let nodes = match self.nodes {
@@ -200,7 +209,8 @@ pub(super) fn pair_details(handles: &[KeyHandle]) -> String {
     }
 }
 
+/// Checks the value of [`M_VALUE`]. Without that option, the value is 0, and the key needs no approvals.
 fn m_value(number: Option<u32>) -> Result<u8, UsageError> {
     let error = UsageError::Wrong("Invalid m_value.\n\tValid m_value range is 1 to 8");
-    u8::try_from(number.unwrap_or_default()).ok().filter(|m_value| *m_value <= 8).ok_or(error)
+    u8::try_from(number.unwrap_or_default()).ok().filter(|m_value| *m_value <= MAX_M_VALUE).ok_or(error)
 }

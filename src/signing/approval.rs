@@ -1,4 +1,4 @@
-//! The approval file, which lists the approvers of a set of tokens and the paths of their signatures.
+//! The approval file, which lists the approvers of a file of quorum tokens and the paths of their signatures.
 //!
 //! ```text
 //! Multi Token File Path = officer1.token;
@@ -10,8 +10,9 @@
 //! ```
 //!
 //! A line that starts with one of these names, after optional whitespace, is an entry. Every other line is a comment.
-//! The value follows any spaces, colons and equals signs, and ends at a semicolon or at the end of the line. The first
-//! non-empty one of the two token paths is used. Paths are relative to the working directory.
+//! The value follows any spaces, colons and equals signs, and ends at a semicolon or at the end of the line. The token
+//! file is named by `Multi Token File Path`, or by `Token File Path` if the former is empty. Both lines must be
+//! present. Paths are relative to the working directory.
 
 use super::signature_file::{self, SignatureFileError};
 use super::token_file::{self, ReadTokensError};
@@ -21,7 +22,7 @@ use protocol::user::UserType;
 
 pub use crate::deprecated::approval::*;
 
-/// The maximum number of approvers in a file, as in AWS's CMU.
+/// The maximum number of approvers in a file, as in AWS's `cloudhsm_mgmt_util` (CMU).
 pub const MAX_APPROVALS: usize = 20;
 
 /// The maximum size of an approval file, in bytes.
@@ -51,7 +52,7 @@ pub struct Approver {
 pub struct Approvals {
     /// The path of the token file.
     pub token_file: String,
-    /// The signed bytes.
+    /// The contents of the token file, which the approvers have signed.
     pub tokens: Vec<u8>,
     /// The approvers and their signatures.
     pub signed: Vec<(Approver, Vec<u8>)>,
@@ -138,14 +139,14 @@ impl ApprovalFile {
     ///
     /// Fails if the file is incomplete.
     pub fn parse(text: &str) -> Result<Self, ApprovalError> {
-        let line = |key| text.lines().find_map(|line| value(line, key));
-        let multi = line(MULTI).ok_or(ApprovalError::LineMissing(MULTI))?;
-        let single = line(SINGLE).ok_or(ApprovalError::LineMissing(SINGLE))?;
+        let value_of = |key| text.lines().find_map(|line| value(line, key));
+        let multi = value_of(MULTI).ok_or(ApprovalError::LineMissing(MULTI))?;
+        let single = value_of(SINGLE).ok_or(ApprovalError::LineMissing(SINGLE))?;
         let token_file = if multi.is_empty() { single } else { multi };
         if token_file.is_empty() {
             return Err(ApprovalError::NoTokenFile);
         }
-        let number = line(NUMBER).ok_or(ApprovalError::LineMissing(NUMBER))?;
+        let number = value_of(NUMBER).ok_or(ApprovalError::LineMissing(NUMBER))?;
         let wanted = number.parse().map_err(|_| ApprovalError::NotANumber(number.to_owned()))?;
         if wanted > MAX_APPROVALS {
             return Err(ApprovalError::TooMany);
@@ -159,7 +160,7 @@ impl ApprovalFile {
         Ok(Self { token_file: token_file.to_owned(), approvers })
     }
 
-    /// Appends an approver to a file's text, and preserves the rest.
+    /// Appends an approver to a file's text, and updates the number of approvals. All other lines are kept.
     ///
     /// # Errors
     ///
@@ -167,11 +168,11 @@ impl ApprovalFile {
     pub fn with_approver(text: &str, approver: &Approver) -> Result<String, ApprovalError> {
         let file = Self::parse(text)?;
         let count = file.approvers.len().saturating_add(1);
-        let line = |line: &str| match value(line, NUMBER) {
+        let with_new_count = |line: &str| match value(line, NUMBER) {
             Some(_) => format!("{NUMBER} = {count};\n"),
             None => format!("{line}\n"),
         };
-        let kept: String = text.lines().map(line).collect();
+        let kept: String = text.lines().map(with_new_count).collect();
         Ok(kept + &format_entry(count, approver))
     }
 
@@ -198,15 +199,15 @@ impl Approver {
     }
 }
 
-/// Formats the entry of one approver.
-fn format_entry(at: usize, Approver { user_type, name, file }: &Approver) -> String {
-    let number = type_code(*user_type);
+/// Formats the entry of one approver. `number` is the approver's position in the file, from 1.
+fn format_entry(number: usize, Approver { user_type, name, file }: &Approver) -> String {
+    let code = type_code(*user_type);
     format!(
-        "\n# Approver {at}\n{TYPE} = {number}; # 2 for CO, 1 for CU\n{NAME} = {name};\n{FILE} = {file};\n"
+        "\n# Approver {number}\n{TYPE} = {code}; # 2 for CO, 1 for CU\n{NAME} = {name};\n{FILE} = {file};\n"
     )
 }
 
-/// Returns the file's code for a user type. Only COs and CUs can approve.
+/// Returns the file's code for a user type. Only COs and CUs can approve, so the other types have no code of their own.
 fn type_code(user_type: UserType) -> u8 {
     match user_type {
         UserType::Cu => 1,
@@ -236,6 +237,7 @@ fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, ApprovalE
     for line in text.lines() {
         for (key, field) in [(TYPE, &mut entry.user_type), (NAME, &mut entry.name), (FILE, &mut entry.file)] {
             let Some(value) = value(line, key) else { continue };
+            // If the field already has a value, the next approver has begun before this one was complete.
             if value.is_empty() || field.replace(value).is_some() {
                 return Err(too_few(&approvers));
             }

@@ -1,4 +1,7 @@
 //! The authentication data file, which holds the digests and signatures of two-factor authentication.
+//!
+//! The tool writes the file with one digest from each HSM. The user fills in the signatures, and the tool reads the
+//! file again.
 
 use std::io;
 
@@ -69,7 +72,7 @@ const MAX_FILE: u64 = 256 * 1024;
 ///
 /// Fails if a file of another kind is there.
 pub fn must_be_free(path: &str) -> Result<(), OverwriteError> {
-    // The file is not parsed, so that one that was broken by editing can be replaced too.
+    // Look for a field's name instead of parsing, so that a file that editing has broken can be replaced too.
     let is_authdata = |_| read_text(path, MAX_FILE).is_ok_and(|text| text.contains("\"HsmId\""));
     files::must_be_free(path, "an authentication data file", is_authdata)
 }
@@ -122,6 +125,7 @@ impl AuthData {
         Ok(files::write(path, &text, Readers::Everybody)?)
     }
 
+    /// Returns all digests with their signatures, and fails if a signature is missing.
     fn signed(&self) -> Result<SignedDigests, AuthDataError> {
         self.data.iter().map(HsmDigest::signed).collect::<Result<_, _>>().map(SignedDigests)
     }
@@ -182,17 +186,18 @@ impl HsmDigest {
 fn with_escaped_line_ends(text: &str) -> String {
     let mut in_string = false;
     let mut is_escaped = false;
-    let mut escaped = String::with_capacity(text.len());
+    let mut json = String::with_capacity(text.len());
     for character in text.chars() {
         match character {
-            '\n' if in_string => escaped.push_str("\\n"),
+            '\n' if in_string => json.push_str("\\n"),
             '\r' if in_string => {}
-            _ => escaped.push(character),
+            _ => json.push(character),
         }
+        // A quotation mark begins or ends a string, unless a backslash escapes it.
         in_string ^= character == '"' && !is_escaped;
         is_escaped = character == '\\' && !is_escaped;
     }
-    escaped
+    json
 }
 
 /// Decodes Base64 and ignores whitespace, because the `base64` program wraps its output at 76 columns.

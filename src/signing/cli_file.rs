@@ -1,7 +1,8 @@
 //! The JSON files of `cloudhsm-cli` with values to sign: for MFA, to register a public key, and to approve an operation.
+//! That tool calls all three kinds *token files*. It writes them without signatures, and the signers fill those in.
 //!
-//! Each value is the SHA-256 digest of the data whose signature an HSM checks, so that `openssl pkeyutl -sign -pkeyopt
-//! digest:sha256` can sign it.
+//! Each value to sign is the SHA-256 digest of the data whose signature an HSM checks, so that `openssl pkeyutl -sign
+//! -pkeyopt digest:sha256` can sign it. Data, digests and signatures are in Base64.
 
 use std::io;
 
@@ -29,12 +30,15 @@ pub(crate) struct RegistrationFile {
     pub(super) tokens: Vec<SignedData>,
 }
 
+/// One digest for MFA. `unsigned` is the digest, and `signed` is its signature, or empty.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct SignedValue {
     unsigned: String,
     pub(super) signed: String,
 }
 
+/// The registration token, whose signature proves that the user has the private key. `approval_data` is the token,
+/// `unsigned` is its digest, and `signed` is its signature, or empty.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct SignedData {
     approval_data: String,
@@ -50,7 +54,9 @@ pub(crate) struct QuorumFile {
     pub(super) service: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     key_reference: Option<String>,
+    /// The tokens, concatenated.
     approval_data: String,
+    /// The digest of `approval_data`.
     pub(super) token: String,
     pub(crate) signatures: Vec<Approval>,
 }
@@ -122,9 +128,10 @@ impl RegistrationFile {
         save(path, &Self { version: VERSION.to_owned(), tokens: vec![value; hsms] })
     }
 
-    /// Reads the value and its signature from a file.
+    /// Reads a file, and returns the registration token and its signature.
     pub(crate) fn signed(path: &str) -> Result<(Vec<u8>, Vec<u8>), CliFileError> {
         let tokens = load::<Self>(path)?.tokens;
+        // If no entry is signed, take the first, so that the error names its empty field.
         let signed = tokens.iter().find(|value| !value.signed.trim().is_empty()).or(tokens.first());
         let signed = signed.ok_or(CliFileError::NoSignatures)?;
         Ok((decode("approval_data", &signed.approval_data)?, decode("signed", &signed.signed)?))
@@ -132,7 +139,7 @@ impl RegistrationFile {
 }
 
 impl SignedData {
-    /// Returns the bytes to sign, if the digest beside them is theirs.
+    /// Returns the bytes of `approval_data`, after checking that `unsigned` is their digest.
     pub(super) fn checked_data(&self) -> Result<Vec<u8>, CliFileError> {
         checked(&self.approval_data, "unsigned", &self.unsigned)
     }
@@ -161,12 +168,12 @@ impl QuorumFile {
         load(path)
     }
 
-    /// Returns the bytes that were signed.
+    /// Returns the concatenated tokens, without checking their digest.
     pub(crate) fn tokens(&self) -> Result<Vec<u8>, CliFileError> {
         decode("approval_data", &self.approval_data)
     }
 
-    /// Returns the bytes to sign, if the digest beside them is theirs.
+    /// Returns the bytes of `approval_data`, after checking that `token` is their digest.
     pub(super) fn checked_data(&self) -> Result<Vec<u8>, CliFileError> {
         checked(&self.approval_data, "token", &self.token)
     }
@@ -178,6 +185,7 @@ impl Approval {
     }
 }
 
+/// Decodes `data`, and checks that `stated_digest` is its digest. `field` names the digest in an error.
 fn checked(data: &str, field: &'static str, stated_digest: &str) -> Result<Vec<u8>, CliFileError> {
     let data = decode("approval_data", data)?;
     if decode(field, stated_digest)? != digest(&SHA256, &data).as_ref() {
@@ -207,15 +215,15 @@ pub(super) fn parse<T: DeserializeOwned>(path: &str, text: &str) -> Result<T, Cl
 }
 
 /// Returns whether a text is one of these files, even if editing has broken it.
-pub(super) fn is_one(text: &str) -> bool {
-    // A word processor may have replaced the quotes.
+pub(super) fn is_cli_file(text: &str) -> bool {
+    // Look for a field's name in quotes. A word processor may have replaced the straight quotes with curly ones.
     text.split(['"', '\u{201c}', '\u{201d}']).any(|word| matches!(word, "approval_data" | "unsigned"))
 }
 
-/// Checks that a path holds nothing but a token file of this tool or of the console.
+/// Checks that `path` may be written. Only a token file of `cloudhsm-cli` or `cloudhsm_mgmt_util` may be overwritten.
 pub(super) fn must_be_free(path: &str) -> Result<(), CliFileError> {
     let is_token =
-        |_| read_text(path, MAX_FILE).is_ok_and(|text| is_one(&text)) || token_file::load(path).is_ok();
+        |_| read_text(path, MAX_FILE).is_ok_and(|text| is_cli_file(&text)) || token_file::load(path).is_ok();
     files::must_be_free(path, "a token file", is_token)
         .map_err(|error| CliFileError::Unwritable(path.to_owned(), error))
 }

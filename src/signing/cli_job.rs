@@ -1,4 +1,4 @@
-//! Signs the token files of `cloudhsm-cli`, which hold their own signatures.
+//! Signs the token files of `cloudhsm-cli`, which hold their own signatures. [`cli_file`] defines their formats.
 
 use std::fmt;
 
@@ -39,6 +39,8 @@ pub(crate) enum CliJobError {
 }
 
 impl CliJob {
+    /// Parses and checks `text`, which was read from `path`. The signed file is to be written to `out`, which may be
+    /// the same path. Only a quorum file needs an `approver`.
     pub(super) fn parse(
         path: &str,
         text: &str,
@@ -46,11 +48,13 @@ impl CliJob {
         approver: Option<Approver>,
     ) -> Result<Self, CliJobError> {
         let json: Value = cli_file::parse(path, text)?;
+        // The fields tell the kinds apart. A quorum file has no list `tokens`. In the other two kinds, the entries of
+        // that list have `approval_data` only for a registration.
         let content = match json.pointer("/tokens/0") {
             None if json.get("tokens").is_some() => return Err(CliJobError::Empty(path.to_owned())),
             None => {
                 let approver = approver.ok_or_else(|| CliJobError::NoApprover(path.to_owned()))?;
-                Content::Quorum(with_collected(cli_file::parse(path, text)?, out)?, approver)
+                Content::Quorum(with_signatures_from(cli_file::parse(path, text)?, out)?, approver)
             }
             Some(first) if first.get("approval_data").is_some() => {
                 Content::Registration(parse_registration(path, text)?)
@@ -65,6 +69,7 @@ impl CliJob {
         Ok(Self { content, out: out.to_owned() })
     }
 
+    /// Returns whether this is a quorum file, whose signature approves an operation.
     pub(super) fn is_approval(&self) -> bool {
         matches!(self.content, Content::Quorum(..))
     }
@@ -89,6 +94,7 @@ impl CliJob {
                 let role = if user_type == UserType::Cu { "crypto-user" } else { "admin" };
                 let signature = BASE64.encode(&key.sign(&file.checked_data()?)?);
 
+                // An approver who signs again replaces the earlier signature.
                 file.signatures.retain(|earlier| {
                     !(earlier.username.eq_ignore_ascii_case(&username)
                         && earlier.role.eq_ignore_ascii_case(role))
@@ -103,7 +109,7 @@ impl CliJob {
 }
 
 /// Checks a quorum file, and adds the signatures that `out` has already collected for the same token.
-fn with_collected(mut file: QuorumFile, out: &str) -> Result<QuorumFile, CliFileError> {
+fn with_signatures_from(mut file: QuorumFile, out: &str) -> Result<QuorumFile, CliFileError> {
     file.checked_data()?;
     let collected = QuorumFile::load(out).ok().filter(|collected| collected.token == file.token);
     for approval in collected.into_iter().flat_map(|collected| collected.signatures) {
@@ -117,7 +123,8 @@ fn parse_registration(path: &str, text: &str) -> Result<RegistrationFile, CliJob
     let file: RegistrationFile = cli_file::parse(path, text)?;
     for value in &file.tokens {
         let data = value.checked_data()?;
-        // Otherwise an officer could be made to approve an operation while seeming to register.
+        // A registration is signed in the same way as quorum tokens. If the data could be such tokens, an officer could
+        // be made to approve an operation while seeming to register a key.
         if Token::begins(&data) || data.len() > MAX_REGISTRATION_TOKEN {
             return Err(CliJobError::NotRegistration(path.to_owned()));
         }
@@ -133,7 +140,7 @@ impl fmt::Display for CliJob {
             Content::Registration(_) => writeln!(f, "Registration token of cloudhsm-cli"),
             Content::Quorum(file, _) => match Token::parse_file(&file.tokens().unwrap_or_default()) {
                 Ok(tokens) => tokens.iter().try_for_each(|token| f.write_str(&describe(token))),
-                // AWS's HSMs have another token format.
+                // The file may come from AWS's HSMs, whose tokens have a format that this program cannot parse.
                 Err(_) => {
                     let service = file.service.as_deref().unwrap_or("not stated");
                     writeln!(f, "Token in an unknown format; its service, according to the file: {service:?}")

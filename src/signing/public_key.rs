@@ -1,4 +1,7 @@
-//! Reads and writes public keys in PEM.
+//! Reads and writes the PEM files of the public keys with which the HSMs verify approvals and second factors.
+//!
+//! A *throw-away key* is one that a test cluster has generated for a user. Its PEM label is different, so that it is
+//! not registered on another cluster by mistake.
 
 use super::throwaway;
 use files::{self, AccessError, OverwriteError, Readers, first_pem_block, pem_lines, read};
@@ -66,9 +69,10 @@ fn parse_file(path: &str, content: &[u8]) -> Result<Vec<u8>, PublicKeyError> {
     }
     match first_pem_block(path.as_ref(), content, |label| label.ends_with("PUBLIC KEY")) {
         Ok(Some(block)) if block.tag() == "PUBLIC KEY" => Ok(block.into_contents()),
-        Ok(Some(block)) if block.tag() == throwaway::LABEL => Some(block.into_contents())
-            .filter(|der| throwaway::is_in_use(der))
-            .ok_or(PublicKeyError::Throwaway),
+        Ok(Some(block)) if block.tag() == throwaway::LABEL => {
+            let der = block.into_contents();
+            if throwaway::is_in_use(&der) { Ok(der) } else { Err(PublicKeyError::Throwaway) }
+        }
         Ok(_) | Err(_) => Err(PublicKeyError::NotPem),
     }
 }

@@ -1,4 +1,7 @@
-//! The options of the `sign` subcommand and of the `#! sign` directive, and what both do with them.
+//! The options and the work that the `sign` subcommand shares with `#! sign`, its counterpart in scripts.
+//!
+//! Signing has two steps. [`SignOptions::read`] makes all checks that need no key, so that errors come before a
+//! passphrase is asked for. [`SignRequest::sign`] then writes the files.
 
 use std::fmt;
 
@@ -12,7 +15,7 @@ use super::{cli_file, public_key};
 use files::{OverwriteError, Text};
 use protocol::user::UserType;
 
-/// The group of the options that name the approver.
+/// The ID of clap's group of the options that name the approver: `--approver`, and `--officer` of `#! sign`.
 pub(crate) const NAMED: &str = "named";
 
 // No doc comment: clap would make it the description of the subcommand.
@@ -44,7 +47,7 @@ pub(crate) struct SignOptions {
     #[arg(value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
     pub(crate) file: String,
 
-    /// The approver, if one is needed and none is named.
+    /// The user of `#! sign --officer`. This user is the approver if the file needs one and `--approver` is not given.
     #[arg(skip)]
     pub(crate) key_owner: Option<String>,
 }
@@ -56,8 +59,9 @@ pub(crate) struct SignRequest {
 }
 
 enum Job {
-    /// A file of the console or of `key_mgmt_util`.
+    /// A file of the older tools, `cloudhsm_mgmt_util` and `key_mgmt_util`.
     Legacy(SigningJob, SigningInput),
+    /// A file of `cloudhsm-cli`.
     Cli(CliJob),
 }
 
@@ -87,7 +91,7 @@ impl SignOptions {
         // Read it only once, because it may be a pipe.
         let content = read_input(&self.file)?;
         let job = match Text::decode(&content) {
-            Ok(text) if cli_file::is_one(&text) => self.cli_job(&text)?,
+            Ok(text) if cli_file::is_cli_file(&text) => self.cli_job(&text)?,
             Ok(_) | Err(_) => self.legacy_job(content)?,
         };
         if let Some(path) = &self.public_key {
@@ -103,6 +107,7 @@ impl SignOptions {
         if self.out.is_some() && self.approval.is_some() {
             return Err(RequestError::TwoDestinations(self.file.clone()));
         }
+        // These files hold their own signatures, so by default the signed file replaces the unsigned one.
         let out = self.out.as_ref().or(self.approval.as_ref()).unwrap_or(&self.file);
         let job = CliJob::parse(&self.file, text, out, self.approver())?;
         if !job.is_approval() && (self.approver.is_some() || self.approval.is_some()) {
@@ -121,6 +126,7 @@ impl SignOptions {
         Ok(Job::Legacy(job, input))
     }
 
+    /// Returns the approver, if one is known. The path of the signature file is left empty, for signing to fill in.
     fn approver(&self) -> Option<Approver> {
         let name = self.approver.as_ref().or(self.key_owner.as_ref())?;
         Some(Approver { user_type: self.user_type, name: name.clone(), file: String::new() })

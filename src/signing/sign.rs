@@ -1,5 +1,9 @@
-//! Signs a registration token, quorum tokens or authentication data offline. The kind is detected from the file's
-//! contents.
+//! Signs a file of `cloudhsm_mgmt_util` or `key_mgmt_util` offline, with the private key of an officer (a user whose
+//! public key the HSMs verify signatures with). The contents show which of three kinds the file is:
+//!
+//! * a registration token, whose signature proves that the officer has the private key;
+//! * quorum tokens from `getToken`, whose signature approves an operation;
+//! * authentication data, which has the digests to sign for two-factor authentication.
 
 use std::path;
 use std::{fmt, fs};
@@ -13,6 +17,9 @@ use files::{
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError};
 
 pub use crate::deprecated::sign::*;
+
+/// The maximum size of a file to sign, in bytes.
+const MAX_INPUT: u64 = 256 * 1024;
 
 /// A file to sign, and the destination of its signature.
 pub struct SigningJob {
@@ -119,7 +126,8 @@ impl SigningJob {
         }
         match Token::parse_file(&content) {
             Ok(tokens) => Ok(SigningInput::Tokens(content, tokens)),
-            // A truncated token would pass as a registration token, which is surely not intended.
+            // A file that begins like a quorum token but does not parse is probably truncated. If it is short enough,
+            // it would otherwise be signed as a registration token.
             Err(error) if Token::begins(&content) => Err(SignError::Tokens(path.clone(), error)),
             Err(_) if (1..=MAX_REGISTRATION_TOKEN).contains(&content.len()) => {
                 Ok(SigningInput::Registration(content))
@@ -142,7 +150,7 @@ impl SigningJob {
 
     fn sign_message(&self, key: &PrivateKey, message: &[u8]) -> Result<String, SignError> {
         let out = self.signature_file();
-        let approval = self.approval_with(&out)?;
+        let approval = self.updated_approval_file(&out)?;
         write(&out, &key.sign(message)?)?;
         let mut written = format!("Signature written to {out}\n");
         if let Some((path, text)) = approval {
@@ -155,11 +163,12 @@ impl SigningJob {
     fn check_writable(&self) -> Result<(), SignError> {
         let out = self.signature_file();
         let existing = |path: &str| metadata_to_replace(path).map_err(unreadable(path.as_ref()));
-        // Only an earlier signature may be overwritten.
+        // Only an earlier signature may be overwritten, and any file with a signature's length counts as one.
         if existing(&out)?.is_some_and(|metadata| u64::try_from(SIGNATURE) != Ok(metadata.len())) {
             return Err(SignError::InTheWay(out));
         }
         if let Some((path, approver)) = &self.approval {
+            // Only the error matters here: the approval file may exist or not, but its path must be usable.
             existing(path)?;
             if is_same_file(path, &out) || is_same_file(path, &self.file) {
                 return Err(SignError::InTheWay(path.clone()));
@@ -172,7 +181,7 @@ impl SigningJob {
                 return Err(SignError::NoValue(word.clone()));
             }
             // Report a bad approval file now, before the passphrase is typed.
-            self.approval_with(&out)?;
+            self.updated_approval_file(&out)?;
         }
         Ok(())
     }
@@ -186,8 +195,9 @@ impl SigningJob {
         }
     }
 
-    /// Returns the approval file's path and new text. An approver who is already listed gets the new signature.
-    fn approval_with(&self, out: &str) -> Result<Option<(&str, String)>, SignError> {
+    /// Returns the approval file's path, and its text with the signature file `out` added. If the approver is already
+    /// listed, `out` replaces the earlier signature. Returns `None` if the job has no approval file.
+    fn updated_approval_file(&self, out: &str) -> Result<Option<(&str, String)>, SignError> {
         let Some((path, approver)) = &self.approval else { return Ok(None) };
         let approver = Approver { file: out.to_owned(), ..approver.clone() };
         if !files::exists(path) {
@@ -215,12 +225,14 @@ impl SigningJob {
 
 /// Reads the file to sign.
 pub(super) fn read_input(path: &str) -> Result<Vec<u8>, SignError> {
-    Ok(read(path, 256 * 1024).map_err(unreadable(path.as_ref()))?)
+    Ok(read(path, MAX_INPUT).map_err(unreadable(path.as_ref()))?)
 }
 
 /// Returns whether the text is authentication data, even if editing has broken it. Otherwise it could be mistaken
 /// for a registration token, which may be any bytes.
 fn is_authdata(text: &str) -> bool {
+    // Look for a field's name in quotes, which a word processor may have made curly. Any JSON object with fields also
+    // counts, so that the error says what is wrong with it.
     text.split(['"', '\u{201c}', '\u{201d}']).any(|word| word == "HsmId")
         || serde_json::from_str::<serde_json::Map<_, _>>(text).is_ok_and(|map| !map.is_empty())
 }
@@ -229,7 +241,8 @@ pub(super) fn is_same_file(one: &str, other: &str) -> bool {
     match (fs::canonicalize(one), fs::canonicalize(other)) {
         (Ok(one), Ok(other)) => one == other,
         (Ok(_), Err(_)) | (Err(_), Ok(_)) => false,
-        // Neither exists yet, or both are in a scratch directory.
+        // Neither file exists at its path. It may not have been written yet, or a test run may have redirected it to a
+        // scratch directory.
         (Err(_), Err(_)) => path::absolute(one).ok() == path::absolute(other).ok(),
     }
 }
@@ -253,6 +266,7 @@ pub(super) fn describe(token: &Token) -> String {
     let about = &token.about;
     let number = about.service.number();
     let name = about.service.name();
+    // The handle is 0 if the operation concerns no key.
     let key = if about.key.0 == 0 { String::new() } else { format!(", key {}", about.key) };
     format!("Token {} of {} for {}: service {number}[{name}]{key}\n", about.id, token.hsm_id, about.user)
 }

@@ -1,9 +1,13 @@
-//! The throw-away keys of officers on test clusters.
+//! The throw-away keys of officers on test clusters. `#! sign --officer NAME` generates such a key, so that a test can
+//! approve operations without anybody's real key.
 //!
-//! On any other cluster, such a key could lock a quorum for good. That is an easy mistake: a test run leaves the public
-//! key and its signed registration token behind, under the very names that the runbook uses. So the public key has a PEM
-//! label of its own, which other programs reject, and which this one accepts only if it has signed with that key. It signs
-//! only on a test cluster, and no run of a program mixes test clusters with others.
+//! On a real cluster, a registered throw-away key could lock a quorum for good, because only the test cluster has its
+//! private half. That is an easy mistake: a test run leaves the public key and its signed registration token behind,
+//! under the very file names that the real procedure uses.
+//!
+//! So the public key has a PEM label of its own. Other programs reject that label, and this program accepts it only if
+//! the same process has signed with the key. A process signs with throw-away keys only on a test cluster, and no
+//! process mixes test clusters with others.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -25,8 +29,8 @@ pub(super) const LABEL: &str = "THROWAWAY PUBLIC KEY";
 /// The directory of the keys, inside that of a cluster.
 const DIRECTORY: &str = "officers";
 
-/// The keys that this process has used, by their file, or by their name if the cluster has no directory. Such clusters
-/// share their keys, because generating one is slow.
+/// The keys that this process has used, by the path of their file. If the cluster has no directory, the path is just a
+/// name such as `alice.key`, and no file exists. All such clusters share their keys, because generating a key is slow.
 static KEYS: Mutex<BTreeMap<PathBuf, Arc<PrivateKey>>> = Mutex::new(BTreeMap::new());
 
 #[derive(Debug, thiserror::Error)]
@@ -47,7 +51,7 @@ pub(crate) fn key(name: &str, cluster: Option<&Path>) -> Result<Arc<PrivateKey>,
         return Ok(Arc::clone(key));
     }
     let pem = match &directory {
-        Some(directory) => stored(directory, &path)?,
+        Some(directory) => load_or_create(directory, &path)?,
         None => PrivateKeyPem::parse(generate()?.as_bytes())?,
     };
     let key = Arc::new(pem.open(None)?.labelled(LABEL));
@@ -61,17 +65,17 @@ pub(super) fn is_in_use(public_der: &[u8]) -> bool {
     keys.values().any(|key| key.public_der().is_ok_and(|der| der == public_der))
 }
 
-fn stored(directory: &Path, path: &Path) -> Result<PrivateKeyPem, ThrowawayError> {
+fn load_or_create(directory: &Path, path: &Path) -> Result<PrivateKeyPem, ThrowawayError> {
     let failed = |error| ThrowawayError::File(path.to_owned(), error);
     if !path.exists() {
         fs::create_dir_all(directory).map_err(failed)?;
         let mut file = NamedTempFile::new_in(directory).map_err(failed)?;
         file.write_all(generate()?.as_bytes()).and_then(|()| file.as_file().sync_all()).map_err(failed)?;
-        // Another program on this cluster may have been faster. Then its key counts.
-        if let Err(lost) = file.persist_noclobber(path)
-            && lost.error.kind() != io::ErrorKind::AlreadyExists
+        // Another program on this cluster may have written the file meanwhile. Then both programs use that key.
+        if let Err(failure) = file.persist_noclobber(path)
+            && failure.error.kind() != io::ErrorKind::AlreadyExists
         {
-            return Err(failed(lost.error));
+            return Err(failed(failure.error));
         }
     }
     Ok(PrivateKeyPem::load(&path.to_string_lossy())?)

@@ -1,4 +1,7 @@
-//! Startup and preparation of a test cluster, shared by all programs.
+//! Starts and prepares a test cluster, for all programs.
+//!
+//! A [`ClusterPlan`] describes the HSMs to start. A [`Preparation`] adds users and keys, a clone, and faults. The
+//! result is a [`Testbed`], which runs *directives*: lines of a script that begin with `#!`, such as `#! cluster 2`.
 
 use std::env;
 use std::net::Ipv4Addr;
@@ -36,7 +39,8 @@ pub enum Storage {
     None,
     /// A directory that outlives the program. Several programs can use the cluster at once.
     Kept(PathBuf),
-    /// In a temporary directory, for child processes. The HSMs replicate keys, and count the requests that AWS would reject.
+    /// A temporary directory, through which child processes can use the cluster. The HSMs replicate keys, and count the
+    /// requests that AWS would reject in this counter.
     ForPrograms(Arc<Violations>),
 }
 
@@ -66,7 +70,8 @@ impl ClusterPlan {
         Self { nodes, kind, storage }
     }
 
-    /// Returns the plan with what the first `#! cluster` directive in the text states.
+    /// Applies the first `#! cluster` directive in `text` to the plan. For example, `#! cluster 2 hsm1.medium` sets the
+    /// number of HSMs and their type. A directive without a type leaves the plan's type as it is.
     #[must_use]
     pub fn as_stated_in(self, text: &str) -> Self {
         let stated = text.split(['\n', '\r']).find_map(|line| {
@@ -77,7 +82,7 @@ impl ClusterPlan {
         Self { nodes: Some(nodes), kind: kind.or(self.kind), ..self }
     }
 
-    /// Returns the directive that states this cluster.
+    /// Returns the `#! cluster` directive that describes this plan, or `None` if the plan has no number of HSMs.
     #[must_use]
     pub fn directive(&self) -> Option<String> {
         Some(format!("#! cluster {} {}", self.nodes?, self.kind).trim_end().to_owned())
@@ -133,8 +138,8 @@ impl Testbed {
         Self::start_at(None, plan, setup, preparation)
     }
 
-    /// Works like [`start_with`](Self::start_with). With a `net`, the HSMs of a throw-away cluster and then those of its
-    /// clone listen on the addresses that follow it.
+    /// Works like [`start_with`](Self::start_with). If `net` is given, the HSMs of a temporary cluster and then those
+    /// of its clone listen on the addresses that follow `net`. For example, with 10.0.2.8 the first HSM is at 10.0.2.9.
     pub(crate) fn start_at(
         net: Option<Ipv4Addr>,
         plan: ClusterPlan,
@@ -148,10 +153,12 @@ impl Testbed {
         let is_kept = matches!(plan.storage, Storage::Kept(_));
         let testbed = Self::run(plan, net)?;
         if let Some(setup) = setup {
-            let is_used = is_kept && testbed.is_activated();
+            // A setup may fail because an earlier run has already set up the kept cluster. The error then says so.
+            let was_used_before = is_kept && testbed.is_activated();
             setup.run(&testbed).map_err(|error| {
-                if is_used { TestbedError::SetupOfUsedCluster(error.into()) } else { error }
+                if was_used_before { TestbedError::SetupOfUsedCluster(error.into()) } else { error }
             })?;
+            // This setup takes the place of any file that a later `#! setup-file` directive names.
             testbed.setup_file.set(FileState::Replaced);
         }
         testbed.clone_and_inject(preparation)?;
@@ -171,22 +178,28 @@ impl Testbed {
         Self::run(ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(violations) }, None)
     }
 
-    /// Returns the testbed for the HSMs of a configuration file. They support directives only if the file is in the
-    /// directory of the cluster under test, which `hsmd exec` names: a runbook's faults must never reach a production
-    /// cluster.
+    /// Returns the testbed for the HSMs of a configuration file.
+    ///
+    /// These HSMs may be a production cluster, which a script's faults must never reach. So they support directives
+    /// only if the file is in the directory that `CLOUDHSM_CLUSTER_DIR` names. `hsmd exec` sets that variable to the
+    /// directory of its test cluster.
     #[must_use]
     pub fn configured(config: &Path, dials: Vec<Dial>) -> Self {
-        let directory =
+        let test_directory =
             env::var_os(CLUSTER_VARIABLE).and_then(|directory| Path::new(&directory).canonicalize().ok());
         let config = config.canonicalize().unwrap_or_default();
-        let directory = directory.filter(|directory| config.parent() == Some(directory));
+        let directory = test_directory.filter(|directory| config.parent() == Some(directory));
         let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
         let mut testbed = Self::existing(dials);
+        // If no test cluster is named, the next run finds the same HSMs, with the keys that they have now.
         if env::var_os(CLUSTER_VARIABLE).is_none() {
             testbed.origins = Origins::new(NextRun::SameCluster);
         }
-        let home = directory.as_deref().and_then(temporary_parent);
-        testbed.protection = home.map(Protection::keeping_keys_as_old_as).unwrap_or_default();
+        // The keys of a temporary cluster end with it, so they must not replace key files that are older than the
+        // cluster.
+        let temporary = directory.as_deref().and_then(temporary_parent);
+        testbed.protection = temporary.map(Protection::keeping_keys_as_old_as).unwrap_or_default();
+        // Directives need an injector of faults for every server of the configuration.
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= testbed.dials.len()) {
             testbed.injectors = injectors.into();
             testbed.directory = directory;
@@ -205,22 +218,21 @@ impl Testbed {
         Ok(())
     }
 
+    /// Starts or joins the HSMs of a plan, without preparing them.
     fn run(
         ClusterPlan { nodes, kind, storage }: ClusterPlan,
         net: Option<Ipv4Addr>,
     ) -> Result<Self, TestbedError> {
-        let home = match storage {
-            Storage::None | Storage::ForPrograms(_) => Some(temporary_directory()?),
-            Storage::Kept(_) => None,
-        };
-        let directory = match &storage {
-            Storage::Kept(directory) => directory.clone(),
+        let (temporary, directory) = match &storage {
+            Storage::Kept(directory) => (None, directory.clone()),
             Storage::None | Storage::ForPrograms(_) => {
-                home.iter().map(|home| home.path().join("cluster")).collect()
+                let temporary = temporary_directory()?;
+                let directory = temporary.path().join("cluster");
+                (Some(temporary), directory)
             }
         };
 
-        let dev = match home {
+        let dev = match temporary {
             Some(_) => DevCluster::start_throwaway(kind, nodes, net, &directory)
                 .map_err(|error| TestbedError::of_start(error, net))?,
             None => DevCluster::start_kept(kind, nodes, &directory)?,
@@ -229,14 +241,17 @@ impl Testbed {
         let mut testbed = Self::existing(dev.dials.clone());
         testbed.environment.sets_e2e = dev.config.sets_e2e();
         testbed.injectors = dev.injectors().into();
-        testbed.protection = match &home {
-            // Nothing else is created in `home`, so its timestamp is the cluster's start, also for child processes.
-            Some(home) => Protection::keeping_keys_as_old_as(home.path()),
+        // A test cluster's keys must not replace the key files that the user had before the cluster started.
+        testbed.protection = match &temporary {
+            // Nothing else is created in this directory, so its timestamp is the cluster's start. Child processes read
+            // the same timestamp.
+            Some(temporary) => Protection::keeping_keys_as_old_as(temporary.path()),
             None => keeping_existing_keys(),
         };
 
         match storage {
             Storage::None => {
+                // The files are removed when this function returns, so take the backup for a later clone now.
                 testbed.template = Some(dev.backup(&directory)?).into();
                 testbed.origins = Origins::new(NextRun::NewCluster);
             }
@@ -246,7 +261,7 @@ impl Testbed {
                 dev.announce(&directory)?;
                 testbed.violations = Some(violations);
                 testbed.directory = Some(directory);
-                testbed.home = home;
+                testbed.home = temporary;
             }
         }
 
@@ -256,7 +271,8 @@ impl Testbed {
     }
 }
 
-/// Protects the key files that exist now. A kept cluster's own timestamp would leave out all that are newer than it.
+/// Protects the key files that exist now. The timestamp of a kept cluster's directory would not do, because the user
+/// may have written key files since then. So a new, empty directory supplies the file system's current time.
 fn keeping_existing_keys() -> Protection {
     tempfile::tempdir()
         .map_or_else(|_| Protection::keeping_keys(), |now| Protection::keeping_keys_as_old_as(now.path()))
