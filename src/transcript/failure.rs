@@ -1,4 +1,4 @@
-//! The lines of a run that had no effect, and the commands that failed.
+//! Two things that a run of a transcript reports: the lines that had no effect, and the commands that failed.
 
 use std::fmt;
 
@@ -19,9 +19,10 @@ pub enum UnplayedReason {
     NotPlayed,
     /// The line is a command without its prompt, and so was treated as output.
     NoPrompt,
-    /// No request or connection triggered the line's fault.
+    /// The line injects a fault, but no request or connection triggered that fault.
     NeverFired,
-    /// No new key or user took a number of the line's `#! next`.
+    /// The line is a `#! next`, which chooses the handles of new keys or the IDs of new users, but one of its numbers
+    /// was never used.
     NeverTaken,
 }
 
@@ -40,7 +41,7 @@ pub struct Failure {
 pub enum FailureKind {
     /// The transcript shows the failure, perhaps in other words.
     Expected,
-    /// The file has no output yet, and so expects nothing.
+    /// The file shows no output yet, and so expects neither success nor failure.
     FirstRun,
     /// The transcript expected the command to succeed, or to fail on fewer servers.
     Regression,

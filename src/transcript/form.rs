@@ -1,28 +1,33 @@
-//! The forms of file, and each rule in which a page is played or compared unlike a transcript.
+//! The forms of file that `check` plays. Each method of [`Form`] names one rule in which a Markdown page is treated
+//! differently from a transcript.
 
 use super::line::AS_SCRIPT;
 
 /// The kind of text that is played.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Form {
-    /// A whole session with the prompts of AWS's tool.
+    /// A transcript of a whole session, with all the prompts that AWS's tool shows.
     Session,
-    /// A whole session with the fewer prompts of a script.
+    /// A transcript of a whole session that has the comment [`AS_SCRIPT`]. The tools then show fewer prompts, as they
+    /// do for a script.
     Script,
     /// The parts of a session that a Markdown page shows.
     Page,
 }
 
-/// Which lines without a prompt are taken for commands.
+/// How readily a line without a prompt is taken for a command, and not for output.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Guess {
-    /// Only a valid command with its full name, such as `deleteUser CU bob`. A tool's output may resemble anything less.
+    /// Only a valid command with its full name counts, such as `deleteUser CU bob`. A looser rule could match real
+    /// output.
     Narrow,
-    /// Also what an author writes: `deleteU CU bob`, `getKeyInfo <handle>` and `cloudhsm-cli user list`.
+    /// The forms that an author writes by hand count, too: `deleteU CU bob`, `getKeyInfo <handle>` and
+    /// `cloudhsm-cli user list`.
     Broad,
 }
 
 impl Form {
+    /// Returns the form of a text that is known not to be a page.
     pub(super) fn of(transcript: &str) -> Self {
         if transcript.lines().any(|line| line.trim() == AS_SCRIPT) { Self::Script } else { Self::Session }
     }
@@ -32,27 +37,32 @@ impl Form {
         self == Self::Page
     }
 
-    /// Returns whether a tool's first and last lines may be missing. Otherwise only the banner's beginning may.
+    /// Returns whether the file may omit both a tool's startup banner and the tool's last line. A transcript may omit
+    /// only the banner, or the banner's beginning.
     pub(super) fn may_omit_banner(self) -> bool {
         self == Self::Page
     }
 
-    /// Returns whether the output is an excerpt, perhaps from another cluster, which must show any failure.
+    /// Returns whether the file shows only excerpts of the output, perhaps from another cluster. An excerpt must still
+    /// show that a command fails.
     pub(super) fn shows_excerpts(self) -> bool {
         self == Self::Page
     }
 
-    /// Returns whether directives stand in comments, also between a command and its output.
+    /// Returns whether directives stand in comments that readers do not see. Such a directive may also stand between a
+    /// command and its output.
     pub(super) fn hides_directives(self) -> bool {
         self == Self::Page
     }
 
-    /// Returns whether the author's text may be among the played lines, below the console's last one.
+    /// Returns whether text below the console's last line, `disconnecting from servers`, is the author's prose, and so
+    /// is not compared. The prose of a page is already blanked when the page is read.
     pub(super) fn has_prose_below_goodbye(self) -> bool {
         self != Self::Page
     }
 
-    /// Returns whether a command may write to a directory that the reader is to create.
+    /// Returns whether a command may write into a directory that does not exist, because the reader is expected to
+    /// create that directory.
     pub(super) fn assumes_directories(self) -> bool {
         self == Self::Page
     }
@@ -62,17 +72,20 @@ impl Form {
         self == Self::Page
     }
 
-    /// Returns which of the file's lines `--update` refuses to remove, since they may be commands.
+    /// Returns the rule by which a line without a prompt is taken for a command. `--update` refuses to remove such a
+    /// line.
     pub(super) fn guess(self) -> Guess {
         if self.is_written_by_hand() { Guess::Broad } else { Guess::Narrow }
     }
 
-    /// Returns whether a setup alone is a test. The author of a page has meant its blocks to run.
+    /// Returns whether a file counts as having tested something if only its `#! setup` has run. A page does not,
+    /// because its author has meant its blocks to run.
     pub(super) fn counts_setup(self) -> bool {
         self != Self::Page
     }
 
-    /// Returns whether the tools show all of AWS's prompts. A page says so by showing one that a script does not get.
+    /// Returns whether the tools show all of AWS's prompts. For a page, `shows_retry` decides: it tells whether the
+    /// page shows a `Retry/…` prompt for the current command, which a script would not get.
     pub(super) fn has_all_prompts(self, shows_retry: impl FnOnce() -> bool) -> bool {
         match self {
             Self::Session => true,

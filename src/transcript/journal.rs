@@ -1,4 +1,8 @@
-//! The record of one file's sessions: the typed lines, and the output between them.
+//! The record of one file's sessions: the typed lines, the output between them, and the result of each command.
+//!
+//! What a tool prints is first collected as the *pending* output. When the next line of the file is recorded, the
+//! pending output is *closed*: it becomes an [`Entry`], together with the text that the file expects there. The entries
+//! are compared later.
 
 use std::cell::{RefCell, RefMut};
 use std::mem;
@@ -19,31 +23,38 @@ use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::shell::{self, OnError, Shell, Tool};
 use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused, directive_help};
 
-/// A shared handle to the record of a run. The console adds the text, and the command loop adds the results.
+/// A shared handle to the record of a run. The session's console, such as a [`Player`](super::Player), adds the text,
+/// and the command loop adds the results.
 #[derive(Clone, Default)]
 pub struct Journal(Rc<RefCell<Log>>);
 
-/// A place in the pending output.
+/// A byte offset in the pending output.
 #[derive(Clone, Copy)]
 pub(crate) struct Mark(usize);
 
+/// The record that the handles of a [`Journal`] share.
 #[derive(Default)]
 pub(crate) struct Log {
     pub(super) entries: Vec<Entry>,
     pub(super) commands: Vec<Command>,
-    /// The output since the last entry.
+    /// The pending output, which was printed since the last entry.
     printed: String,
-    /// The advice since the last entry, which only a person would have seen.
+    /// The advice since the last entry. The advice is not output, because only a human at a terminal would have seen
+    /// it.
     pub(super) hints: Vec<String>,
-    /// The lines of a page's scripts that a prompt has taken.
+    /// The lines of a Markdown page's `#! run` blocks that have answered a prompt. They may be passwords, and are
+    /// masked in messages.
     pub(super) answers: Vec<Secret>,
     pub(super) unplayed: Vec<UnplayedLine>,
     pub(super) findings: Vec<Finding>,
-    /// Each injected fault and chosen number, with its line number.
+    /// Each fault that a directive has injected, and each handle or user ID that `#! next` has chosen, with the
+    /// directive's line number.
     pub(super) faults: Vec<(usize, Unused)>,
-    /// The faults that had not fired, and the numbers that were not taken, when the last session ended.
+    /// The faults that had not fired, and the chosen numbers that were not taken, when the last session ended. `None`
+    /// until the current session's commands have run.
     pub(super) unfired: Option<Vec<Unused>>,
-    /// The error that ends the run: a directive has failed, or a command was refused standard output.
+    /// The error that ends the run: a directive has failed, or a command was not allowed to write a file to standard
+    /// output.
     pub(super) error: Option<Finding>,
     /// The message of a failed directive, for [`Player::error`](super::Player::error).
     pub(super) shared_error: Rc<RefCell<Option<String>>>,
@@ -53,22 +64,25 @@ pub(crate) struct Log {
     pub(super) checks_startup: bool,
     /// Whether a setup command has run.
     pub(super) has_set_up: bool,
-    /// Whether no later session may run: a command has failed under `--on-error stop`, or was refused standard output.
+    /// Whether no later session may run: a command has failed under `--on-error stop`, or was not allowed to write a
+    /// file to standard output.
     pub(super) has_stopped: bool,
     /// The line of the first login that has failed because a test cluster is not activated.
     pub(super) login_before_activation: Option<usize>,
     /// The testbed's knowledge of which values are random.
     pub(super) origins: Origins,
-    /// The index of the last command of this turn, to which the pending output belongs.
+    /// The index in `commands` of the command to which the pending output belongs. That command may have ended already.
+    /// `None` above the first command of a turn, which is a run of lines that one session reads.
     pub(super) current: Option<usize>,
-    /// The index of the command whose result is pending. A blank line is not a command.
+    /// The index in `commands` of the command that has not ended yet. `None` between commands, also while a blank line
+    /// is handled.
     running: Option<usize>,
     /// Whether the current session has no entry yet.
     is_at_start: bool,
 }
 
 pub(crate) enum Entry {
-    /// A comment, a directive, or a prompt with what was typed.
+    /// A line that an update keeps as it is, such as a comment, a directive, or a prompt with what was typed.
     Kept(String),
     Output(Output),
 }
@@ -76,17 +90,18 @@ pub(crate) enum Entry {
 /// The text between two typed lines.
 pub(crate) struct Output {
     pub(super) expected: String,
-    /// The number of the first expected line.
+    /// The line number of the first expected line.
     pub(super) number: usize,
     pub(super) printed: String,
-    /// The advice that a person would have seen, and that a copied session therefore may have.
+    /// The advice that a human at a terminal would have seen, and that a copied session therefore may have.
     pub(super) hints: Vec<String>,
     /// The index of the command that printed it. `None` for a banner.
     pub(super) command: Option<usize>,
 }
 
-/// A command or a file comparison that has run.
+/// A command that has run, or a file comparison: the directive `#! file PATH`, whose output is the file's content.
 pub(crate) struct Command {
+    /// The line number, counted from 1.
     pub(super) number: usize,
     /// The tool and the line that was typed. `None` for a file comparison.
     pub(super) typed: Option<(Tool, Secret)>,
@@ -113,7 +128,7 @@ impl Journal {
         shell.say_goodbye();
     }
 
-    /// Runs commands until the input ends, or one ends the session or stops the run.
+    /// Runs commands until the input ends, or until a command ends the session or stops the run.
     pub(super) fn run_commands(&self, shell: &mut dyn Shell, on_error: OnError, testbed: &Testbed) {
         let tracer = self.log().origins.tracer();
         while let Some(result) = shell::next_result(shell) {
@@ -129,7 +144,7 @@ impl Journal {
                 break;
             }
         }
-        // Collect these now: disconnecting would trigger a fault that waits for the next request.
+        // Collect the unused faults now, because disconnecting would trigger a fault that waits for the next request.
         self.log().unfired = Some(testbed.unused());
     }
 
@@ -155,7 +170,8 @@ impl Journal {
         self.log().printed.truncate(length);
     }
 
-    /// Drops what a tool has printed since its last, unused prompt, and the blank lines above that.
+    /// When the file's lines run out, the tool shows one more prompt, at which nothing is typed. This drops what the
+    /// tool has printed since that prompt, and the blank lines above the prompt.
     pub(super) fn discard_last_prompt(&self, prompt: Mark) {
         self.discard_since(prompt);
         let printed = &mut self.log().printed;
@@ -164,7 +180,8 @@ impl Journal {
         }
     }
 
-    /// Trims the banner since the mark to the part that a transcript with this head expects.
+    /// Trims the startup banner, which begins at the mark, to the part that the transcript expects. `head` has the
+    /// transcript's lines above the first prompt.
     pub(super) fn trim_banner(&self, Mark(start): Mark, head: &[String], has_started: bool) {
         let mut log = self.log();
         if banner::trim(&mut log.printed, start, head, has_started) {
@@ -172,20 +189,21 @@ impl Journal {
         }
     }
 
-    /// Keeps the pending output out of the entries that `work` records.
+    /// Sets the pending output aside while `work` records entries, and then makes that output pending again.
     pub(super) fn defer_output(&self, work: impl FnOnce()) {
         let printed = self.take_printed();
         work();
         self.log().printed.insert_str(0, &printed);
     }
 
-    /// Returns the pending output as the stage compares it, and the pending hints.
+    /// Returns the pending output, as [`Stage::printed`] rewrites it for the comparison, followed by the pending hints.
     pub(super) fn pending(&self, stage: &dyn Stage) -> String {
         let log = self.log();
         stage.printed(&log.printed) + &log.hints.join("\n")
     }
 
-    /// Records the pending output as the stage compares it, with the text that was expected from this line on.
+    /// Closes the pending output, as [`Stage::printed`] rewrites it. `expected` is the text that the file has in its
+    /// place, from line `number` on.
     pub(super) fn close_output(&self, expected: String, number: usize, stage: &dyn Stage) {
         let mut log = self.log();
         log.printed = stage.printed(&log.printed);
@@ -202,6 +220,7 @@ impl Journal {
         self.run_directive(number, line, stage);
     }
 
+    /// Runs the line if it is a directive, unless the run already has an error.
     pub(super) fn run_directive(&self, number: usize, line: &str, stage: &mut dyn Stage) {
         let Some(text) = directive(line) else { return };
         if self.log().has_error() {
@@ -212,10 +231,12 @@ impl Journal {
             Ok(Directive::Setup(_) | Directive::SetupFile(_)) => self.log().has_set_up = true,
             Ok(Directive::Help) => self.log().hints.push(directive_help()),
             Ok(other) => self.log().faults.extend(other.into_unused().into_iter().map(|it| (number, it))),
+            // A stage may have directives of its own, so leave it to the stage to reject this one.
             Err(_) => {}
         }
         let tracer = self.log().origins.tracer();
         let directed = stage.direct(text);
+        // The empty result names no origin, so any file that the directive has written counts as random.
         tracer.trace(&CommandResult::default());
         match directed {
             Ok(shown) => self.print(&shown),
@@ -257,7 +278,8 @@ impl Command {
         self.typed.as_ref().is_some_and(|(tool, line)| is_help(*tool, line.expose()))
     }
 
-    /// Returns whether the HSMs have rejected a login as a user who exists only on an activated cluster.
+    /// Returns whether the HSMs have rejected the login of a user other than PRECO. Only PRECO can log in before a
+    /// cluster is activated.
     fn is_rejected_login(&self) -> bool {
         let Some((tool, line)) = &self.typed else { return false };
         self.result.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Execution)
@@ -325,7 +347,8 @@ impl Log {
         self.error = Some(finding);
     }
 
-    /// Records the pending output, and then a line that stays as it is.
+    /// Records a line that an update keeps as it is. Unless the line is blank, any pending output is closed first, as
+    /// output that the file does not expect.
     pub(super) fn keep(&mut self, line: &str) {
         if !line.trim().is_empty() {
             self.close(String::new(), 0);
@@ -334,7 +357,8 @@ impl Log {
         self.entries.push(Entry::Kept(format!("{line}\n")));
     }
 
-    /// Records the pending output, with the text that was expected in its place.
+    /// Turns the pending output into an entry. `expected` is the text that the file has in its place, from line
+    /// `number` on. If neither text exists, no entry is added.
     pub(super) fn close(&mut self, expected: String, number: usize) {
         let mut printed = mem::take(&mut self.printed);
         if mem::take(&mut self.is_at_start) {
@@ -360,6 +384,7 @@ impl Log {
         self.unplayed.push(UnplayedLine { number, reason: UnplayedReason::NotPlayed, line });
     }
 
+    /// Runs `#! file PATH`, and records it as a command whose output is the file's content.
     fn show_file(&mut self, number: usize, path: &str) {
         let tracer = self.origins.tracer();
         let mut result = CommandResult::default();

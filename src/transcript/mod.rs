@@ -1,19 +1,23 @@
-//! Transcripts: one text that is both script and expectation.
+//! Plays, compares and records transcripts, for the subcommands `check` and `record`. A transcript is the text of a
+//! session, and serves both as the script and as the expected output.
 //!
-//! Text after a prompt is typed there; everything else is the expected output. Lines that begin with `#` are comments,
-//! and `#!` begins a directive. The module `compare::pattern` describes the wildcards of an expected line.
+//! Text after a prompt is typed there; everything else is the expected output. Lines that begin with `#` are comments.
+//! `#!` begins a *directive*, which is an instruction for the test and not for the tool, as in
+//! `#! server 1 dies after 2`. The module `compare::pattern` describes the wildcards of an expected line. A *page* is a
+//! Markdown file whose code blocks show sessions.
 //!
-//! `check` works in four stages, each a directory. The files beside them have what the stages share.
+//! `check` works in four stages, each a directory. The other files of this module have what the stages share.
 //!
 //! 1. **`read`.** A `Runbook` is a transcript or a [`markdown`] page, read once. Each line becomes a `Step`, and the
-//!    steps are divided into the turns of the sessions.
+//!    steps are divided into turns. A turn is a run of consecutive lines that one session reads.
 //! 2. **`play`.** One loop runs the turns. A [`Player`] types the lines, and writes the session into a [`Journal`], along
 //!    with the result of each command.
 //! 3. **`compare`.** Each command's output is compared with its expected lines.
-//! 4. **`report`.** The result is a [`Playback`], whose changes an update applies to the file. Whatever there is to say
-//!    is a `Finding`, which the program renders.
+//! 4. **`report`.** The result is a [`Playback`], whose changes an update applies to the file. Each error, warning or
+//!    hint is a `Finding`, which the program renders.
 //!
-//! [`replay`] and [`record_script`] do this on a testbed, for a file with sessions of any tool.
+//! [`replay`] and [`record_script`] run these stages for a file with sessions of any tool. They work on a testbed,
+//! which is a cluster and its optional clone.
 
 mod banner;
 mod compare;

@@ -1,4 +1,5 @@
-//! What each finding means for the verdict.
+//! Assigns a severity to each finding of `check`. The severities of a file's findings decide its verdict: whether the
+//! file passes, and whether `--update` may rewrite it.
 
 use super::finding::{Finding, FindingKind};
 
@@ -11,19 +12,22 @@ pub(crate) enum Severity {
     Failure,
     /// The file fails, but an update can accept the new output.
     Difference,
-    /// The file is not updated. Without `--update`, this is not reported.
+    /// A reason why `--update` must not rewrite the file. Without `--update`, the finding is not reported.
     Refusal,
-    /// An update may hide a regression. Without `--update`, the diff shows it.
+    /// A sign that an update may hide a regression. A plain check does not report the finding, because its diff shows
+    /// the change.
     Caveat,
-    /// The likely cause, if the file fails.
+    /// The likely cause of a failure. The finding is normally reported only if the file or a command fails.
     Explanation,
+    /// A likely mistake in the file, which fails the file only under `--strict`.
     Warning,
     /// A limit of the check. It is always reported, and `--strict` does not count it.
     Note,
 }
 
 impl Finding {
-    /// Returns whether `--strict` counts this.
+    /// Returns whether this finding fails the file under `--strict`. All warnings do, and so do the two caveats whose
+    /// messages begin with `warning:`.
     pub(crate) fn is_warning(&self) -> bool {
         self.kind.severity() == Severity::Warning
             || matches!(self.kind, FindingKind::NowSucceeds | FindingKind::NameDiffers(_))

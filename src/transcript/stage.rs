@@ -1,22 +1,25 @@
-//! What runs the directives of a transcript.
+//! The [`Stage`] on which a transcript is played. The stage runs the transcript's directives, which are the lines that
+//! begin with `#!`. A [`Testbed`] is the usual stage.
 
 use crate::testbed::Testbed;
 
 /// The environment of a transcript, which runs its directives.
 pub trait Stage {
-    /// Runs a directive, and returns its output.
+    /// Runs a directive, given as the text after `#!`, and returns its output.
     ///
     /// # Errors
     ///
     /// If the directive is unknown or fails.
     fn direct(&mut self, directive: &str) -> Result<String, String>;
 
-    /// Returns the line to type for a line of the transcript.
+    /// Returns the text to type for an input of the transcript. A stage can rewrite the input here; by default, it is
+    /// unchanged.
     fn typed(&self, line: &str) -> String {
         line.to_owned()
     }
 
-    /// Returns the text to compare for a text that was printed.
+    /// Returns the text to compare for a text that was printed. A stage can rewrite the output here; by default, it is
+    /// unchanged.
     fn printed(&self, text: &str) -> String {
         text.to_owned()
     }
@@ -26,7 +29,7 @@ pub trait Stage {
         false
     }
 
-    /// Returns whether the transcript is of a person's session, and so shows the hints.
+    /// Returns whether the transcript shows what a human sees at a terminal. The tools' hints then count as output.
     fn has_person(&self) -> bool {
         false
     }

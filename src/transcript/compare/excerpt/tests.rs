@@ -1,4 +1,4 @@
-//! Excerpts, and how they are corrected.
+//! Tests how the excerpt on a Markdown page is compared with output, and how it is corrected.
 
 use super::as_shown;
 

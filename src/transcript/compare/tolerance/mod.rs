@@ -1,4 +1,8 @@
-//! What a comparison tolerates: the expected and the printed text go in, and one of them comes out in the other's form.
+//! The differences between expected and printed output that `check` tolerates. Most functions here take both texts, and
+//! return one text rewritten in the form of the other, so that the two then compare equal.
+//!
+//! A *transcript* is a plain file with whole sessions. A *page* is a Markdown file that shows excerpts, perhaps from
+//! another cluster. A *person* is a human at a terminal, whom the tools give more help than a program.
 //!
 //! This table is complete. Under [`Strictness::Exact`](crate::transcript::Strictness), only its first two rows apply.
 //!
@@ -11,22 +15,22 @@
 //! | the firmware's release number | any file | [`release::without_release`] |
 //! | the wording of repair advice | any file | [`advice::reworded`] |
 //! | earlier help and messages; the width of `cloudhsm-cli`'s help | any file | [`earlier_wording::with_earlier_wording`] |
-//! | the hints that this run gives a person, and retired ones | any file | [`hints::blanked`] |
-//! | the labels and the fewer prompts that a person gets | any file | a second play, by `PlayedAs::Person` |
+//! | the hints that this run would give a person, and those of earlier releases | any file | [`hints::blanked`] |
+//! | the key labels that only a person sees, and the prompts that a person is spared | any file | a second play, by `PlayedAs::Person` |
 //! | a startup banner without its beginning, or none | a transcript | `banner::trim` |
-//! | the same, and no last line | a page | `Form::may_omit_banner`, `Omissions::Beginning` |
+//! | the same, and a session without the tool's last line | a page | `Form::may_omit_banner`, `Omissions::Beginning` |
 //! | no output of a command that succeeds | a page | `evaluation::shows_nothing` |
 //! | the lines for which `...` stands; no caution banner | a page | `Excerpt::alignment` |
 //! | no `success on server` lines | a page | `Excerpt::omit_success_lines` |
-//! | any address for an HSM's | a page | [`addresses::readdressed`] |
-//! | `PCO` for user 1; any numbers of nodes that succeed | a page | `Variations::varied` |
-//! | any text for a value that follows from a generated key | a page | [`random::Unrepeatable`] |
-//! | any number for a token's seconds and node, and a key's encoded length | a page | [`random::Unrepeatable`] |
+//! | any address in place of an HSM's address | a page | [`addresses::readdressed`] |
+//! | `PCO` as the type of user 1; any `Node id` numbers, if all nodes succeed | a page | `Variations::varied` |
+//! | any text for a value that is computed from a generated key | a page | [`random::Unrepeatable`] |
+//! | any number for a quorum token's remaining seconds and node, and a key's encoded length | a page | [`random::Unrepeatable`] |
 //! | any `key-length-bytes` of a private RSA key | a page | [`key_lengths::as_shown`] |
 //! | any HSM ID | a page on a test cluster | [`random::Unrepeatable`] |
 //! | any order of the handles of `findKey` and `findAllKeys` | a page | [`handles::in_shown_order`] |
-//! | the typed IDs in the repair line of `shareKey` alone | a page | [`advice::with_typed_ids`] |
-//! | no `-2fa` in the login of a repair | a page | [`advice::with_shown_logins`] |
+//! | user IDs in place of names in the `shareKey` command of repair advice | a page | [`advice::with_typed_ids`] |
+//! | no `-2fa` in the login command of repair advice | a page | [`advice::with_shown_logins`] |
 //! | any text of help | a page | `Command::is_help` |
 
 pub(crate) mod addresses;

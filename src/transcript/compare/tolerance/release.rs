@@ -1,4 +1,5 @@
-//! The lines that show this project's release number, as the HSM's firmware. It is never compared.
+//! Tolerates any firmware version. An HSM reports this project's release number as its firmware version, so those lines
+//! would otherwise differ after an upgrade.
 
 use crate::transcript::compare::pattern::ANY;
 
@@ -11,7 +12,8 @@ const JSON_KEYS: [&str; 4] = [
     "\"firmware-id\"",
 ];
 
-/// Returns the line with a wildcard for the release number; `None` if it shows none.
+/// Returns the line with a wildcard for the release number, or `None` if the line shows no release number. For example,
+/// `Firmware Major : 1` becomes `Firmware Major :[..]`.
 pub(crate) fn without_release(line: &str) -> Option<String> {
     let (label, value) = line.split_once(':')?;
     let end = if value.ends_with('\n') { "\n" } else { "" };
