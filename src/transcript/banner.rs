@@ -1,4 +1,8 @@
-//! The text that a tool prints above its first prompt, and below its last.
+//! Recognizes the *banner*, which a tool prints above its first prompt, and the line with which the console ends a
+//! session. The console is `cloudhsm_mgmt_util`.
+//!
+//! A saved session may have only a part of the banner. The *head* of a session is the lines that the file has above the
+//! session's first prompt.
 
 use std::collections::HashMap;
 
@@ -18,10 +22,11 @@ pub(super) const COMMAND_LIST: &str = "Help Commands Available";
 /// The end of the last line of a tool that fails at startup.
 const FAILED_START: &str = ", exiting...";
 
-/// Phrases of the first line of a banner.
+/// Phrases that occur in the first line of a complete banner.
 const OPENINGS: [&str; 3] = [OBSOLETE_FLAG, "Connecting to the server(s)", "Cfm3Initialize() returned"];
 
-/// Phrases of the lines with which a saved banner can begin.
+/// Phrases that identify a line of a banner, each with the tool that prints it. A saved banner may lack its beginning,
+/// and so can begin with any of these lines.
 const PHRASES: [(&str, Tool); 15] = [
     (OBSOLETE_FLAG, Tool::Console),
     ("Connecting to the server(s)", Tool::Console),
@@ -57,22 +62,26 @@ pub(super) fn is_goodbye(line: &str) -> bool {
     line.trim() == GOODBYE
 }
 
-/// Trims a tool's banner, which begins at `start`, to the part that a transcript with this head expects. If the tool
-/// failed at startup, the reason is kept. Returns whether any of the banner is expected.
+/// Trims the printed banner, which is `text` from byte `start` on, to the part that a transcript with this head
+/// expects. Returns whether any of the banner is expected.
+///
+/// If the tool has failed at startup and nothing is expected, the whole banner stays, because it has the reason for the
+/// failure.
 pub(super) fn trim(text: &mut String, start: usize, head: &[String], has_started: bool) -> bool {
-    let shown = text.split_off(start);
-    let expected = expected(head, &shown);
-    text.push_str(if expected.is_empty() && !has_started { &shown } else { &expected });
-    shown.lines().rfind(|line| !line.trim().is_empty()).is_some_and(|last| expected.contains(last))
+    let printed = text.split_off(start);
+    let expected = expected(head, &printed);
+    text.push_str(if expected.is_empty() && !has_started { &printed } else { &expected });
+    printed.lines().rfind(|line| !line.trim().is_empty()).is_some_and(|last| expected.contains(last))
 }
 
 /// Returns the text that a transcript with this head should have above its first prompt.
 ///
 /// A saved session has all, some or none of the banner, perhaps below other lines such as the shell's prompt and
-/// messages on standard error. Those lines are kept. From the first line that the console also prints, the banner is
-/// expected.
-fn expected(head: &[impl AsRef<str>], shown: &str) -> String {
-    let lines: Vec<&str> = shown.split_inclusive('\n').collect();
+/// messages on standard error. The first line of the head that the tool has also printed marks the beginning of the
+/// saved banner. The result is the head above that line, followed by the printed banner from that line on. If there is
+/// no such line, the result is only the shell commands with which the head begins.
+fn expected(head: &[impl AsRef<str>], printed: &str) -> String {
+    let lines: Vec<&str> = printed.split_inclusive('\n').collect();
     // Iterate in reverse, so that the first of several equal lines wins.
     let places: HashMap<String, usize> =
         lines.iter().enumerate().rev().map(|(place, line)| (words(line), place)).collect();
@@ -81,9 +90,10 @@ fn expected(head: &[impl AsRef<str>], shown: &str) -> String {
         let place = if words.is_empty() { None } else { places.get(&words) }?;
         Some((head.get(..at)?, lines.get(*place..)?))
     });
-    let commands = head.iter().take_while(|line| LineKind::of(line.as_ref()) == LineKind::Shell).count();
-    let (own, consoles) = found.unwrap_or((head.get(..commands).unwrap_or_default(), &[]));
-    own.iter().map(|line| format!("{}\n", line.as_ref())).chain([consoles.concat()]).collect()
+    let shell_commands =
+        head.iter().take_while(|line| LineKind::of(line.as_ref()) == LineKind::Shell).count();
+    let (above_banner, banner) = found.unwrap_or((head.get(..shell_commands).unwrap_or_default(), &[]));
+    above_banner.iter().map(|line| format!("{}\n", line.as_ref())).chain([banner.concat()]).collect()
 }
 
 #[cfg(test)]

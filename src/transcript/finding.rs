@@ -1,4 +1,8 @@
-//! What `check` has to say about a file. The messages, the summary and the JUnit report all render these values.
+//! The errors, differences, warnings and hints that `check` reports about a file. The messages, the summary and the
+//! JUnit report all render these values.
+//!
+//! A *page* is a Markdown file that shows sessions, and a *step* is a line of it that has an effect, such as a command.
+//! A *directive* is an instruction for the test, which begins with `#!`.
 
 use std::fmt::Display;
 
@@ -18,11 +22,13 @@ pub(crate) struct Finding {
     pub(crate) kind: FindingKind,
 }
 
+/// What was found, with its message. `severity.rs` says what each kind means for the file's verdict.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FindingKind {
     /// The file cannot be read or written, or its cluster does not start.
     #[error("{0}")]
     Unusable(String),
+    /// A directive has failed.
     #[error("{directive}: {reason}")]
     Directive { directive: String, reason: String },
     #[error("a script without prompts; `check --update` makes a transcript of it, `record` prints one")]
@@ -43,6 +49,7 @@ pub(crate) enum FindingKind {
     MaskedInTranscript,
     #[error("this password is masked; write a placeholder such as <password>")]
     MaskedInPage,
+    /// The text is the way to pass the password instead, such as `-env NAME`.
     #[error("the transcript would contain this password; use {0}")]
     WouldRecordPassword(&'static str),
     #[error(
@@ -73,6 +80,7 @@ pub(crate) enum FindingKind {
     OutputOfLostStep(usize),
     #[error("`#! skip` cannot skip a part of a block; write <!-- #! skip --> above a block")]
     SkipInBlock,
+    /// A deletion may rely on a step above it that does not run, and the cluster keeps its changes.
     #[error("nothing was run, because {}, and line {line} deletes a key or a user; {}", .gap.what, .gap.remedy)]
     DeletionBelowLostStep { gap: Gap, line: usize },
     #[error("nothing was run, because --strict allows no warning")]
@@ -93,9 +101,10 @@ pub(crate) enum FindingKind {
     Malformed(&'static str),
     #[error("`#! shell` cannot take `{0}`, which is a tool or a command")]
     ReservedWord(String),
+    /// `#! var` declares another spelling of a placeholder, such as `${CO_PASS}`, but the spelling cannot be used.
     #[error("this spelling is a wildcard, or has no name that begins with a letter")]
     ReservedSpelling,
-    #[error("<{name}> has no value; pass --var '{name}=VALUE', or set {variable}; {}", for_tests(.name))]
+    #[error("<{name}> has no value; pass --var '{name}=VALUE', or set {variable}; {}", test_cluster_remedy(.name))]
     NoValue { name: String, variable: String },
     #[error("the value of <{0}> contains a line break")]
     LineBreak(String),
@@ -113,6 +122,7 @@ pub(crate) enum FindingKind {
     Unplayed { reason: UnplayedReason, line: String },
     #[error("{} not played", counted(*.0, "more line"))]
     MoreUnplayed(usize),
+    /// The file shows a command after another prompt than the console has there.
     #[error("the prompt here is {prompt}; {remedy}")]
     OtherPrompt { prompt: String, remedy: String },
     #[error("this is the prompt of {0}, whose session needs a line `#! tool {0}` above")]
@@ -133,6 +143,7 @@ pub(crate) enum FindingKind {
     WarnedAtRun,
     #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]
     Stopped,
+    /// The text is the name of an earlier file.
     #[error("not run, because {0} has stopped the check; --on-error continue goes on")]
     AfterStop(String),
     /// A command has failed for this reason.
@@ -197,6 +208,7 @@ pub(crate) enum FindingKind {
         "hint: this output is too long to align, so the diff may include correct lines; replace some with a line `...`"
     )]
     TooLongToAlign,
+    /// The line may be a shell command. The text says what the line was taken for, such as `an abbreviated command`.
     #[error("hint: this line is taken for {0}; {MARK_SHELL}")]
     MayBeShell(&'static str),
     #[error("hint: this command asks for no confirmation; remove this line")]
@@ -205,6 +217,7 @@ pub(crate) enum FindingKind {
         "warning: the page shows this value twice, and the two now differ; if that is right, write [..] for one"
     )]
     TextDiffers,
+    /// A page has a valid command that does not run, although no `#! skip` says so.
     #[error("warning: {}; {}", .0.what, .0.remedy)]
     LostStep(Gap),
     #[error("warning: {}, and line {line} deletes a key or a user; {}", .gap.what, .gap.remedy)]
@@ -252,7 +265,8 @@ const SKIP: &str = "or move it to a block of its own below <!-- #! skip -->";
 
 const MARK_SHELL: &str = "<!-- #! shell WORD --> marks a shell command";
 
-/// Stands for a line of a page's script that had no effect. The line itself may be a password.
+/// The text that a message has in place of an unused line of a `#! run` block. The line itself is not quoted, because
+/// it may be a password.
 pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, \
     below <!-- #! output -->; <!-- #! shell WORD --> marks a shell command, and `hsmd exec -- bash` tests a loop";
 
@@ -260,7 +274,7 @@ pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and 
 pub(super) const NO_PASSWORD: &str = "nothing answers the password prompt; write a placeholder after `Enter password:`, \
     or set CLOUDHSM_PIN=NAME:PASSWORD for a login; on a test cluster, <!-- #! var password=VALUE --> answers it";
 
-fn for_tests(name: &str) -> String {
+fn test_cluster_remedy(name: &str) -> String {
     format!("on a test cluster, <!-- #! var {name}=VALUE --> above this line gives it one")
 }
 
@@ -284,10 +298,10 @@ impl Finding {
         }
     }
 
-    /// Returns the message after the file's name and the line.
+    /// Returns the message, preceded by the file's name and the line number.
     pub(crate) fn in_file(&self, name: &str) -> String {
         let mut text = self.kind.to_string();
-        // MDX refuses an HTML comment.
+        // MDX does not allow HTML comments, so suggest a directive in MDX's own form of comment.
         if name.to_ascii_lowercase().ends_with(".mdx") && text.contains("<!-- #!") {
             text = text.replace("<!-- #!", "{/* #!").replace(" -->", " */}");
         }
@@ -322,7 +336,8 @@ impl From<&UnplayedLine> for Finding {
     }
 }
 
-/// Explains why a command was not typed after the `written` prompt, if the session shows another one.
+/// Explains why a command was not played. The file has the command `typed` after the prompt `written`, and the session
+/// has shown `prompt`. Returns `None` if the prompts are not the reason.
 pub(super) fn prompt_mismatch(prompt: String, written: &str, typed: &str) -> Option<FindingKind> {
     let tool = tool_of(written);
     if tool != tool_of(prompt.trim_end()) {

@@ -1,4 +1,7 @@
-//! The kinds of lines in a transcript.
+//! Classifies the lines of a transcript, and splits them into a prompt and what was typed there.
+//!
+//! A *page* is a Markdown file that shows sessions. A *page's script* is a block below `#! run`, which has commands and
+//! answers without their prompts. The *console* is `cloudhsm_mgmt_util`.
 
 use crate::cli;
 use crate::cmu::{self, Caution, OnRefusal};
@@ -24,7 +27,8 @@ pub(crate) const PROMPTS: [&str; 12] = [
     "\t\tEnter the boolean attribute value (0 or 1):",
 ];
 
-/// The comment that selects the prompts of a script, which gets fewer than AWS's tool shows.
+/// The comment by which a transcript says that it has the prompts of a script. A script gets fewer prompts than AWS's
+/// tool shows.
 pub(super) const AS_SCRIPT: &str = "# questions: as in a script";
 
 /// The prompt of `cloudhsm-cli` after a line that ends with a backslash.
@@ -33,7 +37,7 @@ pub(super) const CONTINUATION_PROMPT: &str = "> ";
 /// The prompt of key_mgmt_util.
 const KMU_PROMPT: &str = "Command:";
 
-/// What a line of a session is. Everything else matches on this, instead of looking at the text.
+/// What a line of a session is. Other code matches on this kind, instead of looking at the text again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LineKind {
     Blank,
@@ -47,9 +51,10 @@ pub(crate) enum LineKind {
     Answer,
     /// A prompt whose answer a page leaves to its reader.
     Unanswered,
-    /// A line of a page's script that is no command: an answer without its prompt.
+    /// A line of a page's script that is no command, and so is taken for the answer to a prompt.
     Input,
-    /// Such a line that may answer no prompt either.
+    /// A line of a page's script that is no command, and is unlikely to be an answer, because it has several words and
+    /// follows no command of that script.
     Unrecognized,
     /// A command for a shell, which never runs.
     Shell,
@@ -57,7 +62,8 @@ pub(crate) enum LineKind {
 }
 
 impl LineKind {
-    /// Classifies a line by its text. The kinds that depend on other lines are assigned by whoever reads the file.
+    /// Classifies a line by its text alone. The kinds that depend on other lines, such as `Continuation`, are assigned
+    /// by the code that reads the file.
     pub(super) fn of(line: &str) -> Self {
         let text = line.trim_start();
         if text.is_empty() {
@@ -97,13 +103,15 @@ impl LineKind {
         matches!(self, Self::Comment | Self::Directive)
     }
 
-    /// Returns whether the line can stand above the start of a session.
+    /// Returns whether the line is blank, a comment or a directive. Only these lines can *lead* a session, that is,
+    /// stand above its start.
     pub(super) fn is_lead(self) -> bool {
         self == Self::Blank || self.is_remark()
     }
 }
 
-/// Splits a line into a command prompt and the command.
+/// Splits a line into a command prompt and the command. The prompts are `Command:` for `key_mgmt_util`, `aws-cloudhsm>`
+/// and `server0>` for the console, and `aws-cloudhsm >`, `alice@original >` and `alice@clone >` for `cloudhsm-cli`.
 pub(crate) fn command(line: &str) -> Option<(&str, &str)> {
     if let Some(typed) = line.strip_prefix(KMU_PROMPT) {
         return Some((KMU_PROMPT, typed));
@@ -128,18 +136,21 @@ pub(super) fn shell_command(line: &str) -> Option<&str> {
         return None;
     }
 
+    // A prompt ends with a mark, `$` or `#`, which is followed by a blank or by the end of the line.
     let is_mark = |(at, mark): &(usize, &str)| {
         line.get(at + mark.len()..).is_some_and(|it| it.is_empty() || it.starts_with(' '))
     };
     let (end, mark) = line.match_indices(['$', '#']).find(is_mark)?;
     let (prompt, command) = line.split_at(end);
+    // Remove a prefix such as `(venv) `.
     let prompt = prompt.strip_prefix('(').and_then(|it| it.split_once(") ")).map_or(prompt, |(_, it)| it);
 
     let is_prompt = match prompt.trim_start_matches('[').split_once('@') {
         Some((user, place)) => {
             let is_name =
                 !user.is_empty() && user.chars().all(|it| it.is_alphanumeric() || "-_.".contains(it));
-            // The place is a host, perhaps with a directory. Only root has `#`, and never after a blank.
+            // The place is a host, perhaps with a directory. Only root's prompt ends with `#`. After a blank, a `#`
+            // begins a comment instead, as in `root@example.com # on call`.
             is_name
                 && place.split_whitespace().count() <= 2
                 && (mark == "$" || (user == "root" && !place.ends_with(' ')))
@@ -149,7 +160,7 @@ pub(super) fn shell_command(line: &str) -> Option<&str> {
     is_prompt.then(|| command.get(mark.len()..).unwrap_or_default().trim_start())
 }
 
-/// Returns the prompt of a tool outside server mode.
+/// Returns a tool's usual prompt. For the console, that is the prompt while no server is selected.
 pub(super) fn prompt_of(tool: Tool) -> &'static str {
     match tool {
         Tool::Console => "aws-cloudhsm>",
@@ -158,12 +169,13 @@ pub(super) fn prompt_of(tool: Tool) -> &'static str {
     }
 }
 
-/// Removes a line's indentation and quotation marks.
+/// Removes a line's indentation, and the `>` marks of a Markdown block quote.
 pub(super) fn without_margin(line: &str) -> &str {
     line.trim_start_matches(|character: char| character.is_whitespace() || character == '>')
 }
 
-/// Returns whether a line, perhaps indented or quoted, has a command or `#! file`, whose output follows it.
+/// Returns whether output can follow a line, because the line has a command or `#! file`. The line may be indented or
+/// in a block quote.
 pub(super) fn begins_output(line: &str) -> bool {
     let line = without_margin(line);
     command(line).is_some() || Directive::is_file(line)
@@ -183,7 +195,8 @@ pub(crate) fn answer(line: &str) -> Option<(&'static str, &str)> {
     PROMPTS.iter().find_map(|prompt| Some((*prompt, strip_prompt(line, prompt)?)))
 }
 
-/// Removes a prompt from the beginning of a line. A terminal has expanded the tabs with which a prompt may begin.
+/// Removes a prompt from the beginning of a line. If the prompt begins with tabs, any indentation matches them, because
+/// a terminal expands tabs to blanks.
 pub(super) fn strip_prompt<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
     match prompt.strip_prefix('\t') {
         Some(prompt) => line.trim_start().strip_prefix(prompt.trim_start()),
@@ -210,9 +223,12 @@ pub(super) fn is_help(tool: Tool, typed: &str) -> bool {
         && cli::parse(typed).is_err_and(|error| error.is_help)
 }
 
-/// Returns the answer that `--yes` or `--on-refusal` gives at a prompt.
+/// Returns the answer that `--yes` or `--on-refusal` gives at one of [`PROMPTS`], or `None` if no option answers that
+/// prompt.
 pub(super) fn option_answer(prompt: &str, options: SessionOptions) -> Option<&'static str> {
-    match (prompt.split_once('(')?.1, options.on_refusal) {
+    let (_, choices) = prompt.split_once('(')?;
+    match (choices, options.on_refusal) {
+        // `Caution::Taken` is `--yes`.
         ("y/n)?", _) if options.caution == Caution::Taken => Some("y"),
         ("R/I/A):" | "R/B/I):", OnRefusal::Ignore) => Some("I"),
         ("R/I/A):", OnRefusal::Abort) => Some("A"),
@@ -250,8 +266,8 @@ pub(super) fn lacks_prompt(line: &str) -> bool {
     named_tool(typed).is_some_and(|tool| tool.accepts(typed))
 }
 
-/// Returns whether a line that is read as output may be an operator's input all the same, in a form that no tool shows.
-/// Accepts `hsm> deleteUser` and `y`; rejects `deleteUser success on server 0`.
+/// Returns whether a line that is classified as output may really be an operator's input, with a prompt that is missing
+/// or that no tool shows. Accepts `hsm> deleteUser` and `y`; rejects `deleteUser success on server 0`.
 pub(super) fn resembles_input(line: &str) -> bool {
     let line = line.trim();
     let is_short = |prompt: &str| prompt.split_whitespace().count() <= 2;
@@ -260,13 +276,15 @@ pub(super) fn resembles_input(line: &str) -> bool {
     has_command || line.starts_with("Do you want to") || line.starts_with("Retry/") || cmu::is_answer(line)
 }
 
-/// Returns the tool whose command the text begins with. Abbreviations would turn too many ordinary words into commands.
+/// Returns the tool whose command the text begins with. The command must have its full name, because abbreviations
+/// would turn too many ordinary words into commands.
 pub(super) fn named_tool(text: &str) -> Option<Tool> {
     let text = text.trim_start();
     Tool::intended(text).filter(|tool| tool.command(text).is_none_or(|name| text.starts_with(name)))
 }
 
-/// Returns whether a line of a script is a comment even where a password is due, which may begin with `#`, too.
+/// Returns whether a line of a script begins with `#` and a blank. A password may begin with `#`, too, so only this
+/// form is a comment where a password may be due.
 pub(super) fn is_spaced_comment(line: &str) -> bool {
     line.trim_start().starts_with("# ")
 }

@@ -1,4 +1,5 @@
-//! Passwords in scripts and transcripts.
+//! Finds the passwords in scripts and transcripts: which lines have a password, which have only the stars that a
+//! terminal showed, and when a password comes from `CLOUDHSM_PIN`.
 
 use super::line::{LineKind, is_password_prompt};
 use super::read::turns::sections;
@@ -8,17 +9,17 @@ use crate::command::PROMPTED;
 use crate::shell::Tool;
 use crate::testbed::PinUse;
 
-/// Returns the numbers of the lines whose password is missing because a terminal showed stars or nothing, counted from
-/// 1.
+/// Returns the numbers of the lines whose password is missing because a terminal showed stars or nothing. Lines are
+/// counted from 1.
 ///
-/// Replaying such a line would send a wrong password, and five of those lock the user.
+/// Replaying such a line would send a wrong password, and five wrong passwords lock the user.
 #[must_use]
 pub fn masked_passwords(transcript: &str) -> Vec<usize> {
     let steps = Step::of_lines(transcript.lines());
-    let next_prompt = |at: usize| Some(steps.get(at + 1)?.answer()?.0);
+    let next_prompt = |at: usize| steps.get(at + 1)?.answer().map(|(prompt, _)| prompt);
     let is_masked = |(at, step): &(usize, &Step)| match (step.command(), step.answer()) {
         (Some((tool, typed)), _) => has_stars(tool, typed),
-        // After an accidental Enter, the prompt is repeated.
+        // An empty answer may also be an accidental Enter. The same prompt then follows, and the line is not reported.
         (None, Some((prompt, typed))) if is_password_prompt(prompt) => {
             is_masked_answer(typed) && next_prompt(*at) != Some(prompt)
         }
@@ -33,10 +34,11 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
     let lines: Vec<&str> = script.lines().collect();
     let mut found = Vec::new();
     for section in sections(&lines) {
-        let tool = section.target.0;
+        let (tool, _) = section.target;
         let body = section.body();
         let pin = pin_use(tool, &Step::of_script(tool, &body));
         let lines = (section.body_offset()..).zip(body.lines());
+        // A login that takes its password from `CLOUDHSM_PIN` reads no password from the script.
         let lines = lines.filter(|(_, line)| !(pin == PinUse::ForLogin && cli::is_login_by_pin(line)));
         found.extend(numbers(
             lines.filter(|(_, line)| !LineKind::of(line).is_remark() && has_password(tool, line)),
@@ -45,7 +47,11 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
     found
 }
 
-/// Returns what `CLOUDHSM_PIN` is for in a session of a script or a transcript. One that types its passwords keeps doing so.
+/// Returns how a session of a script or a transcript uses `CLOUDHSM_PIN`. Only `cloudhsm-cli` uses the variable.
+///
+/// If the session has `login` commands, the variable supplies their password, unless the file types a password below
+/// one of them. If the session has no `login`, the variable logs in at the start, unless the file shows that nobody is
+/// logged in.
 pub(super) fn pin_use(tool: Tool, steps: &[Step]) -> PinUse {
     if tool != Tool::Cli {
         return PinUse::Ignored;
@@ -53,18 +59,19 @@ pub(super) fn pin_use(tool: Tool, steps: &[Step]) -> PinUse {
     let is_named = |step: &Step, name| {
         step.command().is_some_and(|(_, typed)| typed.split_whitespace().next() == Some(name))
     };
-    let is_typed_below = |at: usize| {
+    let has_answer_below = |at: usize| {
         let mut below = steps.iter().skip(at + 1);
         let next = below.find(|step| step.kind != LineKind::Continuation && !step.kind.is_remark());
         next.is_some_and(|next| next.kind == LineKind::Input || next.answer().is_some())
     };
     let mut logins = steps.iter().enumerate().filter(|(_, step)| is_named(step, "login")).peekable();
     if logins.peek().is_some() {
-        let types_one = logins.any(|(at, step)| !step.text.contains("--password") && is_typed_below(at));
-        return if types_one { PinUse::Ignored } else { PinUse::ForLogin };
+        let types_password =
+            logins.any(|(at, step)| !step.text.contains("--password") && has_answer_below(at));
+        return if types_password { PinUse::Ignored } else { PinUse::ForLogin };
     }
     let mut before_logout = steps.iter().take_while(|step| !is_named(step, "logout"));
-    // A transcript has only text, so this searches for the error of `cloudhsm-cli`.
+    // A transcript has no structured results, so search its text for the error message of `cloudhsm-cli`.
     if before_logout.any(|step| step.text.contains("Nobody is logged in")) {
         PinUse::Ignored
     } else {
@@ -81,6 +88,7 @@ pub(super) fn is_masked_answer(typed: &str) -> bool {
 pub(super) fn login_name(tool: Tool, line: &str) -> Option<&str> {
     let mut words = line.split(|it: char| it.is_whitespace() || it == '=').filter(|word| !word.is_empty());
     match tool {
+        // The console's form is `loginHSM TYPE NAME`.
         Tool::Console if tool.command(line) == Some("loginHSM") => words.nth(2),
         Tool::Keys if tool.command(line) == Some("loginHSM") => words.skip_while(|word| *word != "-s").nth(1),
         Tool::Cli if words.next() == Some("login") => {
@@ -90,11 +98,13 @@ pub(super) fn login_name(tool: Tool, line: &str) -> Option<&str> {
     }
 }
 
+/// Returns whether a command has a password in its line, or prompts for one.
 fn has_password(tool: Tool, line: &str) -> bool {
     may_prompt(tool, line) || tool.redact()(line) != line
 }
 
-/// Returns whether a command prompts for a password, unless its line has one.
+/// Returns whether a command may prompt for a password. A command of `cloudhsm-cli` counts even if its line already has
+/// the password.
 pub(super) fn may_prompt(tool: Tool, line: &str) -> bool {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     match (tool, words.as_slice()) {
@@ -106,6 +116,8 @@ pub(super) fn may_prompt(tool: Tool, line: &str) -> bool {
 
 /// Returns whether a command has stars in place of its password.
 pub(super) fn has_stars(tool: Tool, typed: &str) -> bool {
+    // Redaction turns a password into stars, and so reveals which word is the password. Replace the typed stars by
+    // letters first, so that other stars, as in `getAttribute * *`, are not mistaken for redacted ones.
     let letters = typed.replace('*', "x");
     let redacted = tool.redact()(&letters);
     let is_star = |word: &str| word.bytes().all(|character| character == b'*');
@@ -115,6 +127,7 @@ pub(super) fn has_stars(tool: Tool, typed: &str) -> bool {
         .any(|(word, shown)| is_star(word) && is_star(shown))
 }
 
+/// Converts the indices of lines into line numbers, which count from 1.
 fn numbers<T>(lines: impl Iterator<Item = (usize, T)>) -> Vec<usize> {
     lines.map(|(at, _)| at.saturating_add(1)).collect()
 }

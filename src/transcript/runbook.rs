@@ -1,4 +1,8 @@
-//! A transcript or a page as `check` reads it, once.
+//! A *runbook* is a transcript or a Markdown page as `check` has read it. The file is read only once.
+//! [`Runbook::prepare`] then validates the runbook for a cluster, and [`Prepared::replay`] plays it.
+//!
+//! Each line of the file is a [`Step`], and a [`Turn`] is a run of lines that one session reads. A page may have
+//! *placeholders*, such as `<password>`, which get their values before the page is played.
 
 use super::compare::evaluation::OnWarning;
 use super::compare::stop::StopRule;
@@ -28,6 +32,7 @@ pub(crate) struct Runbook {
 /// A runbook that is valid for a kind of cluster, with values in its placeholders.
 pub(crate) struct Prepared<'r> {
     runbook: &'r Runbook,
+    /// The file's lines, with a value in place of each placeholder.
     filled: Layout,
     values: Values,
 }
@@ -48,7 +53,8 @@ impl Runbook {
         self.layout.transcript()
     }
 
-    /// Returns whether a page states its cluster. A block may only quote the directive, unless the page has a session.
+    /// Returns whether the file is a page that declares itself a test by `#! cluster`. In a code block, that directive
+    /// may be a mere quotation, so there it counts only if the page also has a session or a prompt.
     pub(crate) fn is_test(&self) -> bool {
         self.page.as_ref().is_some_and(|page| {
             page.has_cluster_comment
@@ -56,7 +62,8 @@ impl Runbook {
         })
     }
 
-    /// Returns whether a reader might take a page for a test.
+    /// Returns whether a reader might take a page for a test, because the page shows a prompt with a command, or has a
+    /// directive that has no effect.
     pub(crate) fn resembles_test(&self) -> bool {
         self.page.as_ref().is_some_and(|page| page.has_prompt || page.quotes_test)
     }
@@ -65,18 +72,20 @@ impl Runbook {
         !self.turns.is_empty()
     }
 
-    /// Returns whether `record` has written the file, so that it is not a person's session.
+    /// Returns whether the file has the comment that `record` writes if it has skipped prompts. A file with that
+    /// comment cannot be a session that was copied from a terminal.
     pub(crate) fn is_recording(&self) -> bool {
         Form::of(&self.sessions()) == Form::Script
     }
 
-    /// Finds all errors that can be known before anything runs. `given` has the arguments of `--var`.
+    /// Fills in the placeholders, or returns all errors that can be known before anything runs. `given` has the
+    /// arguments of `--var`.
     pub(crate) fn prepare(
         &self,
         given: &[String],
         cluster: ClusterKind,
     ) -> Result<Prepared<'_>, Vec<Finding>> {
-        // Other errors would be the conflict's consequences.
+        // Report a merge conflict alone, because other errors would only be its consequences.
         let conflicts = conflict::in_runbook(&self.layout, self.page.as_ref());
         if !conflicts.is_empty() {
             return Err(conflicts);
@@ -99,13 +108,14 @@ impl Runbook {
         }
         errors.extend(first_standard_stream(filled.steps()));
         if cluster == ClusterKind::Other {
-            errors.extend(first_of_test_steps(filled.steps()));
+            errors.extend(first_test_only_step(filled.steps()));
         }
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
     }
 
-    /// Reports a lost step above a deletion, which may rely on it.
+    /// Reports a page's first lost step, such as a valid command that does not run, if a deletion follows. The deletion
+    /// may rely on that step, for example on the export of the key.
     pub(crate) fn deletion_below_lost_step(&self) -> Option<Finding> {
         let (lost, gap) = self.page.as_ref()?.first_lost?;
         let line = self.deletions().find(|line| *line > lost)?;
@@ -117,6 +127,8 @@ impl Runbook {
         let Some(page) = &self.page else { return Vec::new() };
         let deletions: Vec<usize> =
             if cluster == ClusterKind::Other { self.deletions().collect() } else { Vec::new() };
+        // A gap is a part of the page that does not run. On a cluster that keeps its changes, warn of each gap that a
+        // deletion follows, and name the nearest such deletion.
         let above_deletion = |&(number, gap)| {
             let line = *deletions.get(deletions.partition_point(|line| *line < number))?;
             Some(FindingKind::GapAboveDeletion { gap, line }.at(number))
@@ -126,6 +138,7 @@ impl Runbook {
 
     /// Returns the numbers of the lines that delete a key or a user.
     fn deletions(&self) -> impl Iterator<Item = usize> {
+        // Line numbers count from 1, so skipping `number` lines leaves the lines below that line.
         let below = |number: usize| self.layout.lines.iter().skip(number).map(|line| &line.step);
         (1..)
             .zip(self.layout.steps())
@@ -133,10 +146,15 @@ impl Runbook {
             .map(|(number, _)| number)
     }
 
-    /// Reads the updated text, and reports the first line that it has lost or would read in another way.
+    /// Verifies that an update changes only output. Reads the updated text, and reports the first other line that the
+    /// update would lose, or that would then be read in another way.
     pub(crate) fn first_loss(&self, updated: &str) -> Option<Finding> {
-        let updated =
-            if self.page.is_some() { markdown::read(updated).0 } else { Layout::of_transcript(updated) };
+        let updated = if self.page.is_some() {
+            let (layout, ..) = markdown::read(updated);
+            layout
+        } else {
+            Layout::of_transcript(updated)
+        };
         Some(FindingKind::WouldLose.at(self.layout.first_loss(&updated)?))
     }
 }
@@ -161,12 +179,12 @@ fn first_standard_stream<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Fi
     None
 }
 
-/// Reports the first line of a script that only a test cluster runs.
+/// Reports the first line of a script that may run only on a test cluster, such as `#! setup` or an injected fault.
 pub(crate) fn first_test_step(script: &str) -> Option<Finding> {
-    first_of_test_steps(Step::of_lines(script.lines()).iter())
+    first_test_only_step(Step::of_lines(script.lines()).iter())
 }
 
-fn first_of_test_steps<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Finding> {
+fn first_test_only_step<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Finding> {
     (1..).zip(steps).find_map(|(number, step)| {
         let kind = if step.source == Source::Hidden {
             FindingKind::NeedsTestCluster("a hidden line")
@@ -180,7 +198,8 @@ fn first_of_test_steps<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Find
 }
 
 impl Prepared<'_> {
-    /// Plays the file. The result has no value of a placeholder. `stop_rule` applies unless this is a test cluster.
+    /// Plays the file. The result shows the placeholders, and not their values. `stop_rule` says what ends the run
+    /// early, and is ignored on a test cluster.
     pub(crate) fn replay(
         &self,
         testbed: &Testbed,
@@ -209,10 +228,14 @@ impl Prepared<'_> {
             return Ok(played);
         };
 
+        // A caption is a line above a block's first prompt, and counts as output of the block above. A caption that was
+        // not printed may really be a shell command, so give a hint.
         let mut removed = removed_lines(1, &played.changes).into_iter().map(|(number, _)| number);
         if let Some(number) = removed.find(|number| captions.binary_search(number).is_ok()) {
             played.findings.push(FindingKind::MayBeShell("output of the block above").at(number));
         }
+        // In each new line of output, escape the text that the page would misread, and put the placeholders back in
+        // place of their values, spelt as the page spells them.
         layout.restore(&mut played, |index, line| {
             spellings.own(self.values.write_back(index, &spellings.escaped(&markdown::escaped(line))))
         });
@@ -220,7 +243,7 @@ impl Prepared<'_> {
         Ok(played)
     }
 
-    /// Removes the values of a page from all that a report shows of a run.
+    /// Hides a page's passwords and the values of its placeholders in all that a report shows of a run.
     fn conceal(&self, played: &mut Playback) {
         played.mask.treat_as_words(&self.values.placeholders);
         for password in &self.values.passwords {

@@ -1,4 +1,5 @@
-//! What is known of a file before it runs: what each line is, and the turns of its sessions.
+//! What is known of a transcript or a Markdown page before it runs. Each line is a [`Step`], even a line of output, and
+//! the lines are divided into [`Turn`]s.
 
 use protocol::Secret;
 
@@ -9,23 +10,26 @@ use super::line::{
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
 
-/// A line as the player sees it. Questions about input go to its methods, which never answer for a line of output.
+/// A line of the file, as the player sees it. Use the methods to find out what the line types. They go by `kind`, and
+/// so never take a line of output for input, even if the line looks like input.
 #[derive(Clone)]
 pub(crate) struct Step {
-    /// The line without its margin, and with its prompt. Prose is blank.
+    /// The line with its prompt, but without the indentation or quotation marks of its block. For a line of prose, the
+    /// text is empty.
     pub(super) text: String,
     pub(super) kind: LineKind,
     pub(super) source: Source,
     /// For a command of a page, the answer to the password prompts that the page leaves unanswered.
     pub(super) password: Option<Secret>,
-    /// For a single command of `cloudhsm-cli`, the login variables that the page has set.
+    /// For a command of `cloudhsm-cli` that runs as a program of its own, outside an interactive session: the login
+    /// variables that the page has set, such as `CLOUDHSM_PIN`.
     pub(super) variables: Vec<Assignment>,
 }
 
 /// A value that a page gives to a placeholder, or to a variable of the shell.
 #[derive(Clone)]
 pub(crate) struct Assignment {
-    /// The index of the line that gives it.
+    /// The index of the line that gives the value.
     pub(super) index: usize,
     pub(super) name: String,
     pub(super) value: String,
@@ -44,16 +48,17 @@ pub(crate) enum Source {
 
 /// Consecutive lines that one session reads, with the directives above them.
 pub(crate) struct Turn {
-    /// The index below the last line.
+    /// The index just past the turn's last line.
     pub(super) end: usize,
+    /// The session's tool, and whether the file has chosen the original cluster or its clone.
     pub(super) target: (Tool, Option<Site>),
     /// Whether all sessions end before this turn, as they do at `#! tool`.
     pub(super) ends_sessions: bool,
-    /// Whether a page shows the tool's banner, so that an earlier session of the tool has ended.
+    /// Whether a page shows the tool's startup banner here, which means that any earlier session of the tool has ended.
     pub(super) shows_banner: bool,
 }
 
-/// Whether a cluster may be prepared and broken on purpose.
+/// Whether directives may set up a cluster and inject faults into it. Only a test cluster allows that.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClusterKind {
     Test,
@@ -69,11 +74,13 @@ impl Step {
     /// Classifies the lines of a transcript.
     pub(super) fn of_lines<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<Self> {
         let mut steps = Vec::new();
-        let mut is_due = false;
+        let mut expects_continuation = false;
         for line in lines {
-            let continues = is_due && line.starts_with(CONTINUATION_PROMPT.trim_end());
+            let continues = expects_continuation && line.starts_with(CONTINUATION_PROMPT.trim_end());
             let kind = if continues { LineKind::Continuation } else { LineKind::of(line) };
-            is_due = is_continued(kind, line) || (is_due && kind.is_lead());
+            // Blank lines, comments and directives may stand between a line that ends with a backslash and its
+            // continuation.
+            expects_continuation = is_continued(kind, line) || (expects_continuation && kind.is_lead());
             steps.push(Self::new(kind, line));
         }
         steps
@@ -98,7 +105,8 @@ impl Step {
     /// Returns a command's tool, and what was typed in this line.
     pub(super) fn command(&self) -> Option<(Tool, &str)> {
         let LineKind::Command(tool) = self.kind else { return None };
-        Some((tool, self.prompted()?.1))
+        let (_, typed) = self.prompted()?;
+        Some((tool, typed))
     }
 
     /// Returns a command's tool, and what was typed in this line and in those `below` that continue it.
@@ -118,7 +126,8 @@ impl Step {
         Some((tool, whole))
     }
 
-    /// Returns whether this is a command that deletes a key or a user.
+    /// Returns whether this is a command that deletes a key or a user. `below` has the following lines, which may
+    /// continue the command.
     pub(super) fn deletes<'s>(&self, below: impl IntoIterator<Item = &'s Self>) -> bool {
         match self.whole_command(below) {
             Some((Tool::Cli, typed)) => {
@@ -131,7 +140,8 @@ impl Step {
         }
     }
 
-    /// Returns the prompt of a running command, and the text after it.
+    /// If this line is a prompt that a running command shows, such as `Enter password:`, returns that prompt and the
+    /// text after it.
     pub(super) fn answer(&self) -> Option<(&'static str, &str)> {
         if matches!(self.kind, LineKind::Answer | LineKind::Unanswered) { answer(&self.text) } else { None }
     }
@@ -150,6 +160,7 @@ impl Step {
         self.kind == LineKind::Directive && Directive::is_file(&self.text)
     }
 
+    /// Returns whether the line is a password prompt whose answer a page leaves to its reader.
     pub(super) fn leaves_password_open(&self) -> bool {
         self.kind == LineKind::Unanswered
             && self.answer().is_some_and(|(prompt, _)| is_password_prompt(prompt))
@@ -159,6 +170,7 @@ impl Step {
 impl Turn {
     /// Returns whether an open session of this tool ends before the turn.
     pub(super) fn ends(&self, tool: Tool) -> bool {
-        self.ends_sessions || (self.shows_banner && self.target.0 == tool)
+        let (own_tool, _) = self.target;
+        self.ends_sessions || (self.shows_banner && own_tool == tool)
     }
 }

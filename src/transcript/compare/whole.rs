@@ -1,4 +1,8 @@
-//! Compares what was printed with what was expected.
+//! Compares the whole of a printed text with the expected text, and returns the changes that would make them agree.
+//!
+//! The texts are compared in [`Part`]s, each of which is a line or the caution banner that the console prints before a
+//! change. An expected text may abbreviate that banner as the *shorthand* `[caution]`. An expected line may also have
+//! wildcards: `[..]` matches any text, and `[=name]` matches the same text wherever that name occurs.
 
 use std::time::{Duration, Instant};
 
@@ -11,10 +15,12 @@ use super::tolerance::earlier_wording::with_earlier_wording;
 use super::tolerance::random::with_joined_values;
 use crate::outcome::Unstable;
 
-/// The maximum number of expected lines that a printed line is matched against. The limit keeps alignment linear.
+/// The maximum number of expected lines that are tried as a pattern for one printed line. The limit keeps the time for
+/// a diff linear.
 const LOOK_AHEAD: usize = 50;
 
-/// The time limit of the search for the shortest diff. A longer diff is still correct, and no verdict depends on it.
+/// The time limit of the search for the shortest diff. After that time, the search settles for a longer diff, which is
+/// still correct. Whether a file passes never depends on this limit.
 pub(crate) const DIFF_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// An edit of some lines, which include their line endings.
@@ -29,11 +35,11 @@ pub(crate) enum Change {
     /// A new line that is not output: a missing `...`, or a comment that stood inside a command's output and now goes
     /// below it.
     Moved(String),
-    /// A banner was printed and not expected, and the transcript abbreviates banners.
+    /// A caution banner that was printed but not expected, in a transcript that uses the shorthand.
     AddedShorthand,
 }
 
-/// The state for comparing one transcript, in which each name has one value.
+/// The state for comparing one transcript. Each `[=name]` has a single value in the whole transcript.
 pub(crate) struct Comparison {
     pub(crate) strictness: Strictness,
     pub(crate) bindings: Bindings,
@@ -41,8 +47,8 @@ pub(crate) struct Comparison {
     abbreviates: bool,
 }
 
-/// Returns the printed text, with the expected line in place of each line that it matches exactly. If the expected text
-/// abbreviates the banner, so does the result.
+/// Returns the printed text, but keeps each expected line that matches its printed line under [`Strictness::Exact`], so
+/// that the wildcards survive. If the expected text abbreviates the caution banner, so does the result.
 #[must_use]
 pub fn with_wildcards(expected: &str, printed: &str) -> String {
     new_text(&Comparison::new(expected, Strictness::Exact).changes(expected, printed, &[]))
@@ -59,11 +65,13 @@ pub(crate) fn unchanged(text: &str) -> Vec<Change> {
     Vec::from_iter((!text.is_empty()).then(|| Change::Same(text.to_owned())))
 }
 
+/// Returns whether any line is added or removed.
 pub(crate) fn differ(changes: &[Change]) -> bool {
     !changes.iter().all(|change| matches!(change, Change::Same(_)))
 }
 
-/// Returns the expected lines that were not printed, with their numbers, given that of the first expected line.
+/// Returns the expected lines that were not printed, each with its line number. `number` is the line number at which
+/// the changes begin.
 pub(crate) fn removed_lines(mut number: usize, changes: &[Change]) -> Vec<(usize, &str)> {
     let mut removed = Vec::new();
     for change in changes {
@@ -100,7 +108,8 @@ impl Comparison {
         Self { strictness, bindings: Bindings::default(), abbreviates }
     }
 
-    /// Returns what must change in the expected text so that it matches the printed one.
+    /// Returns what must change in the expected text so that it matches the printed text. `unstable` lists the printed
+    /// values that may differ from run to run.
     pub(crate) fn changes(&mut self, expected: &str, printed: &str, unstable: &[Unstable]) -> Vec<Change> {
         let old = expected_parts(expected, self.strictness);
         if self.matches(&old, printed) {
@@ -110,7 +119,9 @@ impl Comparison {
         if self.matches(&old, &printed) { unchanged(expected) } else { self.align(&old, &printed) }
     }
 
-    /// Returns the printed text in the form of the expected one, where both mean the same.
+    /// Returns the printed text, rewritten in the form of the expected text where the two mean the same. A random value
+    /// of several lines is joined into one line. Unless the comparison is exact, advice, help and messages also get the
+    /// expected wording.
     pub(super) fn as_worded(&self, expected: &str, printed: &str, unstable: &[Unstable]) -> String {
         let printed = with_joined_values(expected, printed, unstable);
         match self.strictness {
@@ -119,7 +130,8 @@ impl Comparison {
         }
     }
 
-    /// Returns whether the printed text is the expected one, and binds the new names if so.
+    /// Returns whether the printed text matches the expected parts, `old`. If it does, each `[=name]` that had no value
+    /// yet gets its value.
     pub(crate) fn matches(&mut self, old: &[Part<'_>], printed: &str) -> bool {
         let new = printed_parts(printed, self.strictness);
         let mut all_match = |old: Vec<&Part<'_>>, new: Vec<&Part<'_>>| {
@@ -128,7 +140,8 @@ impl Comparison {
                     .bindings
                     .attempt(|bindings| old.iter().zip(new).all(|(old, new)| old.matches(new, bindings)))
         };
-        // Try with the blank lines first, because a wildcard may match one.
+        // A saved file may lack blank lines, and may have notices from standard error, so the second attempt ignores
+        // those lines. The first attempt keeps them, because a wildcard may stand for a blank line.
         all_match(old.iter().collect(), new.iter().collect())
             || (self.strictness == Strictness::AsSaved
                 && all_match(
@@ -137,7 +150,8 @@ impl Comparison {
                 ))
     }
 
-    /// Returns the shortest diff that can be found in time.
+    /// Returns the shortest diff from the expected parts, `old`, to the printed text that can be found within
+    /// [`DIFF_TIMEOUT`].
     pub(crate) fn align(&mut self, old: &[Part<'_>], printed: &str) -> Vec<Change> {
         let new = printed_parts(printed, self.strictness);
         let deadline = Instant::now().checked_add(DIFF_TIMEOUT);
@@ -169,18 +183,19 @@ impl Comparison {
         }
     }
 
-    /// Aligns two runs of lines that have no equal pair, by matching wildcards.
+    /// Appends the changes for a stretch in which the diff has found no equal lines. The diff knows no wildcards, so an
+    /// expected line in `old` may still match a printed line in `new`, and then stays.
     fn align_wildcards(&mut self, mut old: &[Part<'_>], new: &[Part<'_>], changes: &mut Vec<Change>) {
         let removed = |part: &Part<'_>| Change::Removed(part.text.to_owned());
         let mut added = Vec::new();
         for part in new {
             let found =
                 old.iter().take(LOOK_AHEAD).position(|pattern| pattern.matches(part, &mut self.bindings));
-            let Some((passed, [pattern, rest @ ..])) = found.and_then(|at| old.split_at_checked(at)) else {
+            let Some((skipped, [pattern, rest @ ..])) = found.and_then(|at| old.split_at_checked(at)) else {
                 added.push(self.addition(part));
                 continue;
             };
-            changes.extend(passed.iter().map(removed));
+            changes.extend(skipped.iter().map(removed));
             changes.append(&mut added);
             changes.push(Change::Same(pattern.text.to_owned()));
             old = rest;
@@ -190,6 +205,7 @@ impl Comparison {
     }
 }
 
+/// Returns the normalized text of each part, which is what the diff compares.
 fn keys<'p>(parts: &'p [Part<'_>]) -> Vec<&'p str> {
     parts.iter().map(|part| part.key.as_ref()).collect()
 }

@@ -1,4 +1,7 @@
-//! Decides how an update corrects an excerpt that is not true.
+//! Decides how `check --update` corrects the excerpt on a Markdown page if the excerpt does not fit the output.
+//!
+//! First, as many of the page's *shown* lines as possible are paired with *printed* lines. Then the unpaired lines
+//! between each two pairs are corrected. The page's ellipses stay.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -18,22 +21,28 @@ impl Alignment<'_> {
             self.fit(self.shown.get(shown)?, self.printed.get(printed)?, bindings)
         };
 
-        // A listing repeats most of its lines.
-        let mut known: HashMap<_, Fits> = HashMap::new();
+        // A listing repeats most of its lines, so try each distinct shown line against the printed lines only once.
+        let mut fits_by_line: HashMap<_, Fits> = HashMap::new();
         let pairs = align(&weights, self.printed.len(), |shown| {
             let Some(line) = self.shown.get(shown) else { return Fits::default() };
             let fits = self.printed.iter().map(|printed| bindings.probe(|it| self.fit(line, printed, it)));
-            Rc::clone(known.entry((line.part.text, line.is_misplaced)).or_insert_with(|| fits.collect()))
+            Rc::clone(
+                fits_by_line.entry((line.part.text, line.is_misplaced)).or_insert_with(|| fits.collect()),
+            )
         });
         let Some(mut pairs) = pairs else { return false };
 
-        // Each pair was tried alone. Together, they may give two values to one name.
+        // Each pair was tried alone, so two pairs may need different values for the same `[=name]`. Match the pairs
+        // again in order, keep the values this time, and drop the pairs that conflict.
         pairs.retain(|(shown, printed)| fit(*shown, *printed, bindings).is_some());
+        // An extra pair beyond the last lines closes the final gap.
         pairs.push((self.shown.len(), self.printed.len()));
-        let mut start = (0, 0);
+        let mut next_shown = 0;
+        let mut next_printed = 0;
         for (shown, printed) in pairs {
-            self.correct_gap(start.0..shown, start.1..printed);
-            start = (shown + 1, printed + 1);
+            self.correct_gap(next_shown..shown, next_printed..printed);
+            next_shown = shown + 1;
+            next_printed = printed + 1;
         }
 
         // A row below the wrong server's heading must not be "corrected" by adding that same row again.
@@ -52,10 +61,12 @@ impl Alignment<'_> {
         is_aligned && !trial.shown.iter().any(|line| line.is_removed)
     }
 
-    /// Corrects the lines between two pairs.
+    /// Corrects the unpaired lines between two pairs. The ranges are indices into `self.shown` and `self.printed`.
     fn correct_gap(&mut self, shown: Range<usize>, mut printed: Range<usize>) {
         let is_ellipsis = |at: &usize| self.shown.get(*at).is_some_and(|line| line.is_ellipsis);
+        // Entry 0 only stands for the beginning of the output, and is no line of the page.
         let stale: Vec<usize> = shown.clone().filter(|at| *at > 0 && !is_ellipsis(at)).collect();
+        // Without an ellipsis in the gap, all of its printed lines replace all of its shown lines.
         if !shown.clone().any(|at| is_ellipsis(&at)) {
             for at in stale {
                 self.replace(at, None);
@@ -66,25 +77,30 @@ impl Alignment<'_> {
             return;
         }
 
-        // Lines above the first ellipsis and below the last one have fixed places.
+        // An ellipsis covers the printed lines that are left over, so each stale line gets at most one replacement. A
+        // line above the first ellipsis has a fixed place, and gets the line that was printed there.
         let Range { start: first, end } = self.floating;
         for at in stale.iter().copied().filter(|at| *at < first) {
             self.replace(at, printed.next());
         }
 
+        // A line below the last ellipsis has a fixed place, too, counted from the end.
         for at in stale.iter().copied().rev().filter(|at| *at >= end) {
-            // The author may have meant a line further up, and only forgotten the last ellipsis.
+            // The author may have meant a line further up, and only forgotten a final ellipsis. So the line at that
+            // place must also resemble the stale line.
             let last = printed.next_back();
             self.replace_or_refuse(at, last.filter(|last| self.resembles(at, *last)));
         }
 
+        // A line between two ellipses has no fixed place, so search the rest of the gap for its replacement.
         for at in stale.into_iter().filter(|at| (first..end).contains(at)) {
-            let successor = self.successor(at, printed.clone());
-            self.replace_or_refuse(at, successor);
-            printed.start = successor.map_or(printed.start, |successor| successor + 1);
+            let replacement = self.find_replacement(at, printed.clone());
+            self.replace_or_refuse(at, replacement);
+            printed.start = replacement.map_or(printed.start, |replacement| replacement + 1);
         }
     }
 
+    /// Returns whether two lines begin with the same word, or differ in at most one word.
     fn resembles(&self, shown: usize, printed: usize) -> bool {
         let (Some(Shown { part, .. }), Some(printed)) = (self.shown.get(shown), self.printed.get(printed))
         else {
@@ -93,6 +109,7 @@ impl Alignment<'_> {
         part.key.split(' ').next() == printed.key.split(' ').next() || self.variations.is_near(part, printed)
     }
 
+    /// Replaces a shown line. If there is no printed line to replace it, marks the line so that the update is refused.
     fn replace_or_refuse(&mut self, shown: usize, printed: Option<usize>) {
         self.replace(shown, printed);
         if let Some(line) = self.shown.get_mut(shown) {
@@ -100,8 +117,9 @@ impl Alignment<'_> {
         }
     }
 
-    /// Returns the one line that differs from a shown line in a single word. Equal lines count as one.
-    fn successor(&self, shown: usize, printed: Range<usize>) -> Option<usize> {
+    /// Returns the index of the first printed line in the range that differs from the shown line in at most one word.
+    /// Returns `None` if there is no such line, or if there are several with different texts.
+    fn find_replacement(&self, shown: usize, printed: Range<usize>) -> Option<usize> {
         let shown = self.shown.get(shown)?.part;
         let lines = printed.filter_map(|at| Some((at, *self.printed.get(at)?)));
         let mut near = lines.filter(|(_, printed)| self.variations.is_near(shown, printed));
@@ -109,6 +127,7 @@ impl Alignment<'_> {
         near.all(|(_, other)| other.key == first.key).then_some(at)
     }
 
+    /// Removes a shown line, and puts the printed line in its place, if one is given.
     fn replace(&mut self, shown: usize, printed: Option<usize>) {
         if let Some(line) = self.shown.get_mut(shown) {
             line.is_removed = true;
@@ -124,6 +143,8 @@ impl Alignment<'_> {
         }
     }
 
+    /// Returns the changes to the excerpt, and the indices of the excerpt's lines that the author has to correct by
+    /// hand. `expected` and `printed` are the whole texts, including the lines that were not compared.
     pub(super) fn into_changes(
         self,
         expected: &[Part<'_>],
@@ -137,7 +158,8 @@ impl Alignment<'_> {
 
         let mut shown = self.shown.iter();
         let mut changes: Vec<Change> = Vec::new();
-        // Lines at the beginning go right above the first shown line, if there is one.
+        // The extra first entry of `shown` has the lines that are added at the beginning. They go right above the first
+        // compared line of the page, or at the very top if the page has no such line.
         let mut leading: Vec<Change> = shown.next().into_iter().flat_map(additions).collect();
         if self.shown.len() == 1 {
             changes.append(&mut leading);
@@ -176,7 +198,8 @@ impl Shown<'_> {
     }
 }
 
-/// Returns some of the printed parts, in their order, with the blank lines between the first and the last.
+/// Returns `parts`, which are selected from `printed`, together with the blank lines that `printed` has between the
+/// first and the last of them.
 fn with_blank_lines<'a>(
     parts: impl Iterator<Item = &'a Part<'a>>,
     printed: &'a [Part<'a>],

@@ -1,4 +1,9 @@
-//! Compares a command's output with the excerpt that a page shows of it.
+//! Compares a command's output with the excerpt that a Markdown page shows of it.
+//!
+//! A *shown* line is a line of the page, and a *printed* line is a line of this run's output. An ellipsis, `...` on a
+//! line of its own, stands for any number of printed lines. The excerpt *fits* if the shown lines match the printed
+//! lines in order, and omit only what [`Omissions`] allows. If the excerpt does not fit, `correction` decides how
+//! `check --update` rewrites it.
 
 mod correction;
 mod tables;
@@ -23,59 +28,67 @@ const SUCCESS: &str = " success on server ";
 /// The lines that a page shows of some output.
 pub(crate) struct Excerpt<'a> {
     pub(crate) expected: &'a str,
-    /// The names and addresses of the HSMs.
+    /// The names and addresses of this run's HSMs, for which the page may show others.
     pub(crate) hsms: &'a [String],
     pub(crate) omissions: Omissions,
+    /// The printed values for which the page may show others, such as the check value of a generated key.
     pub(crate) unrepeatable: &'a Unrepeatable,
 }
 
 /// What an excerpt may leave out, besides blank lines and the caution banner.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Omissions {
-    /// Nothing, because the command has failed and the page has to show that.
+    /// Nothing, not even at an ellipsis. The command has failed, and the page does not show the failure yet.
     None,
     /// The lines for which an ellipsis stands.
     Marked,
-    /// Those, and the beginning, as of a tool's banner.
+    /// The lines for which an ellipsis stands, and the first lines of the output. This is for a tool's startup banner.
     Beginning,
-    /// Those, and all lines about the servers on which the command has succeeded.
+    /// The lines for which an ellipsis stands, and all lines that report success on a server.
     SuccessLines,
 }
 
-/// A line of an excerpt that is compared.
+/// A line of an excerpt that takes part in the comparison, and what an update does with the line.
 #[derive(Clone)]
 struct Shown<'a> {
     part: &'a Part<'a>,
     is_ellipsis: bool,
-    /// Whether only the table of another server has this row.
+    /// Whether the page shows this row in one server's table, although only another server's table has the row.
     is_misplaced: bool,
-    /// What an update does.
+    /// Whether an update removes this line.
     is_removed: bool,
+    /// The printed lines that an update adds below this line, as indices into `Alignment::printed`.
     added_below: Vec<usize>,
-    /// Whether it is unknown which printed line this one meant.
+    /// Whether it is unknown which printed line should replace this line. The author then has to correct the page by
+    /// hand.
     is_unmatched: bool,
 }
 
-/// The lines of an excerpt, and the printed ones.
+/// The shown lines and the printed lines that are compared with each other.
 #[derive(Clone)]
 struct Alignment<'a> {
-    /// The first line is no line of the page. It stands for the beginning of the output.
+    /// The shown lines, after an extra first entry that stands for the beginning of the output. That entry counts as an
+    /// ellipsis if the page may omit the beginning.
     shown: Vec<Shown<'a>>,
     printed: Vec<&'a Part<'a>>,
     variations: &'a Variations<'a>,
-    /// The indices from the first ellipsis to the last one. The lines between them have no fixed place.
+    /// The indices in `shown` from the first ellipsis through the last. These lines *float*: they have no fixed
+    /// distance from the beginning or the end of the output. The range is empty if there is no ellipsis.
     floating: Range<usize>,
 }
 
-/// Returns the printed text as a page with this expectation should show it. The result is `expected` if they agree.
+/// Returns what a page that now shows `expected` should show of the printed text. If `expected` is a correct excerpt,
+/// the result is `expected`.
 #[must_use]
 pub fn as_shown(expected: &str, printed: &str) -> String {
     let excerpt =
         Excerpt { expected, hsms: &[], omissions: Omissions::Marked, unrepeatable: &Unrepeatable::default() };
-    new_text(&excerpt.changes(printed, &[], &mut Comparison::new(expected, Strictness::AsSaved)).0)
+    let (changes, _) = excerpt.changes(printed, &[], &mut Comparison::new(expected, Strictness::AsSaved));
+    new_text(&changes)
 }
 
-/// Returns whether a page shows as many lines of a banner as the tool has printed.
+/// Returns whether a page shows a tool's whole startup banner: at least as many lines as were printed, and no ellipsis.
+/// Blank lines and the notice about an obsolete flag do not count.
 pub(crate) fn is_whole_banner(expected: &str, printed: &str) -> bool {
     let count = |text: &str| {
         text.lines().filter(|line| !line.trim().is_empty() && !line.starts_with(OBSOLETE_FLAG)).count()
@@ -84,7 +97,8 @@ pub(crate) fn is_whole_banner(expected: &str, printed: &str) -> bool {
 }
 
 impl Excerpt<'_> {
-    /// Returns what must change so that the excerpt is true, and what there is to say about some of its lines, by index.
+    /// Returns what must change so that the excerpt fits the printed text. Also returns the findings about single
+    /// lines, each with the index of its line in the excerpt.
     pub(crate) fn changes(
         &self,
         printed: &str,
@@ -107,8 +121,10 @@ impl Excerpt<'_> {
             return (unchanged(self.expected), Vec::new());
         }
 
-        let joined = unstable.iter().filter(|value| !self.unrepeatable.is_spelled_out(value, self.expected));
-        let printed = comparison.as_worded(self.expected, printed, &joined.cloned().collect::<Vec<_>>());
+        // Try again with the printed text in the page's wording. That also joins each random value of several lines
+        // into one line, so exempt the values that the page itself shows line by line.
+        let to_join = unstable.iter().filter(|value| !self.unrepeatable.is_spelled_out(value, self.expected));
+        let printed = comparison.as_worded(self.expected, printed, &to_join.cloned().collect::<Vec<_>>());
         if fits(&printed, comparison) {
             return (unchanged(self.expected), Vec::new());
         }
@@ -119,25 +135,27 @@ impl Excerpt<'_> {
         self.omit_success_lines(&mut alignment);
 
         let mut findings = Vec::new();
-        // A `...` would hide a failure that no line names.
+        // The excerpt does not fit, but perhaps it only lacks a `...` at its end. `Marked` is the rule for a command
+        // that has failed. There, suggest a `...` only if a shown line names the failure, because the `...` would
+        // otherwise hide the failure.
         let may_end_early = self.omissions != Omissions::Marked || shows_failure(self.expected, "");
         if self.omissions != Omissions::None
             && may_end_early
             && alignment.is_beginning(&mut comparison.bindings)
         {
             let lines: Vec<&str> = self.expected.split_inclusive('\n').collect();
-            let (shown, blank) = lines.split_at(self.expected.trim_end().lines().count());
+            let (shown, trailing_blanks) = lines.split_at(self.expected.trim_end().lines().count());
             let last = shown.len().saturating_sub(1);
             findings.push((last, FindingKind::EndsEarly));
             // An update can add the missing lines if the excerpt has no `...`, or if all its lines can stay. Otherwise
-            // it is unclear where they belong, so propose a final `...`.
+            // it is unclear where the missing lines belong, so propose a final `...`.
             if self.expected.lines().any(is_ellipsis)
                 && !alignment.needs_only_additions(&mut comparison.bindings)
             {
                 findings.push((last, FindingKind::Incomplete));
                 let ellipsis = vec![Change::Moved("...\n".to_owned())];
                 return (
-                    [unchanged(&shown.concat()), ellipsis, unchanged(&blank.concat())].concat(),
+                    [unchanged(&shown.concat()), ellipsis, unchanged(&trailing_blanks.concat())].concat(),
                     findings,
                 );
             }
@@ -145,6 +163,7 @@ impl Excerpt<'_> {
 
         if !alignment.correct(&mut comparison.bindings) {
             findings.push((0, FindingKind::TooLongToAlign));
+            // Without an ellipsis, an ordinary diff can take the place of the alignment.
             if alignment.floating.is_empty() {
                 return (comparison.align(&expected, &printed), findings);
             }
@@ -156,6 +175,7 @@ impl Excerpt<'_> {
         (changes, findings)
     }
 
+    /// Selects the shown and the printed lines that are compared. `start` is an empty part for the extra first entry.
     fn alignment<'a>(
         &self,
         start: &'a Part<'a>,
@@ -172,12 +192,14 @@ impl Excerpt<'_> {
             is_unmatched: false,
         };
         let compared = expected.iter().filter(|part| is_compared(part));
-        // A tool that fails at startup, although the page shows no banner, has its whole banner added.
+        // A page may omit the beginning of a startup banner only if it shows some of the banner. If the page shows
+        // none, and the tool fails at startup, the whole banner thus counts as a difference.
         let has_open_start = self.omissions == Omissions::Beginning && compared.clone().next().is_some();
         let mut shown = vec![line(start, has_open_start)];
         shown.extend(
             compared.map(|part| line(part, self.omissions != Omissions::None && is_ellipsis(part.text))),
         );
+        // The caution banner is compared only if the page shows it.
         let has_caution = expected.iter().any(Part::is_banner);
         let printed = printed.iter().filter(|part| !part.is_optional() && (has_caution || !part.is_banner()));
         let first = shown.iter().position(|line| line.is_ellipsis).unwrap_or_default();
@@ -185,7 +207,9 @@ impl Excerpt<'_> {
         Alignment { shown, printed: printed.collect(), variations, floating: first..end }
     }
 
-    /// Drops the printed success lines if the excerpt has nothing like them. Returns whether it has done so.
+    /// A page may omit the lines that report success on a server, but only all of them. If that rule applies, and the
+    /// page shows neither a success line nor a near miss of one, this drops the printed success lines and returns
+    /// `true`.
     fn omit_success_lines(&self, alignment: &mut Alignment<'_>) -> bool {
         let Alignment { shown, printed, variations, .. } = alignment;
         let is_success = |part: &Part<'_>| part.key.contains(SUCCESS);
@@ -201,35 +225,42 @@ impl Excerpt<'_> {
     }
 }
 
+/// Returns whether a line of the page takes part in the comparison. A blank line does not, nor does a notice from
+/// standard error, or a confirmation prompt without its answer.
 fn is_compared(part: &Part<'_>) -> bool {
     !part.is_optional() && !part.is_notice() && !is_open_confirmation(part.text)
 }
 
 impl Alignment<'_> {
-    /// Returns whether the excerpt is true, and binds its names if so. Each run of lines is taken at its first place.
+    /// Returns whether the excerpt fits. If it does, each `[=name]` that had no value yet gets its value.
+    ///
+    /// The ellipses divide the shown lines into runs. Each run is matched at the earliest possible place after the
+    /// previous run.
     fn fits(&self, bindings: &mut Bindings) -> bool {
         let has_open_start = self.shown.first().is_some_and(|start| start.is_ellipsis);
+        // Skip the extra first entry, unless it is an ellipsis.
         let shown = self.shown.get(usize::from(!has_open_start)..).unwrap_or_default();
         let runs: Vec<&[Shown<'_>]> = shown.split(|line| line.is_ellipsis).collect();
         bindings.attempt(|bindings| {
             let mut rest = self.printed.as_slice();
             for (index, run) in runs.iter().enumerate() {
                 let Some(slack) = rest.len().checked_sub(run.len()) else { return false };
-                let first = if index + 1 == runs.len() { slack } else { 0 };
-                let last = if index == 0 { 0 } else { slack };
+                // The last run must end where the output ends, and the first run must begin where the output begins.
+                let earliest = if index + 1 == runs.len() { slack } else { 0 };
+                let latest = if index == 0 { 0 } else { slack };
                 let begins_at = |start: &usize| {
                     let mut pairs = run.iter().zip(rest.get(*start..).unwrap_or_default());
                     bindings
                         .attempt(|it| pairs.all(|(shown, printed)| self.fit(shown, printed, it).is_some()))
                 };
-                let Some(start) = (first..=last).find(begins_at) else { return false };
+                let Some(start) = (earliest..=latest).find(begins_at) else { return false };
                 rest = rest.get(start + run.len()..).unwrap_or_default();
             }
             true
         })
     }
 
-    /// Returns whether the excerpt shows something, and would be true with an ellipsis at its end.
+    /// Returns whether the excerpt has at least one line, and would fit with an ellipsis at its end.
     fn is_beginning(&mut self, bindings: &mut Bindings) -> bool {
         let [_, .., last] = self.shown.as_slice() else { return false };
         self.shown.push(Shown { is_ellipsis: true, added_below: Vec::new(), ..*last });
@@ -238,6 +269,7 @@ impl Alignment<'_> {
         fits.is_some()
     }
 
+    /// Returns how well one shown line matches one printed line, or `None` if the lines do not match.
     fn fit(&self, shown: &Shown<'_>, printed: &Part<'_>, bindings: &mut Bindings) -> Option<Fit> {
         if shown.is_misplaced { None } else { self.variations.fit(shown.part, printed, bindings) }
     }

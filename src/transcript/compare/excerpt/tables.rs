@@ -1,4 +1,8 @@
-//! The tables of the servers in one output. An ellipsis must not carry a row from one into the next.
+//! Finds the rows that a Markdown page shows in the table of the wrong server.
+//!
+//! A command such as `listUsers` prints one table for each server. An ellipsis stands for any lines, even for the next
+//! server's heading. Without this check, a row that the page shows below server 0 could therefore match a row of server
+//! 1.
 
 use super::Alignment;
 use crate::shell::Tool;
@@ -15,26 +19,28 @@ impl Alignment<'_> {
             return;
         }
 
-        // The tables that the last heading may mean, and whether an ellipsis has followed it.
-        let mut own = Vec::new();
-        let mut is_floating = false;
+        // The printed tables whose heading matches the heading that the page has shown last. A heading with a wildcard
+        // can match several.
+        let mut own_tables = Vec::new();
+        let mut is_below_ellipsis = false;
         for line in &mut self.shown {
             let mut is_in = |rows: &[&Part<'_>]| {
                 rows.iter().any(|row| bindings.probe(|it| self.variations.fit(line.part, row, it)).is_some())
             };
             if line.is_ellipsis {
-                is_floating = true;
+                is_below_ellipsis = true;
                 continue;
             }
 
-            let meant: Vec<_> =
+            let tables_with_heading: Vec<_> =
                 tables.iter().filter(|table| is_in(table.get(..1).unwrap_or_default())).collect();
-            if !meant.is_empty() || !is_row(line.part) {
-                own = meant;
-                is_floating = false;
-            } else if is_floating && !own.is_empty() {
+            // A heading begins a new table. Any other line that is no row ends the current table.
+            if !tables_with_heading.is_empty() || !is_row(line.part) {
+                own_tables = tables_with_heading;
+                is_below_ellipsis = false;
+            } else if is_below_ellipsis && !own_tables.is_empty() {
                 line.is_misplaced =
-                    !own.iter().any(|table| is_in(table)) && tables.iter().any(|table| is_in(table));
+                    !own_tables.iter().any(|table| is_in(table)) && tables.iter().any(|table| is_in(table));
             }
         }
     }
@@ -46,7 +52,8 @@ fn is_heading(part: &Part<'_>) -> bool {
         || (part.key.trim_start_matches(['*', ' ']).starts_with("Server ") && part.key.ends_with([')', '*']))
 }
 
-/// A line that names a server or a command is a result, which may follow any table.
+/// Returns whether a line may be a row of a table. A line that names a server, or begins with a command's name, reports
+/// a result instead, and may follow any table.
 fn is_row(part: &Part<'_>) -> bool {
     let first = part.key.split([' ', ':']).next().unwrap_or_default();
     !part.key.to_lowercase().contains("server ") && Tool::Console.command(first) != Some(first)

@@ -1,4 +1,5 @@
-//! The addresses of HSMs in output. A page shows those of its author's cluster.
+//! Finds and replaces the addresses of HSMs in output. A Markdown page shows the addresses of its author's cluster,
+//! which differ from those of this run. An HSM's name, as in `server 0(hsm-a)`, counts as an address, too.
 
 use std::collections::HashSet;
 use std::net::Ipv4Addr;
@@ -7,26 +8,28 @@ use std::ops::Range;
 use crate::transcript::compare::part::words;
 use crate::transcript::compare::whole::{Change, removed_lines};
 
-/// Replaces the HSMs' addresses in a printed line by those at the same positions in the line that the page shows. Returns
-/// `None` if the two lines differ in their number of addresses, or have none. An address that is not among `hsms`, such as
-/// one in a key's label, stays.
+/// Returns the printed line with each HSM's address replaced by the corresponding address in the line that the page
+/// shows: the first by the first, and so on. Returns `None` if the two lines differ in their number of addresses, or
+/// have none. An address that is not among `hsms`, such as one in a key's label, stays.
 pub(crate) fn readdressed(printed: &str, shown: &str, hsms: &[String]) -> Option<String> {
-    let own = addresses(printed);
-    let others = addresses(shown);
-    if own.is_empty() || own.len() != others.len() {
+    let in_printed = addresses(printed);
+    let in_shown = addresses(shown);
+    if in_printed.is_empty() || in_printed.len() != in_shown.len() {
         return None;
     }
     let mut line = printed.to_owned();
-    for (own, other) in own.into_iter().zip(others).rev() {
-        if hsms.iter().any(|hsm| Some(hsm.as_str()) == printed.get(own.clone())) {
-            line.replace_range(own, shown.get(other)?);
+    // Replace from the right, so that the remaining ranges stay valid.
+    for (printed_range, shown_range) in in_printed.into_iter().zip(in_shown).rev() {
+        if hsms.iter().any(|hsm| Some(hsm.as_str()) == printed.get(printed_range.clone())) {
+            line.replace_range(printed_range, shown.get(shown_range)?);
         }
     }
     Some(line)
 }
 
-/// Returns the number of the first expected line that was printed with an HSM's address in place of a foreign one.
-/// `start` is the number of the line at which the changes begin.
+/// Detects a transcript that was saved on another cluster. Returns the number of the first expected line that names
+/// none of `hsms`, but was printed with the address of one of them, and otherwise with the same words. `start` is the
+/// number of the line at which the changes begin.
 pub(crate) fn first_foreign_address(start: usize, changes: &[Change], hsms: &[String]) -> Option<usize> {
     let names_hsm = |line: &str| {
         addresses(line).into_iter().any(|at| hsms.iter().any(|hsm| line.get(at.clone()) == Some(hsm)))
@@ -47,6 +50,7 @@ pub(crate) fn first_foreign_address(start: usize, changes: &[Change], hsms: &[St
     removed_lines(start, changes).into_iter().find(is_foreign).map(|(number, _)| number)
 }
 
+/// Returns the words of a line, with `*` in place of each address.
 fn without_addresses(line: &str) -> String {
     let mut rest = line.to_owned();
     for address in addresses(line).into_iter().rev() {
@@ -55,7 +59,8 @@ fn without_addresses(line: &str) -> String {
     words(&rest)
 }
 
-/// Finds the names in `server 0(name)`, and IPv4 addresses.
+/// Returns the byte ranges of a line's IPv4 addresses, and of the names in parentheses after a number, as in
+/// `server 0(name)`.
 fn addresses(line: &str) -> Vec<Range<usize>> {
     let mut found: Vec<Range<usize>> = Vec::new();
     let mut start = 0;
@@ -63,6 +68,7 @@ fn addresses(line: &str) -> Vec<Range<usize>> {
     for piece in line.split_inclusive(is_separator) {
         let end = start + piece.len();
         let number = piece.trim_end_matches(is_separator).trim_end_matches('.');
+        // A name in parentheses may itself be an IPv4 address, and must not be found twice.
         let is_new = found.last().is_none_or(|last| last.end <= start);
         if is_new && number.parse::<Ipv4Addr>().is_ok() {
             found.push(start..start + number.len());

@@ -1,34 +1,43 @@
-//! The console's repair advice. Releases may reword it, so only its presence is compared.
+//! Tolerates other wordings of the console's repair advice.
+//!
+//! If a server has missed a change, the console prints `To repair server 1, enter these lines, one at a time:`,
+//! followed by commands. Releases may reword that advice, so only its presence is compared.
 
 use crate::shell::Tool;
 use crate::transcript::line::LineKind;
 
-/// Returns the printed text, with the transcript's wording of each piece of advice that both have.
+/// Returns the printed text, with the expected wording in place of each piece of advice that both texts have. Pieces
+/// are paired in order, by their [`subject`].
 pub(crate) fn reworded(expected: &str, printed: &str) -> String {
     let mut old = pieces(expected).filter(|piece| subject(piece).is_some()).peekable();
     pieces(printed).map(|new| old.next_if(|old| subject(old) == subject(new)).unwrap_or(new)).collect()
 }
 
-/// Returns the output of `shareKey` with the typed IDs in its repair line, if a page shows those. An excerpt may have that
-/// line without the rest of the advice.
+/// Returns the output of `shareKey`, with the `typed` arguments in the repair command if a Markdown page shows that
+/// form.
+///
+/// The repair command gives users by name, even if the operator has typed their IDs, but a page may show it with the
+/// IDs. [`reworded`] is not enough, because the page may show that command without the rest of the advice.
 pub(crate) fn with_typed_ids(expected: &str, printed: &str, typed: &str) -> String {
     let arguments: Vec<&str> = typed.split_whitespace().skip(1).collect();
     let by_id = format!("shareKey {}\n", arguments.join(" "));
     if !expected.lines().any(|line| line.trim() == by_id.trim()) {
         return printed.to_owned();
     }
-    printed.split_inclusive('\n').map(|line| if is_share(line) { &by_id } else { line }).collect()
+    printed.split_inclusive('\n').map(|line| if is_share_key_command(line) { &by_id } else { line }).collect()
 }
 
-fn is_share(line: &str) -> bool {
+fn is_share_key_command(line: &str) -> bool {
     Tool::Console.command(line) == Some("shareKey") && Tool::Console.accepts(line.trim_end())
 }
 
-/// Returns advice as earlier releases gave it, whose logins had no `-2fa`.
+/// Returns advice as earlier releases gave it, whose logins had no `-2fa`. For example,
+/// `loginHSM CO admin -hpswd -2fa FILE` becomes `loginHSM CO admin -hpswd`.
 pub(super) fn without_second_factor(advice: &str) -> String {
     let mut words: Vec<&str> = Vec::new();
     for word in advice.split(' ') {
         if matches!(words.as_slice(), [.., "loginHSM", _, _, "-hpswd", "-2fa"]) {
+            // `word` is the argument of `-2fa`. Drop both the option and its argument.
             words.pop();
         } else {
             words.push(word);
@@ -37,7 +46,7 @@ pub(super) fn without_second_factor(advice: &str) -> String {
     words.join(" ")
 }
 
-/// Returns the output without the `-2fa` of a repair's login, if a page shows that login so.
+/// Returns the output without the `-2fa` option in each login command that a Markdown page shows without that option.
 pub(crate) fn with_shown_logins(expected: &str, printed: String) -> String {
     if !printed.contains("-2fa") {
         return printed;
@@ -51,33 +60,39 @@ pub(crate) fn with_shown_logins(expected: &str, printed: String) -> String {
     printed.split_inclusive('\n').map(as_shown).collect()
 }
 
-/// Returns whether this line of the text is one of the commands that its advice lists.
+/// Returns whether `line` is part of the advice in `text`, for example one of the commands that the advice lists.
 pub(crate) fn lists(text: &str, line: &str) -> bool {
     pieces(text)
         .filter(|piece| subject(piece).is_some())
         .any(|piece| piece.lines().any(|it| it == line.trim_end()))
 }
 
-/// Returns the subject of a piece of advice, such as `To repair server 1`, or `None` for other text.
+/// Returns the subject of a piece of advice, which is its text before the first comma, such as `To repair server 1`.
+/// Returns `None` for other text.
 fn subject(piece: &str) -> Option<&str> {
     let (subject, _) = piece.split_once(',')?;
     (subject.starts_with("To repair server ") || subject == "If approvals are needed").then_some(subject)
 }
 
-/// Splits a text into lines, but keeps advice together with the commands that it lists.
+/// Splits a text into pieces. A piece is a single line, or a line of advice together with the commands that it lists.
 fn pieces(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         let mut lines = text.split_inclusive('\n').peekable();
         let first = lines.next()?;
         let mut length = first.len();
         if subject(first).is_some() && first.trim_end().ends_with(':') {
-            // Advice lists one repair command, between commands that change the mode or log in.
-            let mut has_command = false;
+            // Advice lists one repair command, between commands that change the mode or log in. Once the repair command
+            // has been seen, any other line is therefore no longer part of the advice.
+            let mut has_repair_command = false;
             let is_output = |kind: LineKind| !kind.is_typed() && !kind.is_remark();
             while let Some(line) = lines.next_if(|line| is_output(LineKind::of(line))) {
-                let is_frame = matches!(line.split_whitespace().next(), Some("server" | "exit" | "loginHSM"));
-                if !is_frame && std::mem::replace(&mut has_command, true) {
-                    break;
+                let is_mode_or_login =
+                    matches!(line.split_whitespace().next(), Some("server" | "exit" | "loginHSM"));
+                if !is_mode_or_login {
+                    if has_repair_command {
+                        break;
+                    }
+                    has_repair_command = true;
                 }
                 length += line.len();
             }

@@ -1,5 +1,8 @@
-//! The hints in a session that was copied from a terminal. They are no output, so they are blanked for the comparison,
-//! and stay in the file.
+//! Tolerates the hints in a session that was copied from a terminal.
+//!
+//! A hint is advice that a tool shows to a human at a terminal, but keeps out of the output that `check` compares. So
+//! [`blanked`] replaces the hints in the expected text by blank lines before the comparison, and [`restored`] puts them
+//! back afterwards, so that an update leaves them in the file.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
@@ -9,13 +12,15 @@ use super::advice::without_second_factor;
 use super::earlier_wording::with_earlier_wording;
 use crate::transcript::compare::whole::Change;
 
-/// The sentences that earlier releases gave as hints, one on each line. The file's comments describe the notation.
+/// The *retired* sentences, which earlier releases gave as hints, one on each line. The file's comments describe the
+/// notation.
 const RETIRED: &str = include_str!("retired_hints.txt");
 
 /// Stands for one word of a retired sentence.
 const ANY_WORD: &str = "[..]";
 
-/// Stands for the step that changes the console's mode, which a hint has only where it is needed.
+/// Stands for `server N` or `exit` in a retired sentence. These commands change the console's mode, and a hint lists
+/// them only if the mode has to change.
 const ANY_MODE: &str = "[mode]";
 
 static RETIRED_SENTENCES: LazyLock<Vec<Sentence>> =
@@ -23,12 +28,16 @@ static RETIRED_SENTENCES: LazyLock<Vec<Sentence>> =
 
 /// A line of a hint.
 struct Sentence {
-    /// The words that each copy of it has. Most output lacks one of them, and needs no further search.
+    /// The words that every wording of the line has. Most expected texts lack one of these words, and need no further
+    /// search.
     keywords: Vec<String>,
+    /// The forms in which a file may have the line, each normalized by [`wording`].
     wordings: Vec<String>,
 }
 
 impl Sentence {
+    /// Returns the sentence for a line of a hint that this run has given. A file may also have the line without `-2fa`,
+    /// as earlier releases gave it.
     fn given(line: &str) -> Self {
         let earlier = without_second_factor(line);
         let mut wordings = vec![wording(line), wording(&earlier)];
@@ -41,9 +50,11 @@ impl Sentence {
     }
 }
 
-/// Returns the expected text with blank lines in place of the hints that this run has given, and of the retired ones,
-/// each at most once. A hint may be wrapped at any word, and have its commands on lines of their own. `hsms` may have
-/// other addresses there.
+/// Returns the expected text with blank lines in place of hints: those that this run has given, and the retired ones.
+/// Each of these hints blanks at most one occurrence of each of its wordings.
+///
+/// In the expected text, a hint may be wrapped at any word, and have its commands on lines of their own. It may also
+/// have other addresses in place of those in `hsms`.
 pub(crate) fn blanked<'e>(
     expected: &'e str,
     printed: &str,
@@ -62,15 +73,15 @@ pub(crate) fn blanked<'e>(
 
     let printed: Vec<String> = with_earlier_wording(expected, printed).lines().map(wording).collect();
     let mut lines: Vec<&str> = expected.lines().collect();
-    let mut texts: Vec<String> = lines.iter().map(|line| wording(line)).collect();
+    let mut line_wordings: Vec<String> = lines.iter().map(|line| wording(line)).collect();
 
     for sentence in candidates.iter().flat_map(|sentence| &sentence.wordings) {
-        let Some((start, length)) = find(&texts, sentence, hsms) else { continue };
+        let Some((start, length)) = find(&line_wordings, sentence, hsms) else { continue };
         // A line that was printed, too, is compared as output.
         if find(&printed, sentence, &[]).is_some() {
             continue;
         }
-        for (line, text) in lines.iter_mut().zip(&mut texts).skip(start).take(length) {
+        for (line, text) in lines.iter_mut().zip(&mut line_wordings).skip(start).take(length) {
             *line = "";
             text.clear();
         }
@@ -82,14 +93,16 @@ pub(crate) fn blanked<'e>(
     lines.iter().flat_map(|line| [*line, "\n"]).collect::<String>().into()
 }
 
-/// Returns the words that are neither wildcards nor part of an HSM's address or name, which stands in parentheses.
+/// Returns the words of a line that are the same on any cluster. That excludes wildcards, words with digits, and
+/// everything from the first parenthesis on, where an HSM's address or name may stand.
 fn plain_words(line: &str) -> Vec<String> {
     let text = wording(line.split('(').next().unwrap_or_default());
     let plain = text.split(' ').filter(|word| !word.contains(|it: char| it == '[' || it.is_ascii_digit()));
     plain.map(str::to_owned).collect()
 }
 
-/// Returns the wordings of a retired sentence, the longest first.
+/// Returns the wordings of a retired sentence, the longest first. Each [`ANY_MODE`] becomes `server [..]`, `exit` or
+/// nothing.
 fn in_each_mode(sentence: &str) -> Vec<String> {
     let Some((before, after)) = sentence.split_once(ANY_MODE) else { return vec![wording(sentence)] };
     ["server [..]", "exit", ""]
@@ -98,19 +111,22 @@ fn in_each_mode(sentence: &str) -> Vec<String> {
         .collect()
 }
 
-/// Returns the words of a hint, without those that only separate its steps.
+/// Returns the words of a hint, without the word `then` and the commas that separate its steps. For example,
+/// `exit, then listUsers` becomes `exit listUsers`.
 fn wording(line: &str) -> String {
     let words = line.split_whitespace().filter(|word| *word != "then").map(|word| word.trim_end_matches(','));
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the index and the number of the consecutive lines that make up a sentence.
+/// Searches for consecutive lines that together make up the sentence. Returns the index of the first of these lines,
+/// and how many there are.
 fn find(lines: &[String], sentence: &str, hsms: &[String]) -> Option<(usize, usize)> {
     let first_word = sentence.split(' ').next().filter(|word| !word.is_empty())?;
     let count = sentence.split(' ').count();
     let may_begin = |line: &str| line.starts_with(first_word) || (first_word == ANY_WORD && !line.is_empty());
     for (start, _) in lines.iter().enumerate().filter(|(_, line)| may_begin(line)) {
         let mut shown: Vec<&str> = Vec::new();
+        // The limit allows each word a line of its own, and a blank line after that.
         for (length, line) in (1..).zip(lines.iter().skip(start).take(2 * count)) {
             shown.extend(line.split_whitespace());
             if shown.len() < count {
@@ -128,7 +144,8 @@ fn find(lines: &[String], sentence: &str, hsms: &[String]) -> Option<(usize, usi
     None
 }
 
-/// Turns the changes to a text with blanked lines into those to the expected text.
+/// Converts the changes to the `blanked` text into changes to the `expected` text. A line that was blanked is put back,
+/// and is never removed.
 pub(crate) fn restored(changes: Vec<Change>, expected: &str, blanked: &str) -> Vec<Change> {
     if expected == blanked {
         return changes;
@@ -141,7 +158,8 @@ pub(crate) fn restored(changes: Vec<Change>, expected: &str, blanked: &str) -> V
             continue;
         };
         for (line, compared) in lines.by_ref().take(text.lines().count()) {
-            let stays = matches!(change, Change::Same(_)) || line != compared;
+            let was_blanked = line != compared;
+            let stays = matches!(change, Change::Same(_)) || was_blanked;
             restored.push(if stays {
                 Change::Same(line.to_owned())
             } else {

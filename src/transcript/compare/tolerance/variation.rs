@@ -1,4 +1,7 @@
-//! The details in which the output at AWS may differ from ours, although it says the same.
+//! Matches a line that a Markdown page *shows* with a line that this run has *printed*.
+//!
+//! The page may come from a cluster at AWS, whose output says the same as ours, but differs in details. These
+//! *variations* are the HSMs' addresses, the node numbers, the type of user 1, and the values that differ in every run.
 
 use super::addresses::readdressed;
 use super::random::Unrepeatable;
@@ -9,14 +12,16 @@ use crate::transcript::compare::word_set::WordSet;
 
 const NODE: &str = "Node id ";
 
-/// How lists and `info` name user 1, today and on early HSMs.
+/// The two spellings of user 1's type, in a list of users and in the output of `info`. Each pair has the current
+/// spelling first, and then that of early HSMs.
 const FIRST_OFFICER: [(&str, &str); 2] = [(" 1 CO ", " 1 PCO "), ("'admin(CO)'", "'admin(PCO)'")];
 
 /// The variations that apply to one piece of output.
 pub(crate) struct Variations<'a> {
     /// The names and addresses of the HSMs, for which any others may stand.
     hsms: &'a [String],
-    /// Whether all nodes report success, shown and printed, so that only their count matters.
+    /// Whether every `Node id` line, shown or printed, reports success. Only the count of these lines then matters, and
+    /// not their numbers.
     ignores_node_numbers: bool,
     unrepeatable: &'a Unrepeatable,
 }
@@ -37,7 +42,8 @@ impl<'a> Variations<'a> {
         }
     }
 
-    /// Returns whether a printed line is the shown one, and binds the shown one's new names if so.
+    /// Returns how well the printed line matches the shown line, or `None` if it does not match. After a match, each
+    /// `[=name]` in the shown line has a value in `bindings`.
     pub(crate) fn fit(&self, shown: &Part<'_>, printed: &Part<'_>, bindings: &mut Bindings) -> Option<Fit> {
         if shown.key != printed.key && self.count_missing_words(shown, printed) > 0 {
             return None;
@@ -45,20 +51,23 @@ impl<'a> Variations<'a> {
         self.fit_text(shown, printed, bindings)
     }
 
+    /// Matches as [`fit`](Self::fit) does, but without the shortcut that rules out most lines by their sets of words.
     fn fit_text(&self, shown: &Part<'_>, printed: &Part<'_>, bindings: &mut Bindings) -> Option<Fit> {
         if shown.matches(printed, bindings) {
             return Some(Fit::Exact);
         }
         let varied = self.varied(&printed.key, &shown.key);
         let is_match = bindings.attempt(|bindings| {
-            let own =
+            let with_shown_values =
                 self.unrepeatable.as_shown(varied.as_deref().unwrap_or(&printed.key), &shown.key, bindings);
-            own.or(varied).is_some_and(|line| line == shown.key || bindings.matches(&shown.key, &line))
+            with_shown_values
+                .or(varied)
+                .is_some_and(|line| line == shown.key || bindings.matches(&shown.key, &line))
         });
         is_match.then_some(Fit::Loose)
     }
 
-    /// Returns whether two lines differ in exactly one word.
+    /// Returns whether two lines have equally many words, and differ in at most one of them.
     pub(crate) fn is_near(&self, shown: &Part<'_>, printed: &Part<'_>) -> bool {
         if self.count_missing_words(shown, printed) > 1 {
             return false;
@@ -69,12 +78,13 @@ impl<'a> Variations<'a> {
         let differs = |(shown, printed): &(&&str, &&str)| {
             shown != printed && !Bindings::default().matches(shown, printed)
         };
-        // With no other word, the lines differ in the value of a name.
+        // Each word is matched with empty bindings. So two lines that differ only in the value of a `[=name]` have no
+        // differing word here, and count as near, too.
         shown.len() == printed.len() && shown.iter().zip(&printed).filter(differs).count() <= 1
     }
 
-    /// Returns a lower bound for the number of shown words that no variation of the printed line has. It is cheap, because
-    /// an alignment tries each shown line with each printed one.
+    /// Returns a lower bound for the number of shown words that no variation of the printed line has. This has to be
+    /// cheap, because each shown line may be tried against each printed line.
     fn count_missing_words(&self, shown: &Part<'_>, printed: &Part<'_>) -> u32 {
         let available = printed.word_set.get_or_init(|| {
             if self.may_vary(&printed.key) {
@@ -93,8 +103,10 @@ impl<'a> Variations<'a> {
             || self.unrepeatable.may_be_in(printed)
     }
 
-    /// Returns the words of a printed line with the details of the shown one, or `None` if it has no such details.
+    /// Returns the words of the printed line, with the shown line's type of user 1, node number and addresses. Returns
+    /// `None` if none of these variations applies.
     fn varied(&self, printed: &str, shown: &str) -> Option<String> {
+        // The leading blank lets a pattern such as ` 1 CO ` match at the beginning of the line.
         let mut line = format!(" {printed}");
         for (current, early) in FIRST_OFFICER {
             if line.contains(current) && format!(" {shown}").contains(early) {
