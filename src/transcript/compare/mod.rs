@@ -1,7 +1,10 @@
-//! The third stage: the journal goes in, and the changes to each command's expected lines come out, with its failure.
+//! The third stage of `check`. It takes the journal, which records what each command has printed, and compares that
+//! with the output that the file shows. The result has the changes that would make the file match, and the commands
+//! that have failed.
 //!
-//! `evaluation` chooses the comparison. A transcript has the `whole` output, and a page an `excerpt` of it. Both match a
-//! `part` at a time, by its `pattern`. [`tolerance`] lists the differences that do not count.
+//! `evaluation` chooses the comparison. A transcript shows the whole output, which `whole` compares. A Markdown page
+//! may show only some lines, which `excerpt` compares. Both match one `part` at a time, which is usually a line, and
+//! whose wildcards are described in `pattern`. [`tolerance`] lists the differences that do not count.
 
 mod align;
 pub(super) mod doubt;

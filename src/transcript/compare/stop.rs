@@ -1,4 +1,5 @@
-//! What ends a run early: a rule for clusters that keep their changes, or a directive that has failed.
+//! Decides when a run of `check` ends early. On a cluster that keeps its changes, a [`StopRule`] ends the run before
+//! later commands can do harm. On any cluster, a directive that has failed ends the run.
 
 use super::evaluation::{Evaluation, OnWarning};
 use super::reason::activation_hint;
@@ -12,16 +13,16 @@ use crate::transcript::severity::Severity;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StopRule {
     Never,
-    /// A deletion below a line that was not run, or that shows another handle than a new key has.
+    /// Stop before a deletion, if a line above it was not run, or shows another handle than a new key has.
     AtDoubtfulDeletion,
-    /// Such a deletion, or a command that fails although the file does not show that.
+    /// Stop as `AtDoubtfulDeletion` does, and also after a command that fails although the file does not show that.
     AtNewFailure,
-    /// Such a failure, any other difference in the output, or a line that was not played.
+    /// Stop as `AtNewFailure` does, and also after any other difference in the output, or a line that was not played.
     AtDifference,
 }
 
 impl StopRule {
-    /// Returns what remains of the rule for a file that says to go on after a failure.
+    /// Returns the rule that applies instead if the file itself asks for `--on-error continue`.
     pub(crate) fn despite_failures(self) -> Self {
         match self {
             Self::Never | Self::AtDifference => Self::Never,
@@ -31,7 +32,8 @@ impl StopRule {
 }
 
 impl Evaluation {
-    /// Returns whether the run must stop. No command may be running.
+    /// Returns whether the run must stop. Call this only between two commands, when the log has the last command's
+    /// result.
     pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
         if self.stopped_at.is_none() && matches!(rule, StopRule::AtNewFailure | StopRule::AtDifference) {
             self.advance(log);
@@ -62,8 +64,9 @@ impl Evaluation {
         true
     }
 
-    /// Fails if the log has an error, such as a failed directive. The run then ends without a diff, so a directive's error
-    /// names the failure that may be its cause.
+    /// Fails if the log has an error, such as a failed directive. The run then ends without a diff, which would have
+    /// shown the commands that failed earlier. One of those may be the cause. So a directive's error also names the
+    /// first unexpected failure, with the hints up to that line.
     pub(crate) fn check_directives(&mut self, journal: &Journal) -> Result<(), Finding> {
         let mut log = journal.log();
         let Some(mut error) = log.error.take() else { return Ok(()) };

@@ -1,13 +1,14 @@
-//! The directives that only a page has. They tell how to read it, and never reach the testbed.
+//! The directives (`#! …`) that only a Markdown page has. They tell `check` how to read the page. The other directives,
+//! such as `#! cluster 2`, are instructions for the testbed, which provides the cluster.
 
 use crate::testbed::Directive;
 
-/// The keyword and its arguments.
+/// A directive's keyword, with its arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PageDirective<'a> {
     /// `skip`: what follows does not run.
     Skip,
-    /// `run loginHSM CU ann crypto123`: a hidden line.
+    /// `run loginHSM CU ann crypto123`: a command that runs, although readers do not see it.
     Run(&'a str),
     /// `run`: the next block has commands without prompts.
     RunBlock,
@@ -26,7 +27,7 @@ impl<'a> PageDirective<'a> {
         if text.trim_start() == "skip" {
             return Some(Self::Skip);
         }
-        // Without the blank, these words begin an ordinary comment.
+        // Only `skip` may follow `#!` without a blank. A line such as `#!run` is an ordinary comment.
         let text = text.strip_prefix(char::is_whitespace)?.trim_start();
         let (keyword, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
         match (keyword, rest.trim_start()) {
@@ -51,10 +52,12 @@ impl<'a> PageDirective<'a> {
 /// Markdown link definition, a template's `{% endcomment %}` or `}}`, and a closing tag.
 const COMMENT_ENDS: [char; 10] = ['*', '%', '#', ')', '"', '\'', ']', '{', '}', '<'];
 
-/// Returns whether a line that is not read as a directive has a valid one, other than in inline code. It may stand in a
-/// comment of another language, or behind other text.
+/// Returns whether a line holds a valid directive. The caller passes a line in which directives are not read, so that
+/// the author can be warned. The directive may stand in a comment of another language, or behind other text. In inline
+/// code, it is only mentioned, and does not count.
 pub(super) fn is_unread_directive(line: &str) -> bool {
     let Some((before, rest)) = line.split_once("#!") else { return false };
+    // After an odd number of backticks, or of `<code>` and `</code>` tags, inline code is still open.
     let is_code = before.matches('`').count() % 2 == 1 || before.matches("code>").count() % 2 == 1;
     let text = format!("#! {}", rest.split(COMMENT_ENDS).next().unwrap_or_default().trim());
     !is_code && (PageDirective::parse(&text).is_some() || Directive::in_line(&text).is_some())

@@ -15,11 +15,12 @@ pub struct CodeBlock {
     pub(super) start: usize,
     /// The lines of the content.
     pub(super) lines: Vec<Span>,
-    /// Whether the block may hold prose: its fence is not closed, or it is the body of a note.
+    /// Whether the block may hold prose, although CommonMark takes it for code. That is so if its fence is not closed,
+    /// or if it is the indented body of a MkDocs note, such as `!!! warning`.
     pub(super) is_doubtful: bool,
 }
 
-/// A line of the whole text, without its margin.
+/// A line of the file without its margin, which is the indentation and the markers of lists and quotations.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Span {
     pub(super) index: usize,
@@ -32,14 +33,15 @@ pub(super) enum Element {
     Code(CodeBlock),
     /// A line that begins with `#!` inside a comment.
     Directive(usize, String),
-    /// A comment that has `#! cluster` in any spelling, other than in a sentence.
+    /// A line of a comment that begins with `#!` and has `#! cluster`, valid or not, in upper or lower case.
     ClusterComment(usize),
     /// A line with a directive that is not read, as it stands neither in code nor first in a comment.
     UnreadDirective(usize),
     /// The lines of one paragraph or HTML block that look like steps.
     Strays(usize, Vec<Stray>),
     Heading(usize),
-    /// The first and the last line of a `<pre>` block. It stands at the last, beyond which `#! skip` does not reach.
+    /// The first and the last line of a `<pre>` block. This element is ordered by its last line, and so follows the
+    /// steps inside the block. A `#! skip` above the block is used up here at the latest.
     Preformatted(usize, usize),
     /// A MkDocs note or tab, or an indented block that holds a fence.
     Container(usize, Vec<Element>),
@@ -57,6 +59,7 @@ impl CodeBlock {
         self.info.as_deref()?.split_whitespace().next()
     }
 
+    /// Returns the kind of place in which the block's lines stand: YAML, or other code.
     pub(super) fn place(&self) -> Place {
         let is_yaml = |language: &str| ["yaml", "yml"].iter().any(|it| language.eq_ignore_ascii_case(it));
         if self.language().is_some_and(is_yaml) { Place::Yaml } else { Place::Code }
@@ -71,6 +74,7 @@ impl Stray {
 }
 
 impl Element {
+    /// Returns the index of the line by which the element is ordered.
     pub(super) fn start(&self) -> usize {
         match self {
             Self::Code(block) => block.start,

@@ -1,9 +1,14 @@
-//! Runbooks in Markdown, whose code blocks show sessions.
+//! Reads a *page*: a Markdown file whose code blocks show sessions of the tools, and which `check` runs as a test.
 //!
-//! A page's text goes in, and its steps and turns come out; all else is blanked.
-//! `blocks` finds its structure, and `reader` makes steps of that;
-//! `stray` and `lost_step` report the steps that would not run. Its sessions stay open while another tool has its turn, and its
-//! input has `placeholders`. The methods of `Form` name the other rules in which it differs from a transcript.
+//! The result has one `Step` for each line of the page, so that line numbers agree. A line that does not run, such as
+//! prose, becomes a blank step. The steps are divided into *turns*, which are runs of lines that one tool's session
+//! reads. Lines that begin with `#!` are *directives* to `check`, and usually stand in HTML comments.
+//!
+//! `blocks` finds the page's structure, and `reader` makes steps of that. `stray` and `lost_step` report the commands
+//! that a reader would type, but that `check` would not run.
+//!
+//! Unlike in a transcript, a tool's session stays open while another tool has its turn, and input may have
+//! `placeholders`. The methods of `Form` name the other rules in which a page differs from a transcript.
 
 mod block_lines;
 mod blocks;
@@ -45,16 +50,21 @@ pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;
 
-/// What a page has besides its sessions.
+/// What reading a page has found out, besides its steps and turns. A line's *number* counts from 1, and its *index*
+/// from 0.
 #[derive(Default)]
 pub(crate) struct Page {
     /// What does not run, with the number of its first line.
     pub(crate) left_out: Vec<(usize, LeftOut)>,
-    /// The first line below which a lasting cluster refuses a deletion, such as a valid command that does not run.
+    /// The number of the first line that makes every deletion below it unsafe, and the reason. An example is a valid
+    /// command that does not run, which may be the export of the key. On a cluster that keeps its changes, `check`
+    /// refuses a page that deletes a key or a user below this line.
     pub(super) first_lost: Option<(usize, Gap)>,
-    /// What else is left out although no `#! skip` or `#! shell` says so, with the number of its first line.
+    /// The other code that is left out although no `#! skip` or `#! shell` says so, with the number of its first line.
+    /// On a cluster that keeps its changes, a gap above a deletion gets a warning.
     pub(super) gaps: Vec<(usize, Gap)>,
-    /// The numbers of the lines above a block's first prompt that count as the output of the block above, in order.
+    /// The numbers of the lines that stand above their block's first prompt, in order. These lines are compared as more
+    /// output of the block above, although they may be a caption or a shell command.
     pub(super) captions: Vec<usize>,
     /// The indices of the lines in code blocks, whether those run or not.
     pub(super) code_lines: BTreeSet<usize>,
@@ -62,13 +72,14 @@ pub(crate) struct Page {
     pub(super) running_lines: BTreeSet<usize>,
     /// The indices of the directives that were read.
     pub(super) directive_lines: BTreeSet<usize>,
-    /// The tools that lines have started, each with the configuration that was named.
+    /// The tools that the page's shell commands start, each with the configuration that the command names, if any.
     starts: Vec<(Tool, Option<String>)>,
-    /// The words of `#! shell`, each with the number of its line.
+    /// The words that `#! shell` has declared, each with the number of the first line that declares it.
     shell_words: HashMap<String, usize>,
     pub(super) spellings: Spellings,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,
+    /// The values that `#! var` gives to placeholders.
     pub(super) variables: Vec<Assignment>,
     /// Whether a comment has `#! cluster`, valid or not.
     pub(super) has_cluster_comment: bool,
@@ -76,13 +87,16 @@ pub(crate) struct Page {
     pub(super) has_cluster_in_block: bool,
     /// Whether a line begins with a prompt and a command, whether it runs or not.
     pub(super) has_prompt: bool,
-    /// Whether the page has a directive that is not read, or `#! cluster` in a block that does not run.
+    /// Whether the page only quotes the directives of a test: it has a directive in a place where none is read, or
+    /// `#! cluster` in a block that does not run.
     pub(super) quotes_test: bool,
     /// Whether a step stands outside code, at the left edge, as in a plain transcript.
     has_bare_step: bool,
+    /// Whether a comment has a directive that was read.
     has_hidden_directive: bool,
-    /// Whether a block runs, and whether a fenced one does.
+    /// Whether the page has any turn.
     has_session: bool,
+    /// Whether a fenced block runs, as opposed to an indented block.
     has_fenced_session: bool,
 }
 
@@ -92,7 +106,7 @@ pub(crate) enum LeftOut {
     /// A code block without a prompt, and its language.
     Block(Option<String>),
     ShellCommand,
-    /// A lost step that is part of neither a block without a prompt nor a shell command.
+    /// A valid command that does not run, unless it is already counted as a `Block` or a `ShellCommand`.
     Step,
     /// What follows `#! skip`.
     Skipped,
@@ -111,7 +125,8 @@ pub fn sessions(page: &str) -> String {
 }
 
 impl Page {
-    /// Returns whether the text is meant as a page. A plain transcript may be named `.md`, and a page need not be.
+    /// Returns whether the text is meant as a page, and not as a plain transcript. The file's name alone does not
+    /// decide, because a transcript may be named `.md`, and a page need not be.
     pub(crate) fn is_meant(&self, is_named_markdown: bool) -> bool {
         if is_named_markdown {
             !self.has_bare_step || self.has_session || self.has_hidden_directive
@@ -121,7 +136,8 @@ impl Page {
     }
 }
 
-/// Returns a new line of output with an escape, if a page would take it for something else that a transcript would not.
+/// Prepares a line of output that an update writes into a page. If the page would take the line for a fence, for
+/// indented input or for a misplaced step, an escape is put before the line. For example, `~~~` becomes `[\]~~~`.
 pub(super) fn escaped(line: &str) -> String {
     let text = line.trim_start();
     let is_input = text != line && LineKind::of(text).is_typed();

@@ -1,4 +1,7 @@
-//! What `#! skip` covers. If it were used up too early, the block that it protects would run.
+//! Applies `#! skip`, which leaves out the next element of a page that has code or a step.
+//!
+//! The directive stays pending while it passes over other elements, such as prose. If those used it up, the block that
+//! the author meant to skip would run.
 
 use super::LeftOut;
 use super::directive::PageDirective;
@@ -9,10 +12,12 @@ use crate::transcript::finding::FindingKind;
 use crate::transcript::gap::Gap;
 
 impl Reader {
-    /// Applies a pending `#! skip` to an element. Returns whether that is not to be read.
+    /// Applies a pending `#! skip` to an element. Returns `true` if the caller must not read the element.
     pub(super) fn skips(&mut self, element: &Element) -> bool {
         let Some((index, Mode::Skip)) = self.pending else { return false };
         if !has_code_or_step(element) {
+            // The directive stays pending. Here, these two kinds of element are only prose, which is not read. Headings
+            // and notes are still read.
             let is_text = matches!(element, Element::Strays(..) | Element::Code(_));
             if is_text || matches!(element, Element::Heading(_) | Element::Container(..)) {
                 self.is_skip_distant = true;
@@ -36,7 +41,8 @@ impl Reader {
         self.page.left_out.push((index + 1, LeftOut::Skipped));
     }
 
-    /// Refuses a `#! skip` of the current block if this line below it is typed. It would skip the next block instead.
+    /// Reports an error if a `#! skip` within a block stands above input, which is the line with this index. The
+    /// directive cannot skip a part of a block, and would skip the next block instead.
     pub(super) fn refuse_skip_in_block(&mut self, index: usize) {
         if self.layout.lines.get(index).is_some_and(|line| line.step.kind.is_typed())
             && let Some((skip, _)) = self.pending.take_if(|(_, mode)| *mode == Mode::Skip)
@@ -46,9 +52,11 @@ impl Reader {
     }
 }
 
+/// Returns whether an element uses up a pending `#! skip`.
 fn has_code_or_step(element: &Element) -> bool {
     match element {
-        // The body of a note in a quotation is indented, and so is taken for code.
+        // If a note stands in a quotation, CommonMark takes its indented body for code. Such a doubtful block counts
+        // only if it has a command.
         Element::Code(block) => block.info.is_some() || !block.is_doubtful || has_command_to_skip(element),
         Element::Preformatted(..) => true,
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
@@ -62,6 +70,7 @@ fn has_code_or_step(element: &Element) -> bool {
     }
 }
 
+/// Returns whether an element is a comment's `#! run COMMAND`, or its directive for the testbed, such as `#! setup`.
 fn is_hidden_step(element: &Element) -> bool {
     matches!(element, Element::Directive(_, line) if matches!(PageDirective::parse(line), None | Some(PageDirective::Run(_))))
 }
