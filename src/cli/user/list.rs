@@ -1,4 +1,4 @@
-//! `user list`: each user once, with what the HSMs agree on.
+//! `user list`: merges the user lists of all HSMs into one list, which has each user once.
 
 use serde::Serialize;
 
@@ -25,7 +25,7 @@ pub(super) struct Row {
     cluster_coverage: &'static str,
 }
 
-/// The keys that a user has registered: at most one.
+/// The public keys that a user has registered for MFA, or for quorum authentication. The list has at most one entry.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Strategies {
@@ -45,12 +45,13 @@ pub(super) fn run(session: &mut Session<'_>) -> CliResult {
     success(Users { users: users(session)? })
 }
 
-/// Returns all users in the order of their IDs, with the appliance user last.
+/// Returns all users in the order in which the HSMs list them, with the appliance user (AU) last. For each HSM that
+/// lacks some of the users, this also prints advice.
 pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
-    let (numbers, hsms): (Vec<_>, Vec<_>) = session.send_to_all(ListUsers)?.into_iter().unzip();
+    let (numbers, user_lists): (Vec<_>, Vec<_>) = session.send_to_all(ListUsers)?.into_iter().unzip();
 
     let mut names: Vec<(UserType, String)> = Vec::new();
-    for user in hsms.iter().flatten() {
+    for user in user_lists.iter().flatten() {
         let name = (user.user_type, user.name.to_lowercase());
         if !names.contains(&name) {
             names.push(name);
@@ -58,7 +59,7 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
     }
     names.sort_by_key(|(user_type, _)| *user_type == UserType::Au);
 
-    for (number, users) in numbers.iter().zip(&hsms) {
+    for (number, users) in numbers.iter().zip(&user_lists) {
         let lacks = |(user_type, name): &&(UserType, String)| {
             !users.iter().any(|user| user.user_type == *user_type && user.name.eq_ignore_ascii_case(name))
         };
@@ -73,27 +74,30 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
         }
     }
 
-    Ok(names.into_iter().map(|name| row(name, &hsms, session.cluster().members().len())).collect())
+    Ok(names.into_iter().map(|name| row(name, &user_lists, session.cluster().members().len())).collect())
 }
 
-fn row((user_type, username): (UserType, String), hsms: &[Vec<UserRow>], count: usize) -> Row {
+/// Merges the entries that the HSMs have for one user. `member_count` is the number of HSMs in the cluster, including
+/// those that have not responded.
+fn row((user_type, username): (UserType, String), user_lists: &[Vec<UserRow>], member_count: usize) -> Row {
     let is_this = |user: &&UserRow| user.user_type == user_type && user.name.eq_ignore_ascii_case(&username);
-    let copies: Vec<&UserRow> = hsms.iter().filter_map(|users| users.iter().find(is_this)).collect();
-    let same = |what: fn(&UserRow) -> bool| {
-        let all: Vec<bool> = copies.iter().map(|user| what(user)).collect();
+    let copies: Vec<&UserRow> = user_lists.iter().filter_map(|users| users.iter().find(is_this)).collect();
+    // Returns `None` if the HSMs that have the user disagree on the flag.
+    let agreed_value = |flag: fn(&UserRow) -> bool| {
+        let all: Vec<bool> = copies.iter().map(|user| flag(user)).collect();
         let first = all.first().copied().unwrap_or_default();
         all.iter().all(|other| *other == first).then_some(first)
     };
     Row {
         role: role(user_type),
-        locked: match same(|user| user.login_failures >= LOCKOUT) {
+        locked: match agreed_value(|user| user.login_failures >= LOCKOUT) {
             Some(true) => "true",
             Some(false) => "false",
             None => INCONSISTENT,
         },
-        mfa: Strategies::of(same(|user| user.second_factor)),
-        quorum: Strategies::of(same(|user| user.quorum_key)),
-        cluster_coverage: if copies.len() == count { "full" } else { INCONSISTENT },
+        mfa: Strategies::of(agreed_value(|user| user.second_factor)),
+        quorum: Strategies::of(agreed_value(|user| user.quorum_key)),
+        cluster_coverage: if copies.len() == member_count { "full" } else { INCONSISTENT },
         username,
     }
 }
@@ -105,6 +109,7 @@ impl Row {
 }
 
 impl Strategies {
+    /// `is_registered` is `None` if the HSMs disagree.
     fn of(is_registered: Option<bool>) -> Self {
         match is_registered {
             None => Self::Inconsistent(INCONSISTENT),

@@ -1,4 +1,5 @@
-//! `user change-mfa` and `user change-quorum`: the key with which a user signs.
+//! `user change-mfa` and `user change-quorum`, which register a user's public key. With the private key, the user then
+//! signs tokens: at login for multi-factor authentication (MFA), or to approve an operation for a quorum.
 
 use clap::{Args, Subcommand};
 
@@ -71,12 +72,14 @@ impl Command {
         let user_type = user.role.user_type();
         let name = user.username.clone();
         let second_factor = match token {
+            // Without `--token`, the command has `--deregister`.
             None => None,
             Some(token) => {
-                let signed =
+                let signed_path =
                     prompt_for_signatures(session, &token, (Purpose::ChangePassword, user_type, &name))?;
-                let public_key = load(&prompt_for_path(session, "Enter public key PEM file path:")?)?;
-                Some(NewSecondFactor { public_key, signed: DigestFile::load(&signed)?.signed()? })
+                let public_key =
+                    load_public_key(&prompt_for_path(session, "Enter public key PEM file path:")?)?;
+                Some(NewSecondFactor { public_key, signed: DigestFile::load(&signed_path)?.signed()? })
             }
         };
         approval_option.submit(session)?;
@@ -94,13 +97,18 @@ impl Quorum {
         };
         let (token, signature) = RegistrationFile::signed(&signed_token)?;
         let shown = User::new(&name, user_type);
-        let register =
-            RegisterQuorumKey { user_type, name, token, signature, public_key: load(&public_key)? };
+        let register = RegisterQuorumKey {
+            user_type,
+            name,
+            token,
+            signature,
+            public_key: load_public_key(&public_key)?,
+        };
         session.change(&[], register)?;
         success(shown)
     }
 }
 
-fn load(path: &str) -> Result<Vec<u8>, CliError> {
+fn load_public_key(path: &str) -> Result<Vec<u8>, CliError> {
     public_key::load(path).map_err(|error| CliError(format!("{path}: {error}")))
 }

@@ -1,4 +1,5 @@
-//! `user`: the accounts of a cluster.
+//! The `user` commands of `cloudhsm-cli`, which manage the accounts of a cluster. Each HSM has its own copy of every
+//! account, so a command may find a user on only some of the HSMs.
 
 mod list;
 mod mfa;
@@ -58,6 +59,7 @@ pub(super) struct UserOptions {
 }
 
 impl UserOptions {
+    /// Returns the user as a command's JSON output shows it.
     pub(super) fn shown(&self) -> User {
         User::new(&self.username, self.role.user_type())
     }
@@ -66,16 +68,21 @@ impl UserOptions {
         user.user_type == self.role.user_type() && user.name.eq_ignore_ascii_case(&self.username)
     }
 
-    /// Returns the user's entry on each HSM that responds.
-    pub(super) fn found(
+    /// Returns the user's entry on each HSM that responds, by the HSM's number. The entry is `None` if that HSM lacks
+    /// the user.
+    pub(super) fn look_up(
         &self,
         session: &mut Session<'_>,
     ) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
         Ok(self.entries(session.send_to_all(ListUsers)?))
     }
 
-    /// Works like [`found`](Self::found) for a user who should exist, and suggests a similar name if no HSM has the user.
-    fn existing(&self, session: &mut Session<'_>) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
+    /// Works like [`look_up`](Self::look_up) for a user who should exist, and suggests a similar name if no HSM has the
+    /// user.
+    fn look_up_existing(
+        &self,
+        session: &mut Session<'_>,
+    ) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
         let lists = session.send_to_all(ListUsers)?;
         let users = || lists.iter().flat_map(|(_, users)| users);
         if let Some(other) =
@@ -87,8 +94,8 @@ impl UserOptions {
     }
 
     fn entries(&self, lists: Vec<(usize, Vec<UserRow>)>) -> BTreeMap<usize, Option<UserRow>> {
-        let own = |users: Vec<UserRow>| users.into_iter().find(|user| self.is(user));
-        lists.into_iter().map(|(number, users)| (number, own(users))).collect()
+        let find_user = |users: Vec<UserRow>| users.into_iter().find(|user| self.is(user));
+        lists.into_iter().map(|(number, users)| (number, find_user(users))).collect()
     }
 }
 
@@ -129,11 +136,13 @@ pub(super) struct ChangePasswordCommand {
 }
 
 impl Command {
+    /// Returns whether the command works without a login.
     pub(super) fn is_public(&self) -> bool {
         matches!(self, Self::List)
     }
 
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        // `replicate` connects by itself, to the two clusters that its options name.
         if let Self::Replicate(replicate) = self {
             return replicate.run(session);
         }
@@ -157,10 +166,11 @@ impl Create {
         }
         let password = password::new(session, self.password)?;
         self.approval_option.submit(session)?;
-        // A command that was done on some HSMs only is repeated for the others.
-        let found = self.user.found(session)?;
-        let holding = numbers(&found, Option::is_some);
-        if holding == session.cluster().members() {
+        // An earlier attempt may have created the user on only some HSMs. If the user has the same password there, this
+        // command creates the user on the other HSMs.
+        let found = self.user.look_up(session)?;
+        let hsms_with_user = hsms_where(&found, Option::is_some);
+        if hsms_with_user == session.cluster().members() {
             return Err(Refusal::UserExists.into());
         }
         for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {
@@ -169,7 +179,7 @@ impl Create {
         let user_type = self.user.role.user_type();
         let name = self.user.username.to_lowercase();
         session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
-        session.change(&holding, CreateUser { user_type, name, password, second_factor: None })?;
+        session.change(&hsms_with_user, CreateUser { user_type, name, password, second_factor: None })?;
         success(self.user.shown())
     }
 }
@@ -177,28 +187,28 @@ impl Create {
 impl Delete {
     fn run(self, session: &mut Session<'_>) -> CliResult {
         self.approval_option.submit(session)?;
-        let found = self.user.found(session)?;
-        let lacking = numbers(&found, Option::is_none);
-        if lacking == session.cluster().members() {
+        let found = self.user.look_up(session)?;
+        let hsms_without_user = hsms_where(&found, Option::is_none);
+        if hsms_without_user == session.cluster().members() {
             return Err(Refusal::NoSuchUser.into());
         }
         let user_type = self.user.role.user_type();
         let name = self.user.username.clone();
-        session.change(&lacking, DeleteUser { user_type, name })?;
+        session.change(&hsms_without_user, DeleteUser { user_type, name })?;
         success(self.user.shown())
     }
 }
 
 impl ChangePasswordCommand {
     fn run(self, session: &mut Session<'_>) -> CliResult {
-        let found = self.user.existing(session)?;
-        let has = |what: fn(&UserRow) -> bool| found.values().flatten().any(what);
-        if has(|user| user.second_factor) && self.deregister_mfa != Some(true) {
+        let found = self.user.look_up_existing(session)?;
+        let on_any_hsm = |is_true: fn(&UserRow) -> bool| found.values().flatten().any(is_true);
+        if on_any_hsm(|user| user.second_factor) && self.deregister_mfa != Some(true) {
             return Err(CliError::new(
                 "The user has a second factor: change both with user change-mfa token-sign, or remove it with --deregister-mfa",
             ));
         }
-        if self.deregister_quorum == Some(true) && has(|user| user.quorum_key && !user.second_factor) {
+        if self.deregister_quorum == Some(true) && on_any_hsm(|user| user.quorum_key && !user.second_factor) {
             return Err(CliError::new(
                 "An HSM keeps a user's key for approvals until another is registered; leave out --deregister-quorum",
             ));
@@ -213,6 +223,8 @@ impl ChangePasswordCommand {
     }
 }
 
+/// Changes a password on all HSMs. If users change their own password and the change misses an HSM, the error tells
+/// them not to repeat the command.
 fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), CliError> {
     let coverage = session.coverage;
     let own_advice = own_account_advice(session, &change);
@@ -223,8 +235,8 @@ fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Resu
     }
 }
 
-/// Returns the HSMs whose entry for the user satisfies a predicate.
-fn numbers(
+/// Returns the numbers of the HSMs whose entry for the user satisfies a predicate.
+fn hsms_where(
     found: &BTreeMap<usize, Option<UserRow>>,
     is_selected: fn(&Option<UserRow>) -> bool,
 ) -> Vec<usize> {

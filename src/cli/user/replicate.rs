@@ -1,4 +1,5 @@
-//! `user replicate`: copies a user to every HSM of a cloned cluster.
+//! `user replicate`: copies a user to every HSM of a cloned cluster. One HSM of the source exports the user as a masked
+//! object, which is an encrypted form that the HSMs of a clone can import.
 
 use std::collections::BTreeMap;
 
@@ -35,6 +36,7 @@ struct Replicated {
 }
 
 impl Replicate {
+    /// Returns the clusters on which the command needs a login: the source, and then the destination.
     pub(in crate::cli) fn clusters(&self) -> Vec<Option<String>> {
         vec![Some(self.source_cluster_id.clone()), Some(self.destination_cluster_id.clone())]
     }
@@ -42,20 +44,25 @@ impl Replicate {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         session.choose(Some(&self.source_cluster_id))?;
         session.connect()?;
-        let found = self.user.existing(session)?;
+        let found = self.user.look_up_existing(session)?;
         let missed = session.cluster().missed_besides(&Vec::from_iter(found.keys().copied()));
         let (source_hsm, id) = found
             .iter()
             .find_map(|(number, user)| Some((*number, user.as_ref()?.id)))
             .ok_or_else(|| CliError::from(Refusal::NoSuchUser).unless_missed("such a user", &missed))?;
         self.check_consistent(&found)?;
-        let object = session.run(async |cluster| cluster.send_to(source_hsm, ExtractUser { id }).await)?;
+        let masked_user =
+            session.run(async |cluster| cluster.send_to(source_hsm, ExtractUser { id }).await)?;
         let source_users = UsersByHsm::read(session);
 
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
         let earlier_users = UsersByHsm::read(session);
-        session.insert("User", InsertUser { object, existing: OnConflict::Replace }, session.coverage)?;
+        session.insert(
+            "User",
+            InsertUser { object: masked_user, existing: OnConflict::Replace },
+            session.coverage,
+        )?;
 
         let user_type = self.user.role.user_type();
         if let Some(original) = source_users.details(user_type, &self.user.username).get(&source_hsm) {
@@ -73,19 +80,21 @@ impl Replicate {
         let is_only_on_some = |has: fn(&UserRow) -> bool| {
             found.values().flatten().any(has) && !found.values().flatten().all(has)
         };
-        let has_other_keys =
+        let keys_differ =
             is_only_on_some(|user| user.second_factor) || is_only_on_some(|user| user.quorum_key);
-        // A copy within one cluster is a way to repair differing keys, so it is allowed.
+        // The source may also be the destination. That is a way to repair a user whose MFA or quorum key is on only
+        // some HSMs, so differing keys are allowed then.
         let is_to_another_cluster = self.source_cluster_id != self.destination_cluster_id;
 
-        if is_missing_somewhere || (has_other_keys && is_to_another_cluster) {
+        if is_missing_somewhere || (keys_differ && is_to_another_cluster) {
             return Err(CliError::new("Specified user is inconsistent across the cluster"));
         }
         Ok(())
     }
 
-    /// Warns of what the copy has replaced, and of a lock that it has left. `earlier` has the user's details from before
-    /// the copy, on each HSM of the destination that had the user.
+    /// Warns if the copy has replaced a user with other credentials, or has left the user locked out. `original` has
+    /// the user's details on the source. `earlier` has the details from before the copy, on each HSM of the destination
+    /// that had the user.
     fn warn_of_result(
         &self,
         session: &mut Session<'_>,

@@ -1,17 +1,27 @@
-//! Pairs the lines that a page shows with those that were printed, so that as few as possible differ.
+//! Pairs the lines of output that a Markdown page shows with the lines that were printed, so that as few as possible
+//! differ. This is needed for the diff and for an update, once the output is known not to match.
+//!
+//! The method is that of an edit distance: a table of costs, with a row for each shown line and a column for each
+//! printed line.
 
 use std::rc::Rc;
 
-/// The size of the largest table, which takes seconds to fill. No verdict depends on it, but the diff and what an update
-/// writes do. So the limit is a count, and not a time.
+/// The size of the largest table, which takes seconds to fill. Whether a page passes does not depend on this limit, but
+/// the diff and what an update writes do. Those must not vary with the machine's speed, so the limit is a count, and
+/// not a time.
 const MAX_CELLS: usize = 4_000_000;
 
-/// A shown line without a partner costs more than a printed one, so that a tie keeps what the author has chosen to show.
-const UNPAIRED_SHOWN: u64 = 3 << 20;
-const UNPAIRED_HEADING: u64 = 1 << 40;
+/// The cost of a pair that fits only loosely. The other costs are so much higher that this one only breaks ties.
+const LOOSE_PAIR: u64 = 1;
+/// The cost of a printed line without a partner.
 const UNPAIRED_PRINTED: u64 = 2 << 20;
+/// The cost of a shown line without a partner. This is more than for a printed line, so that the alignment prefers to
+/// keep what the author has chosen to show.
+const UNPAIRED_SHOWN: u64 = 3 << 20;
+/// The cost of a shown [heading](Weight::Heading) without a partner, which is to be avoided above all.
+const UNPAIRED_HEADING: u64 = 1 << 40;
 
-/// What a shown line is to the alignment.
+/// The kind of a shown line, which decides what it costs to leave lines without a partner.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Weight {
     /// The line stands for any number of printed ones.
@@ -29,9 +39,10 @@ pub(super) enum Fit {
     Loose,
 }
 
-/// How well one shown line fits each printed one.
+/// How well one shown line fits each printed line. `None` means that the two do not match.
 pub(super) type Fits = Rc<[Option<Fit>]>;
 
+/// What to do with the next shown line and the next printed line.
 #[derive(Clone, Copy)]
 enum Move {
     Pair,
@@ -39,31 +50,35 @@ enum Move {
     SkipPrinted,
 }
 
-/// Returns the indices of the paired lines in ascending order, or `None` if there are too many lines.
+/// Returns the indices of the paired lines, as `(shown, printed)` in ascending order, or `None` if there are too many
+/// lines. `weights` has an entry for each shown line, and `fits_of` takes the index of a shown line.
 pub(super) fn align(
     weights: &[Weight],
-    printed: usize,
+    printed_count: usize,
     mut fits_of: impl FnMut(usize) -> Fits,
 ) -> Option<Vec<(usize, usize)>> {
-    if weights.len().saturating_mul(printed + 1) > MAX_CELLS {
+    if weights.len().saturating_mul(printed_count + 1) > MAX_CELLS {
         return None;
     }
-    // For each printed line, the lowest cost of aligning all lines from there on with the shown lines below.
-    let mut costs: Vec<u64> = (0..=printed).rev().map(|rest| rest as u64 * UNPAIRED_PRINTED).collect();
+    // The table is filled from the last shown line upward, and `costs` is its current row. For each printed line, the
+    // row has the lowest cost of aligning the printed lines from there on with the shown lines that were added so far.
+    let mut costs: Vec<u64> = (0..=printed_count).rev().map(|rest| rest as u64 * UNPAIRED_PRINTED).collect();
     let mut moves = Vec::new();
     for (shown, weight) in weights.iter().enumerate().rev() {
-        let fits = if *weight == Weight::Ellipsis { vec![None; printed].into() } else { fits_of(shown) };
+        let fits =
+            if *weight == Weight::Ellipsis { vec![None; printed_count].into() } else { fits_of(shown) };
         moves.push(add_row(&mut costs, *weight, &fits));
     }
+    // Follow the best moves from the first shown line and the first printed line.
     let mut pairs = Vec::new();
-    let mut at = 0;
+    let mut printed = 0;
     for (shown, row) in moves.iter().rev().enumerate() {
-        while matches!(row.get(at)?, Move::SkipPrinted) {
-            at += 1;
+        while matches!(row.get(printed)?, Move::SkipPrinted) {
+            printed += 1;
         }
-        if matches!(row.get(at)?, Move::Pair) {
-            pairs.push((shown, at));
-            at += 1;
+        if matches!(row.get(printed)?, Move::Pair) {
+            pairs.push((shown, printed));
+            printed += 1;
         }
     }
     Some(pairs)
@@ -79,19 +94,21 @@ fn add_row(costs: &mut [u64], weight: Weight, fits: &[Option<Fit>]) -> Vec<Move>
 
     let mut moves = vec![Move::SkipShown; costs.len()];
     let Some((at_end, costs)) = costs.split_last_mut() else { return moves };
-    let mut diagonal = *at_end;
+    // The row is overwritten from right to left. These two variables have the cost in the next column: in the old row,
+    // which applies after a pair, and in the new row, which applies after skipping a printed line.
+    let mut cost_after_pair = *at_end;
     *at_end += unpaired_shown;
-    let mut right = *at_end;
+    let mut cost_after_printed = *at_end;
 
     for ((cost, fit), step) in costs.iter_mut().zip(fits).zip(&mut moves).rev() {
         let pair = match fit {
-            Some(Fit::Exact) => diagonal,
-            Some(Fit::Loose) => diagonal + 1,
+            Some(Fit::Exact) => cost_after_pair,
+            Some(Fit::Loose) => cost_after_pair + LOOSE_PAIR,
             None => u64::MAX,
         };
         let skip_shown = *cost + unpaired_shown;
-        let skip_printed = right + unpaired_printed;
-        diagonal = *cost;
+        let skip_printed = cost_after_printed + unpaired_printed;
+        cost_after_pair = *cost;
 
         // The first of equal choices wins, which pairs each line as early as possible.
         (*cost, *step) = if pair <= skip_shown && pair <= skip_printed {
@@ -101,7 +118,7 @@ fn add_row(costs: &mut [u64], weight: Weight, fits: &[Option<Fit>]) -> Vec<Move>
         } else {
             (skip_printed, Move::SkipPrinted)
         };
-        right = *cost;
+        cost_after_printed = *cost;
     }
     moves
 }

@@ -1,5 +1,10 @@
-//! The differences after which a deletion could hit the wrong key, or one that was never exported, and those that
-//! may hide a regression.
+//! Finds the differences in a command's output that call for more than a diff.
+//!
+//! Some leave a *doubt* about later deletions. If an expected line is really a command without its prompt, that command
+//! has not run, and it may have been a key's export. If a new key has another handle than the file shows, a deletion
+//! could hit the wrong key.
+//!
+//! Other differences may hide a regression: two values that were equal in the file now differ.
 
 use protocol::key::KeyHandle;
 
@@ -13,12 +18,13 @@ use crate::transcript::journal::{Command, Output};
 use crate::transcript::line::{LineKind, lacks_prompt};
 use crate::transcript::markdown::begins_command;
 
-/// The number of new lines in which a line with a changed name is looked for.
+/// How many added lines [`changed_name`] searches for the new form of a removed line.
 const MAX_CANDIDATES: usize = 50;
 
-/// Returns the number of the first line that lacks its prompt, or shows another handle than a new key has.
+/// Returns the number of the first expected line that was not printed, and that leaves a doubt: it is a command without
+/// its prompt, or shows another handle than a new key has.
 pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &[Change]) -> Option<usize> {
-    // In doubt, even a transcript may have a command that was added by hand.
+    // The broad guess applies even to a transcript, because somebody may have added a command to it by hand.
     let is_doubtful = |line: &str| {
         is_promptless(line, output, Guess::Broad) || command.is_some_and(|it| has_other_handle(line, it))
     };
@@ -36,7 +42,8 @@ pub(crate) fn is_promptless(line: &str, output: &Output, guess: Guess) -> bool {
         && !advice::lists(&output.expected, line)
 }
 
-/// Returns whether a line shows a handle that none of the command's new keys has.
+/// Returns whether a command has created keys, and a line about a handle has a number that is none of their handles.
+/// `cloudhsm-cli` calls a handle a `key-reference`.
 pub(super) fn has_other_handle(line: &str, command: &Command) -> bool {
     let handles: Vec<KeyHandle> = command.result.new_keys().collect();
     let number = |word: &str| match word.strip_prefix("0x") {
@@ -49,20 +56,28 @@ pub(super) fn has_other_handle(line: &str, command: &Command) -> bool {
         && numbers.any(|number| handles.iter().all(|handle| u64::from(handle.0) != number))
 }
 
-/// Reports a removed line if it was printed, but with another value than one of its names or texts has elsewhere.
+/// Returns a warning if the expected line `text` was removed, and has a value that must equal one elsewhere in the
+/// file. There are two cases:
+///
+/// * The line has a page's example for a random value, and that example stands for a value already.
+/// * The line has a wildcard `[=name]`, and was printed with another value than the name has elsewhere.
 pub(super) fn changed_name(text: &str, changes: &[Change], bindings: &Bindings) -> Option<FindingKind> {
     if text.split(|it: char| !is_encoded(it)).any(|word| bindings.is_paired(word.trim_start_matches("0x"))) {
         return Some(FindingKind::TextDiffers);
     }
+    // A line without a named wildcard needs no search.
     names(text).next()?;
     let added =
         changes.iter().filter_map(|change| if let Change::Added(line) = change { Some(line) } else { None });
     for line in added.take(MAX_CANDIDATES) {
-        let mut own = Bindings::default();
-        if own.matches(text.trim(), line.trim()) {
+        let mut line_bindings = Bindings::default();
+        if line_bindings.matches(text.trim(), line.trim()) {
             let differs =
                 |(name, value): &(&str, &str)| bindings.get(name).is_some_and(|other| other != *value);
-            return own.iter().find(differs).map(|(name, _)| FindingKind::NameDiffers(name.to_owned()));
+            return line_bindings
+                .iter()
+                .find(differs)
+                .map(|(name, _)| FindingKind::NameDiffers(name.to_owned()));
         }
     }
     None

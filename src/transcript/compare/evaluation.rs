@@ -1,6 +1,8 @@
-//! Compares each command's output with the file, and decides whether its failure was expected.
+//! Compares each command's output with what the file shows, and decides whether a command's failure was expected. The
+//! file is a transcript, which has whole sessions, or a Markdown *page*, which may show only excerpts.
 //!
-//! A run is evaluated at its end, or after each command if it has to stop at the first divergence.
+//! A run is evaluated at its end. If it has to stop at the first difference or failure, it is evaluated after each
+//! command.
 
 use std::mem::{Discriminant, discriminant};
 
@@ -27,19 +29,21 @@ use crate::transcript::step::{Source, Step};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnWarning {
     Continue,
-    /// No further command runs. Nor does a deletion below any difference.
+    /// No further command runs after a warning. A deletion does not run either if any output above it differs.
     Stop,
 }
 
+/// The results of comparing a run with its file, as far as the run has been evaluated.
 pub(crate) struct Evaluation {
     pub(crate) form: Form,
     pub(crate) comparison: Comparison,
     /// The names and addresses of the HSMs, for which a page may show others.
     pub(crate) hsms: Vec<String>,
     pub(crate) is_on_test_cluster: bool,
-    /// Prompts without any output are a script in another form, which expects nothing.
+    /// Whether the file shows any output below its first command. A file with only prompts and commands is really a
+    /// script, and expects nothing.
     expects_output: bool,
-    /// The changes to each entry of the log, as far as it has been evaluated.
+    /// For each entry of the log that has been evaluated, the changes that would make the file match.
     pub(crate) compared: Vec<Vec<Change>>,
     /// The number of commands that have been evaluated.
     judged: usize,
@@ -47,12 +51,16 @@ pub(crate) struct Evaluation {
     pub(crate) findings: Vec<Finding>,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
-    /// Whether a command other than `quit` has run that readers see, or whose output they see.
+    /// Whether a command has run that makes the file a test. `quit` does not count. A hidden command (`#! run COMMAND`)
+    /// counts only if the page shows its output.
     pub(crate) has_command: bool,
-    /// The kinds of hints that were given, or that would mislead.
+    /// The kinds of hints that are not to be given any more, because they were given already, or would mislead.
     hinted: Vec<Discriminant<FindingKind>>,
+    /// The number of the first line that makes later deletions unsafe, as the module `doubt` explains.
     pub(super) first_doubt: Option<usize>,
+    /// The line number of the first command or banner whose output differs.
     pub(super) first_difference: Option<usize>,
+    /// The line number of the first command that has failed, although the file does not expect that.
     pub(super) first_regression: Option<usize>,
     pub(crate) on_warning: OnWarning,
     /// The line at which the stop rule has ended the run.
@@ -89,8 +97,9 @@ impl Evaluation {
         self.comparison.strictness
     }
 
-    /// Evaluates what the log has gained.
+    /// Evaluates the entries and commands that were added to the log since the last call.
     pub(crate) fn advance(&mut self, log: &Log) {
+        // Each output gets an empty slot in `compared`, and is collected with the index of that slot.
         let mut outputs = Vec::new();
         for entry in log.entries.get(self.compared.len()..).unwrap_or_default() {
             match entry {
@@ -102,10 +111,12 @@ impl Evaluation {
             }
         }
 
+        // A command's output has several pieces if other lines interrupt it, such as a prompt and its answer. Each
+        // group has the pieces of one command, or of a tool's banner.
         for group in outputs.chunk_by(|(_, one), (_, other)| one.command == other.command) {
-            let index = group.first().and_then(|(_, output)| output.command);
-            self.judge_silent(log, index.unwrap_or_default());
-            let command = index.and_then(|index| log.commands.get(index));
+            let command_index = group.first().and_then(|(_, output)| output.command);
+            self.judge_silent(log, command_index.unwrap_or_default());
+            let command = command_index.and_then(|index| log.commands.get(index));
             let outputs: Vec<&Output> = group.iter().map(|(_, output)| *output).collect();
             let mut differs = false;
 
@@ -119,8 +130,8 @@ impl Evaluation {
                 }
             }
 
-            // A copied session shows what the command wrote to standard output. The journal lacks those lines, so an
-            // update would erase them.
+            // A command may name standard output in place of a file. A session that was copied from a terminal shows
+            // that content, but the log lacks it, so an update would erase those lines.
             if let Some(command) = command
                 && command.has_written_stdout
                 && differs
@@ -128,8 +139,9 @@ impl Evaluation {
                 self.findings.push(FindingKind::WouldLoseStdout.at(command.number));
             }
 
+            // Each command is judged only once, even if a later call finds more of its output.
             if let Some(command) = command
-                && index == Some(self.judged)
+                && command_index == Some(self.judged)
             {
                 self.judge(command, &outputs, differs);
             }
@@ -138,6 +150,7 @@ impl Evaluation {
         self.judge_silent(log, log.commands.len());
     }
 
+    /// Records that a piece of output differs, with the warnings and hints that the difference calls for.
     fn note_difference(&mut self, command: Option<&Command>, output: &Output, changes: &[Change]) {
         self.first_doubt = self.first_doubt.or_else(|| first_doubt(command, output, changes));
         self.first_difference.get_or_insert(command.map_or(output.number.max(1), |it| it.number));
@@ -152,12 +165,14 @@ impl Evaluation {
             && removed.iter().any(|(_, line)| has_other_handle(line, command))
         {
             self.findings.push(FindingKind::OtherHandle.at(command.number));
-            // The commands below will not find the key, but no setup is missing.
+            // The commands below will not find the key under the page's handle. A hint to generate the key in a setup
+            // would mislead.
             self.hinted.push(discriminant(&FindingKind::NeedsKey));
         }
     }
 
-    /// Judges the commands before this index that have neither printed nor expected anything.
+    /// Judges the commands before the index `end` that are not judged yet. Those have neither printed nor expected
+    /// anything.
     fn judge_silent(&mut self, log: &Log, end: usize) {
         for command in log.commands.get(self.judged..end).unwrap_or_default() {
             self.judge(command, &[], false);
@@ -182,26 +197,31 @@ impl Evaluation {
             }
 
             let hsms = if self.form.shows_excerpts() { self.hsms.as_slice() } else { &[] };
-            let rest = hints::blanked(expected, printed, advice, hsms);
+            // A copied session may have the hints that a terminal shows. They are blanked for the comparison, and put
+            // back afterwards.
+            let without_hints = hints::blanked(expected, printed, advice, hsms);
             let changes = if !self.form.shows_excerpts() {
-                self.comparison.changes(&rest, printed, unstable)
+                self.comparison.changes(&without_hints, printed, unstable)
             } else if command.is_some_and(|command| self.omits_output(command, output, omissions)) {
-                unchanged(&rest)
+                unchanged(&without_hints)
             } else {
-                self.compare_excerpt(log, command, output, &rest, omissions)
+                self.compare_excerpt(log, command, output, &without_hints, omissions)
             };
-            compared.push(hints::restored(changes, expected, &rest));
+            compared.push(hints::restored(changes, expected, &without_hints));
         }
         compared
     }
 
-    /// Returns whether none of what a page shows here is compared.
+    /// Returns whether this piece of a page's output is not compared at all. That holds for the text of a help command,
+    /// and where the page shows no output. But a command at a prompt that has failed may not omit its output, if the
+    /// page then would not show the failure.
     fn omits_output(&mut self, command: &Command, output: &Output, omissions: Omissions) -> bool {
         if !command.result.outcome.is_success() || !command.is_help() {
             return shows_nothing(&output.expected)
                 && (omissions != Omissions::None || command.source != Source::Prompted);
         }
-        // Help is worded differently at AWS, but must not swallow a step.
+        // AWS's tools word their help differently, so help is not compared. But a command without its prompt among
+        // those lines must still be reported.
         for (number, line) in (output.number..).zip(output.expected.lines()) {
             let has_arguments = line.split_whitespace().count() > 1;
             if has_arguments
@@ -246,6 +266,8 @@ impl Evaluation {
         changes
     }
 
+    /// Records a command's outcome: a failure and whether the file expects it, or a success where the file shows a
+    /// failure. `differs` tells whether the command's output differs from the file.
     fn judge(&mut self, command: &Command, outputs: &[&Output], differs: bool) {
         self.judged += 1;
         let is_shown = |output: &&Output| {
@@ -272,6 +294,7 @@ impl Evaluation {
         }
 
         let kind = if self.form.shows_excerpts() && is_hidden_failure(command, outputs) {
+            // In these cases, not even an update could make the page show the failure.
             if command.source == Source::Hidden
                 || command.unanswered.is_some()
                 || !differs
@@ -298,7 +321,8 @@ impl Evaluation {
         self.failures.push(Failure { number: command.number, reason: reason(command, &printed), kind });
     }
 
-    /// Names the directive that a page may lack, once. After a failed login, the missing login is no news.
+    /// Adds a hint about the directive that would have prevented this failure. Each kind of hint is given only once. If
+    /// the failed command is itself a login, the page does not lack a login, so that hint is never given.
     fn hint(&mut self, command: &Command, printed: &str) {
         if command.typed.as_ref().is_some_and(|(tool, line)| login_name(*tool, line.expose()).is_some()) {
             self.hinted.push(discriminant(&FindingKind::NeedsLogin("")));
@@ -311,15 +335,19 @@ impl Evaluation {
     }
 }
 
-/// Returns whether a page presents a failed command as if it had succeeded. It shows a failure by a line or an answer
-/// that says so, or by the command's last output in full.
+/// Returns whether a page presents a failed command as if it had succeeded.
+///
+/// A page can show a failure in three ways: by a line of output that says so, by an answer that declines a prompt, or
+/// by the last piece of the command's output in full. The failure of `#! run COMMAND` is always hidden, because readers
+/// do not see that command.
 fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
-    let is_named =
+    let states_failure =
         command.is_declined || outputs.iter().any(|output| shows_failure(&output.expected, command.line()));
     let last = outputs.iter().rfind(|output| !output.printed.trim().is_empty());
-    let is_whole =
+    let shows_last_in_full =
         last.is_some_and(|it| !shows_nothing(&it.expected) && !it.expected.lines().any(is_ellipsis));
-    command.source == Source::Hidden || !(is_named || (is_whole && command.unanswered.is_none()))
+    command.source == Source::Hidden
+        || !(states_failure || (shows_last_in_full && command.unanswered.is_none()))
 }
 
 /// Returns whether a page omits this output as a whole.

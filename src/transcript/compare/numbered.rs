@@ -1,5 +1,8 @@
-//! The names that `record` writes, such as `kcv-1`. Each matches only text of its kind's form, and two names of one kind
-//! have different values.
+//! The *numbered* names of wildcards, which `record` writes for random values. Such a name has a kind and a number:
+//! `[=kcv-1]` is the first key check value.
+//!
+//! A numbered name matches only text that has the form of its kind, such as hexadecimal digits. And two names of one
+//! kind, such as `kcv-1` and `kcv-2`, must have different values.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,7 +14,7 @@ enum Alphabet {
     Hexadecimal,
     /// Pairs of hexadecimal digits, with spaces between them.
     Bytes,
-    /// At least this many hexadecimal or Base64 digits, which tells them from a word.
+    /// Hexadecimal or Base64 digits. There must be at least this many, so that an ordinary word does not match.
     Encoded(usize),
 }
 
@@ -28,7 +31,8 @@ const KINDS: [(&str, Alphabet); 10] = [
     ("wrapped", Alphabet::Encoded(10)),
 ];
 
-/// A check value has only 24 bits. Among more than this many, two are equal by chance in one run of 3,000.
+/// A key check value has only 24 bits. Among this many, two are equal by chance in about one run of 3,000. So beyond
+/// this number, two names may have the same check value.
 const MAX_DISTINCT_CHECK_VALUES: usize = 100;
 
 /// The values of the numbered names, by kind.
@@ -40,7 +44,8 @@ impl Numbered {
     pub(crate) fn insert(&mut self, name: &str, value: &str) -> bool {
         let Some((kind, _)) = kind(name) else { return true };
         let values = self.0.entry(kind).or_default();
-        values.insert(value.to_owned()) || (kind == "kcv" && values.len() > MAX_DISTINCT_CHECK_VALUES)
+        let is_new = values.insert(value.to_owned());
+        is_new || (kind == "kcv" && values.len() > MAX_DISTINCT_CHECK_VALUES)
     }
 
     pub(crate) fn remove(&mut self, name: &str, value: &str) {
@@ -54,7 +59,7 @@ pub(crate) fn is_numbered(name: &str) -> bool {
     kind(name).is_some()
 }
 
-/// Returns whether a name may have this value. One that is not numbered may have any.
+/// Returns whether a name may have this value. A name that is not numbered may have any value.
 pub(super) fn has_form(name: &str, value: &str) -> bool {
     kind(name).is_none_or(|(kind, _)| has_form_of(kind, value))
 }
@@ -63,7 +68,7 @@ pub(super) fn has_form(name: &str, value: &str) -> bool {
 pub(super) fn has_form_of(kind: &str, value: &str) -> bool {
     let Some((_, form)) = KINDS.into_iter().find(|(known, _)| *known == kind) else { return false };
     let is_hexadecimal = |text: &str| !text.is_empty() && text.bytes().all(|digit| digit.is_ascii_hexdigit());
-    // An author may have put the prefix inside the wildcard.
+    // A value may begin with `0x` or `sha256:`, because an author may write `[=kcv-1]` in place of `0x[=kcv-1]`.
     match form {
         Alphabet::Hexadecimal => is_hexadecimal(value.strip_prefix("0x").unwrap_or(value)),
         Alphabet::Bytes => value.split(' ').all(is_hexadecimal),
@@ -73,6 +78,7 @@ pub(super) fn has_form_of(kind: &str, value: &str) -> bool {
     }
 }
 
+/// Returns the kind of a numbered name, such as `kcv` for `kcv-1`, or `None` for any other name.
 fn kind(name: &str) -> Option<(&'static str, Alphabet)> {
     let (kind, number) = name.split_once('-')?;
     let is_number = !number.is_empty() && number.bytes().all(|digit| digit.is_ascii_digit());

@@ -1,4 +1,5 @@
-//! The units in which output is compared: a line, or the whole banner before a change.
+//! Splits output into *parts*, the units in which it is compared. A part is one line, or the whole caution banner,
+//! which the console prints before it asks to confirm a change.
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -7,14 +8,14 @@ use super::pattern::Bindings;
 use super::tolerance::release::without_release;
 use super::word_set::WordSet;
 
-/// The line that stands for [`CAUTION`].
+/// The line that a file may have in place of the whole [`CAUTION`] banner.
 pub(crate) const SHORTHAND: &str = "[caution]\n";
 
-/// The key of a banner, which differs from that of any line.
-const BANNER: &str = "\n\n";
+/// The [`key`](Part::key) of every caution banner. No line has this key, because it has two line feeds.
+const BANNER_KEY: &str = "\n\n";
 
-/// The caution banner, including its trailing spaces and the blank line after it. This is a deliberate copy, so that
-/// the console's own text is compared with it.
+/// The caution banner, including its trailing spaces and the blank line after it. This deliberately repeats the
+/// console's text and does not import it, so that an exact comparison notices a change to that text.
 pub(crate) const CAUTION: &str = "\
 *************************CAUTION********************************
 This is a CRITICAL operation, should be done on all nodes in the
@@ -25,10 +26,11 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 
 ";
 
-/// The maximum number of lines in any build's banner, even with a blank line after each.
+/// The most lines that the banner has in any build of the console, even with a blank line after each.
 const LONGEST_BANNER: usize = 16;
 
-/// The prefixes of the messages that a terminal mixes into a session: those on standard error, and those about a paste.
+/// The prefixes of the messages that a terminal shows among a session's output, and that a copied session may therefore
+/// have. They come from standard error, or are about pasted input.
 const NOTICES: [&str; 4] =
     ["hint: ", "FAULT ON PURPOSE: ", "The paste waits here: ", "The paste stops here: "];
 
@@ -48,7 +50,8 @@ pub(crate) struct Part<'t> {
     pub(crate) text: &'t str,
     /// A normalized form, which is equal for parts that match without a wildcard.
     pub(crate) key: Cow<'t, str>,
-    /// The words that a shown line requires, or that a printed one can supply. Only a page's comparison needs them.
+    /// The words that an expected line requires, or that a printed line has. Only the comparison of a Markdown page
+    /// needs them, to rule out pairs of lines quickly.
     pub(super) word_set: OnceCell<WordSet>,
 }
 
@@ -57,19 +60,20 @@ pub(crate) fn words(line: &str) -> String {
     line.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Splits the expected text, in which a line may stand for the banner.
+/// Splits the text that a file expects. There, the line [`SHORTHAND`] counts as the banner.
 pub(super) fn expected_parts(text: &str, strictness: Strictness) -> Vec<Part<'_>> {
     let mut parts = printed_parts(text, strictness);
-    parts.iter_mut().filter(|part| part.is_shorthand()).for_each(|part| part.key = BANNER.into());
+    parts.iter_mut().filter(|part| part.is_shorthand()).for_each(|part| part.key = BANNER_KEY.into());
     parts
 }
 
+/// Splits the text that a tool has printed.
 pub(super) fn printed_parts(text: &str, strictness: Strictness) -> Vec<Part<'_>> {
     let mut parts = Vec::new();
     let mut rest = text;
     while let Some(line) = rest.split_inclusive('\n').next() {
-        let (length, key) = match (banner(rest, strictness), strictness) {
-            (Some(length), _) => (length, Cow::Borrowed(BANNER)),
+        let (length, key) = match (banner_length(rest, strictness), strictness) {
+            (Some(length), _) => (length, Cow::Borrowed(BANNER_KEY)),
             (None, Strictness::Exact) => (line.len(), Cow::Borrowed(line)),
             (None, Strictness::AsSaved) => {
                 (line.len(), Cow::Owned(words(without_release(line).as_deref().unwrap_or(line))))
@@ -86,7 +90,7 @@ impl Part<'_> {
     /// Returns whether the printed part is this expected one, with some text for each wildcard.
     pub(crate) fn matches(&self, printed: &Part<'_>, bindings: &mut Bindings) -> bool {
         if self.is_banner() || printed.is_banner() {
-            // A pasted key label may look like the shorthand.
+            // A tool may print the very text `[caution]`, as part of a key's label. So equal texts match too.
             return self.key == printed.key || self.text == printed.text;
         }
         self.key == printed.key
@@ -95,14 +99,14 @@ impl Part<'_> {
     }
 
     pub(super) fn is_banner(&self) -> bool {
-        self.key == BANNER
+        self.key == BANNER_KEY
     }
 
     pub(super) fn is_shorthand(&self) -> bool {
         self.text.trim() == SHORTHAND.trim()
     }
 
-    /// Returns whether a pasted session may have or lack this line.
+    /// Returns whether this is a blank line under [`Strictness::AsSaved`], which a saved session may have or lack.
     pub(super) fn is_optional(&self) -> bool {
         self.key.is_empty()
     }
@@ -113,19 +117,21 @@ impl Part<'_> {
     }
 }
 
-/// Returns the length of the banner that the text begins with.
-fn banner(text: &str, strictness: Strictness) -> Option<usize> {
+/// Returns the length in bytes of the caution banner that the text begins with, or `None` if it begins with none.
+fn banner_length(text: &str, strictness: Strictness) -> Option<usize> {
     if !text.trim_start_matches([' ', '\t']).starts_with('*') {
         return None;
     }
     let mut lines = text.split_inclusive('\n');
     if strictness == Strictness::Exact {
-        return CAUTION.split_inclusive('\n').try_fold(0_usize, |length, printed| {
+        return CAUTION.split_inclusive('\n').try_fold(0_usize, |length, caution_line| {
             let line = lines.next()?;
-            (line == printed || Bindings::default().matches(line, printed))
+            (line == caution_line || Bindings::default().matches(line, caution_line))
                 .then(|| length.saturating_add(line.len()))
         });
     }
+    // Earlier builds word the banner differently. So any text counts between a line of stars with `CAUTION` and a line
+    // of only stars. A blank line below belongs to the banner.
     let is_frame =
         |line: &str, title: &str| line.contains("***") && line.trim().trim_matches('*').trim() == title;
     let mut length = lines.next().filter(|line| is_frame(line, "CAUTION"))?.len();

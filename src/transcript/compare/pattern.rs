@@ -1,5 +1,10 @@
-//! The wildcards of an expected line: `[..]` matches any text, `[=name]` the same text everywhere, and `[\]` no text.
-//! A [numbered] name has further conditions. `[sha256:DIGEST]` matches the text with that digest.
+//! Matches a printed line against an expected line, or *pattern*, which may have these wildcards:
+//!
+//! * `[..]` matches any text.
+//! * `[=name]` matches any text at first, which *binds* the name. From then on it matches only that text. A [numbered]
+//!   name, such as `kcv-1`, has further conditions.
+//! * `[sha256:DIGEST]` matches the text with that digest.
+//! * `[\]` matches no text, and serves as an escape.
 
 use std::collections::HashMap;
 
@@ -16,17 +21,21 @@ pub(crate) const ANY: &str = "[..]";
 
 const DIGEST: &str = "sha256:";
 
-/// Begins the names of [paired](Bindings::pair) texts. No name in a pattern can have this character.
+/// The number of hexadecimal digits in a SHA-256 digest.
+const DIGEST_DIGITS: usize = 64;
+
+/// [`Bindings::pair`] stores its pairs among the names, under keys that begin with this character. No name in a pattern
+/// can have it, because it ends the wildcard.
 const PAIRED: char = ']';
 
-/// The number of places at which a wildcard may end. The limit keeps matching linear.
+/// The most places that are tried as the end of one wildcard. The limit keeps matching linear.
 const MAX_SPLITS: usize = 100;
 
 /// The value of each name, which is bound by the first line that uses the name.
 #[derive(Default)]
 pub(crate) struct Bindings {
     values: HashMap<String, String>,
-    /// The names in the order of their binding.
+    /// The names in the order of their binding, so that a failed attempt can undo the latest ones.
     order: Vec<String>,
     numbered: Numbered,
 }
@@ -39,12 +48,15 @@ enum Token<'a> {
 }
 
 impl Bindings {
-    /// Returns whether a line is the pattern with some text for each wildcard, and binds the new names if so.
+    /// Returns whether a line is the pattern with some text for each wildcard, and binds the new names if so. A pattern
+    /// without any `[` never matches, so the caller must test for equal text itself.
     pub(crate) fn matches(&mut self, pattern: &str, line: &str) -> bool {
         pattern.contains('[') && self.attempt(|bindings| bindings.bind(&tokens(pattern), line).is_some())
     }
 
-    /// Lets a page's own text stand for a value. Returns `false` if either is paired with another already.
+    /// A Markdown page may show an example `text` where the tool prints a random `value`, such as a key check value.
+    /// This function records that the text stands for the value. Returns `false` if the text already stands for another
+    /// value, or another text for the value.
     pub(super) fn pair(&mut self, text: &str, value: &str) -> bool {
         let text = &text.to_lowercase();
         let names =
@@ -60,6 +72,7 @@ impl Bindings {
         true
     }
 
+    /// Returns whether [`pair`](Self::pair) has recorded a value for this example text.
     pub(crate) fn is_paired(&self, text: &str) -> bool {
         self.values.contains_key(&format!("{PAIRED}text {}", text.to_lowercase()))
     }
@@ -100,7 +113,11 @@ impl Bindings {
             .filter_map(|name| Some((name.as_str(), self.values.get(name)?.as_str())))
     }
 
-    /// Matches each wildcard lazily. That leaves the most text for the later ones, so no backtracking is needed.
+    /// Matches a line against the tokens, and binds the new names. Returns `None` if the line does not match.
+    ///
+    /// Each wildcard takes the shortest value that fits, which leaves the most text for the later ones. That choice is
+    /// never revised, so that matching stays fast, and a match can therefore be missed. For example, `[=a] [=a]` does
+    /// not match `x y x y`, because the first wildcard takes only `x`.
     fn bind(&mut self, mut tokens: &[Token<'_>], mut line: &str) -> Option<()> {
         while let Some((first, rest)) = tokens.split_first() {
             if let Some(text) = self.known(first) {
@@ -116,7 +133,9 @@ impl Bindings {
             let (value, after) = splits(line, &following, tokens)
                 .find(|(value, after)| first.may_be(value) && suits_next(after))?;
             if let Token::Named(name) = first {
-                self.numbered.insert(name, value).then_some(())?;
+                if !self.numbered.insert(name, value) {
+                    return None;
+                }
                 self.values.insert((*name).to_owned(), value.to_owned());
                 self.order.push((*name).to_owned());
             }
@@ -125,7 +144,8 @@ impl Bindings {
         line.is_empty().then_some(())
     }
 
-    /// Returns whether the line can begin with a value for the first of these tokens.
+    /// Returns whether the line can begin with a value for the first of these tokens. Only a token whose values have a
+    /// certain form is tested.
     fn suits(&self, tokens: &[Token<'_>], line: &str) -> bool {
         let Some((first, rest)) = tokens.split_first().filter(|(first, _)| first.has_form()) else {
             return true;
@@ -134,12 +154,14 @@ impl Bindings {
         splits(line, &following, rest).any(|(value, _)| first.may_be(value))
     }
 
-    /// Returns the text of the tokens before the next open wildcard, and the tokens from there on.
+    /// Returns the known text with which the tokens begin, and the tokens from the first wildcard whose text is not
+    /// known.
     fn known_text<'t, 'a>(&self, tokens: &'t [Token<'a>]) -> (String, &'t [Token<'a>]) {
         let known: Vec<&str> = tokens.iter().map_while(|token| self.known(token)).collect();
         (known.concat(), tokens.get(known.len()..).unwrap_or_default())
     }
 
+    /// Returns the only text that a token can match: its literal text, or the value of a name that is bound.
     fn known<'a>(&'a self, token: &Token<'a>) -> Option<&'a str> {
         match token {
             Token::Text(text) => Some(text),
@@ -150,6 +172,7 @@ impl Bindings {
 }
 
 impl Token<'_> {
+    /// Returns whether this is a wildcard that matches only some values: a numbered name, or a digest.
     fn has_form(&self) -> bool {
         match self {
             Self::Text(_) | Self::Any => false,
@@ -167,13 +190,15 @@ impl Token<'_> {
     }
 }
 
-/// Returns the ways to split a line into a wildcard's value, the text that follows it, and the rest for the `later` tokens.
-/// The shortest value comes first.
+/// Returns the ways to split a line into a wildcard's value, the known text `following`, and the rest for the `later`
+/// tokens. Each item has the value and the rest, and the shortest value comes first.
 fn splits<'l>(
     line: &'l str,
     following: &str,
     later: &[Token<'_>],
 ) -> impl Iterator<Item = (&'l str, &'l str)> {
+    // If no tokens are left, `following` must end the line, so there is at most one way. Otherwise, each place at which
+    // `following` occurs is a way.
     let last = line.strip_suffix(following).filter(|_| later.is_empty()).map(|value| (value, ""));
     let limit = if later.is_empty() { 0 } else { MAX_SPLITS };
     let inner = line.match_indices(following).take(limit);
@@ -192,11 +217,13 @@ pub(crate) fn names(pattern: &str) -> impl Iterator<Item = &str> {
 pub(super) fn required_words(pattern: &str) -> WordSet {
     let texts =
         tokens(pattern).into_iter().map(|token| if let Token::Text(text) = token { text } else { "" });
+    // With a `[` at each border between two tokens, a word that touches a wildcard contains that character.
     let marked = texts.collect::<Vec<_>>().join("[");
     WordSet::of(marked.split_whitespace().filter(|word| !word.contains('[')))
 }
 
-/// Returns the pattern that matches exactly this text.
+/// Returns the pattern that matches exactly this text. Whatever looks like a wildcard gets an escape, so `[..]` becomes
+/// `[[\]..]`.
 pub(crate) fn literal(text: &str) -> String {
     let mut pieces = text.split('[');
     let first = pieces.next().unwrap_or_default().to_owned();
@@ -226,7 +253,9 @@ fn tokens(pattern: &str) -> Vec<Token<'_>> {
             Some((inner, rest)) if inner.starts_with('=') => {
                 [Token::Named(inner.trim_start_matches('=')), Token::Text(rest)]
             }
-            Some((inner, rest)) if inner.strip_prefix(DIGEST).is_some_and(|digits| digits.len() == 64) => {
+            Some((inner, rest))
+                if inner.strip_prefix(DIGEST).is_some_and(|digits| digits.len() == DIGEST_DIGITS) =>
+            {
                 [Token::Digest(inner), Token::Text(rest)]
             }
             Some(_) | None => [Token::Text("["), Token::Text(piece)],

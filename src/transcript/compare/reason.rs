@@ -1,4 +1,5 @@
-//! Why a command has failed, and what a page may lack for it to succeed.
+//! Words the reason why a command has failed, and the hints about what the file may lack for the command to succeed,
+//! such as a directive that logs in or creates a key.
 
 use super::failure_words::shows_failure;
 use crate::outcome::ErrorKind;
@@ -9,8 +10,9 @@ use crate::transcript::journal::{Command, Log};
 use crate::transcript::line::{named_tool, prompt_of};
 use crate::transcript::step::Source;
 
-/// The directive that activates a test cluster, as a transcript and as a page have it.
+/// The directive that activates a test cluster, as a transcript has it.
 const ACTIVATION: &str = "#! setup loginHSM CO admin password1";
+/// [`ACTIVATION`] as a Markdown page has it, in a comment.
 const HIDDEN_ACTIVATION: &str = "<!-- #! setup loginHSM CO admin password1 -->";
 
 /// Returns why a command has failed.
@@ -37,6 +39,7 @@ pub(super) fn reason(command: &Command, printed: &str) -> String {
         );
     }
 
+    // The console could not parse the line, but `cloudhsm-cli` can. Their prompts differ only by a blank.
     if matches!(command.typed, Some((Tool::Console, _)))
         && error.kind != ErrorKind::Execution
         && Tool::Cli.accepts(command.line())
@@ -59,7 +62,8 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     if command.name() == Some("shareKey") && printed.contains("Invalid input data") {
         return Some(FindingKind::NeedsUser);
     }
-    let login = match command.typed.as_ref()?.0 {
+    let (tool, _) = command.typed.as_ref()?;
+    let login = match tool {
         Tool::Console => "loginHSM TYPE NAME PASSWORD",
         Tool::Keys => "loginHSM -u CU -s NAME -p PASSWORD",
         Tool::Cli => "login --username NAME --role ROLE --password PASSWORD",
@@ -68,7 +72,8 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     lacks_login.then_some(FindingKind::NeedsLogin(login))
 }
 
-/// Returns the hint for a line of a script that only begins like a command, as `find .` does.
+/// Returns a hint if a line below `#! run` was taken for an abbreviated command, which the tool then could not parse.
+/// The line may be meant for a shell, as `find .` is.
 pub(super) fn shell_hint(command: &Command) -> Option<Finding> {
     let is_misread = command.result.error.as_ref()?.kind != ErrorKind::Execution;
     (is_misread && command.source == Source::Script && named_tool(command.line()).is_none())

@@ -1,4 +1,5 @@
-//! Reads the lines of a block that runs.
+//! Makes steps of the lines of a code block that runs. `reader` has decided that the block runs, and this module
+//! decides for each line whether it is a command, an answer to a prompt, output, or a shell command that is left out.
 
 use super::LeftOut;
 use super::element::CodeBlock;
@@ -22,7 +23,7 @@ use crate::transcript::step::{Source, Step};
 struct Block<'b> {
     code: &'b CodeBlock,
     mode: Mode,
-    /// What new lines begin with.
+    /// The indentation and quotation markers for the lines that an update adds to the block.
     margin: String,
     /// Whether no input or output has been read yet.
     is_at_start: bool,
@@ -31,6 +32,8 @@ struct Block<'b> {
 }
 
 impl Block<'_> {
+    /// Returns whether the line with this index stands above the block's first prompt. In a block without a prompt,
+    /// that holds for every line, unless `#! run` or `#! output` says what the lines are.
     fn is_above_prompts(&self, index: usize) -> bool {
         self.first_input.map_or(self.mode == Mode::Session, |first| index < first)
     }
@@ -48,12 +51,12 @@ impl Reader {
             }
         }
 
-        // The session is indented as far as its first prompt.
+        // Within the block, the session may be indented further. The line with the first prompt shows how far.
         let first_input = lines.iter().find(|(.., text)| LineKind::of(text.trim_start()).is_typed());
-        let Some((_, outer, first)) = first_input.or(lines.first()) else { return };
-        let inner = if mode == Mode::Output && first_input.is_none() { "" } else { indentation(first) };
-        // The first line of a list item has its bullet in the margin.
-        let margin = outer.replace(|character| !matches!(character, '>' | '\t'), " ") + inner;
+        let Some((_, block_margin, first_text)) = first_input.or(lines.first()) else { return };
+        let indent = if mode == Mode::Output && first_input.is_none() { "" } else { indentation(first_text) };
+        // In the first line of a list item, the margin has the bullet. New lines get blanks in its place.
+        let margin = block_margin.replace(|character| !matches!(character, '>' | '\t'), " ") + indent;
         let is_command = |text: &str| matches!(LineKind::of(text.trim_start()), LineKind::Command(_));
         let first_command = first_input.filter(|(.., text)| is_command(text)).map(|(index, ..)| *index);
         let mut block = Block {
@@ -65,24 +68,25 @@ impl Reader {
         };
 
         let mut joined = joined_lines(code).into_iter().peekable();
-        let mut marked = 0..0;
+        let mut shell_lines = 0..0;
         for (index, _, text) in &lines {
-            // Elsewhere, only a line with a shell's prompt is a shell command, with or without the mark.
+            // `#! shell` applies only in a block below `#! run`, and above a block's first prompt. Elsewhere a line may
+            // be output, so it is a shell command only if it has a shell's prompt.
             if let Some(whole) = joined.next_if(|it| it.indices.start == *index)
                 && (mode == Mode::Script || block.is_above_prompts(*index))
-                && self.page.marks(index + 1, &whole.text)
+                && self.page.is_declared_shell_command(index + 1, &whole.text)
             {
-                marked = whole.indices;
+                shell_lines = whole.indices;
                 self.leave_out_shell_command(*index, &mut block);
             }
-            if marked.contains(index) {
+            if shell_lines.contains(index) {
                 continue;
             }
 
             if mode == Mode::Script {
                 self.read_script_line(*index, text, Source::Script);
             } else {
-                self.read_line(*index, dedented(text, inner), &mut block);
+                self.read_line(*index, dedented(text, indent), &mut block);
             }
             self.refuse_skip_in_block(*index);
             if mode == Mode::Session && first_command.is_some_and(|first| *index < first) {
@@ -94,10 +98,12 @@ impl Reader {
         self.end_script();
     }
 
-    /// Text above a block's first prompt is compared as the output of the block above, but may be something else.
+    /// Records a line that stands above its block's first prompt. The line is compared as more output of the block
+    /// above, but it may be a caption or a shell command, so no update may remove it.
     fn note_caption(&mut self, index: usize) {
-        let above = self.last_command.and_then(|at| self.layout.lines.get(at)?.step.command());
-        let is_uncompared = above.is_some_and(|(tool, typed)| is_help(tool, typed));
+        let command_above = self.last_command.and_then(|at| self.layout.lines.get(at)?.step.command());
+        // The output of a help command is not compared, so below help the line is simply left out.
+        let is_uncompared = command_above.is_some_and(|(tool, typed)| is_help(tool, typed));
         let Some(line) = self.layout.lines.get_mut(index) else { return };
         if self.turns.is_in_banner || self.is_in_file {
             return;
@@ -120,12 +126,15 @@ impl Reader {
 
     fn read_line(&mut self, index: usize, line: &str, block: &mut Block<'_>) {
         let (text, mut kind) = self.classified(line, block.code);
-        // Below a prompt, such a line could be a key's label.
+        // A line such as `sudo ls` is a shell command even without a shell's prompt. Below a tool's prompt, though, the
+        // same text could be output, such as a key's label.
         if kind == LineKind::Output && block.is_above_prompts(index) && shell_line::is_for_shell(line) {
             kind = LineKind::Shell;
         }
+        // Below `#! output`, the block's first line of input or output continues the block above.
         let continues_above = block.mode == Mode::Output && block.is_at_start && !kind.is_lead();
-        let role = if continues_above { Role::Sequel } else { Role::Session }(block.margin.clone());
+        let margin = block.margin.clone();
+        let role = if continues_above { Role::Sequel(margin) } else { Role::Session(margin) };
 
         match kind {
             LineKind::Directive => return self.read_directive(index, &text, role),
@@ -141,7 +150,7 @@ impl Reader {
                 self.begin_command(index, tool, command(&text).map_or("", |(_, typed)| typed));
             }
             LineKind::Answer if is_open_confirmation(&text) => kind = LineKind::Unanswered,
-            // Below a shell command, this is another program's prompt.
+            // Outside a session, as below a shell command, a password prompt is another program's.
             LineKind::Answer if !self.is_in_session && !continues_above && is_open_password_prompt(&text) => {
                 return;
             }
@@ -164,12 +173,14 @@ impl Reader {
         self.set(index, Step::new(kind, text), role);
     }
 
-    /// Returns a line as the player is to see it, and its kind. Pages are laxer with prompts than transcripts.
+    /// Returns a line in the form that a transcript would have, and its kind. A page is laxer than a transcript: it may
+    /// indent a prompt, omit the prompt of a continued line, and write the console's prompt with a blank.
     fn classified(&self, line: &str, block: &CodeBlock) -> (String, LineKind) {
         let text = line.trim_start();
         let kind = LineKind::of(text);
         match kind {
             LineKind::Output if self.continued.is_some() => (continuation(line), LineKind::Continuation),
+            // In YAML, `Command:` is a key, and not the prompt of `key_mgmt_util`.
             LineKind::Command(Tool::Keys) if block.place() == Place::Yaml => {
                 (line.to_owned(), LineKind::Output)
             }
@@ -187,8 +198,8 @@ impl Reader {
         }
     }
 
-    /// Returns whether a command after `aws-cloudhsm >` is the console's. That is the prompt of `cloudhsm-cli`, but pages
-    /// also write the console's so.
+    /// Returns whether a command after `aws-cloudhsm >` is meant for the console, `cloudhsm_mgmt_util`. That prompt
+    /// belongs to `cloudhsm-cli`, but pages also write it in place of the console's `aws-cloudhsm>`.
     fn is_for_console(&self, typed: &str, block: &CodeBlock) -> bool {
         let is_only_console = |word: &str| {
             Tool::Console.command(word).is_some() && !cli::is_command(word) && !Tool::Cli.accepts(word)
@@ -198,7 +209,8 @@ impl Reader {
                 self.turns.current == Some(Tool::Console) && Tool::Console.accepts(typed)
             }
             ["help", _, ..] => true,
-            // Both tools have this command, so the one in use gets it, or else the one whose list the block shows.
+            // Both tools have a plain `help`, so the tool in use gets it. If no tool is in use yet, the list of
+            // commands in the block decides: `loginHSM` points to the console.
             ["help"] => match self.turns.current {
                 Some(tool) => tool == Tool::Console,
                 None => block.text.contains("loginHSM"),
@@ -220,52 +232,57 @@ impl Reader {
 
     /// Returns whether a line without a prompt is output: of a command, or of a tool that starts or ends.
     ///
-    /// A phrase of a banner begins a new session, unless it stands within the output of a command. A block that continues
-    /// another one is within that output, so there only a banner's first line does.
+    /// A tool prints a banner when it starts. So a phrase of a banner begins a new session, if it stands outside a
+    /// session or first in its block. A block below `#! output` may begin in the middle of a command's output, though.
+    /// Within a session, only the first line of a banner begins a new session there.
     fn is_output(&mut self, text: &str, block: &Block<'_>) -> bool {
-        let is_sequel = block.mode == Mode::Output && block.is_at_start;
-        let may_begin =
-            !self.is_in_session || (block.is_at_start && (!is_sequel || banner::is_opening(text)));
+        let continues_above = block.mode == Mode::Output && block.is_at_start;
+        let may_begin_session =
+            !self.is_in_session || (block.is_at_start && (!continues_above || banner::is_opening(text)));
         if let Some(tool) = banner::tool(text)
-            && may_begin
+            && may_begin_session
             && !self.turns.is_in_banner
         {
             self.turns.banner(tool);
             self.is_in_session = true;
         }
-        if is_sequel {
+        if continues_above {
             self.is_in_session = true;
         }
         self.is_in_session || banner::is_goodbye(text)
     }
 
+    /// Reports an error if a line that will not run shows a step, for example behind a misspelt prompt.
     fn report_stray(&mut self, index: usize, line: &str, place: Place) {
         if let Some(error) = stray::find(line, place) {
             self.fail(index, error);
         }
     }
 
-    /// Marks the password prompts that have no answer. One that is shown again right below was answered with Enter.
+    /// Marks as unanswered each password prompt after which the page shows only stars or nothing. But if the same
+    /// prompt follows right below, the tool has asked again, so the upper prompt counts as answered with Enter alone.
     pub(super) fn mark_open_password_prompts(&mut self) {
-        let mut below = None;
+        let mut prompt_below = None;
         for line in self.layout.lines.iter_mut().rev().filter(|line| line.step.kind != LineKind::Blank) {
             let prompt = line.step.answer().map(|(prompt, _)| prompt);
             if line.step.kind == LineKind::Answer
                 && is_open_password_prompt(&line.step.text)
-                && prompt != below
+                && prompt != prompt_below
             {
                 line.step.kind = LineKind::Unanswered;
             }
-            below = prompt;
+            prompt_below = prompt;
         }
     }
 }
 
+/// Returns whether a line is a password prompt with only stars or nothing after it.
 fn is_open_password_prompt(line: &str) -> bool {
     answer(line).is_some_and(|(prompt, typed)| is_password_prompt(prompt) && is_masked_answer(typed))
 }
 
-/// Returns a continued line after its prompt, which a page may omit.
+/// Takes the line below one that ends with a backslash, and returns it with the continuation prompt `> `, which a page
+/// may omit.
 pub(super) fn continuation(line: &str) -> String {
     let line = without_blanks_after_backslash(line);
     if line.trim_start().starts_with(CONTINUATION_PROMPT.trim_end()) {
@@ -276,7 +293,8 @@ pub(super) fn continuation(line: &str) -> String {
     }
 }
 
-/// A reader cannot see such blanks, which would keep the line from being continued.
+/// Removes the blanks after a line's final backslash. A reader cannot see them, but they would keep the line from being
+/// continued.
 pub(super) fn without_blanks_after_backslash(line: &str) -> &str {
     if line.trim_end().ends_with('\\') { line.trim_end() } else { line }
 }

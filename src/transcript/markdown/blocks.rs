@@ -1,8 +1,9 @@
-//! The structure of a Markdown text: its code blocks, its notes, and through `comments` and `prose` its hidden
-//! directives and the steps that stand outside both.
+//! Finds the structure of a Markdown text: its code blocks, and its notes and tabs. `comments` adds the directives in
+//! comments, and `prose` adds the commands that stand outside both code and comments.
 //!
-//! CommonMark takes the indented body of a MkDocs note or tab for code or for a paragraph. Such a body, and any indented
-//! block that holds a fence, is parsed again without its indentation.
+//! The site generator MkDocs has notes (`!!! warning`) and tabs (`=== "Linux"`), whose body is indented below that
+//! header. This module calls both *notes*. CommonMark takes the body for code or for a paragraph, so the body is parsed
+//! again without its indentation. So is any indented block that holds a fence.
 
 use std::ops::Range;
 
@@ -22,19 +23,26 @@ const MAX_DEPTH: usize = 8;
 /// The indentation of a note's body, which is also the width of a tab.
 const INDENT: usize = 4;
 
-/// Some lines of the text, which are parsed as a document of their own.
+/// Some lines of the file, which are parsed as a document of their own: the whole page, or the body of a note.
+///
+/// There are three kinds of position. `at` counts the region's lines, an `index` counts the file's lines, and an
+/// `offset` counts the bytes of the region's `text`.
 pub(super) struct Region<'t> {
     file: &'t [&'t str],
+    /// Where each line of the region is in the file.
     spans: Vec<Span>,
+    /// The region's lines, without their margins.
     pub(super) text: String,
     /// The offset of each line in the text.
     starts: Vec<usize>,
 }
 
-/// What CommonMark finds in a region. The ranges are of the region's lines.
+/// What CommonMark finds in a region.
 #[derive(Default)]
 pub(super) struct Parsed {
+    /// The code blocks, each with the range of the region's lines that it takes up.
     pub(super) blocks: Vec<(Range<usize>, CodeBlock)>,
+    /// The range of the region's lines that each HTML block takes up.
     pub(super) html_blocks: Vec<Range<usize>>,
     /// The offsets of the comments, in order.
     pub(super) comments: Vec<Range<usize>>,
@@ -83,13 +91,15 @@ pub(super) fn elements(file: &[&str]) -> Vec<Element> {
     elements
 }
 
-/// Returns the number of lines of YAML at the top. Two rules with text between them are not that.
+/// Returns the number of lines of the YAML front matter, including the two lines that enclose it, or 0 if there is
+/// none. `---` is also a horizontal rule, so the text between those lines must look like YAML, and not like Markdown.
 fn front_matter(file: &[&str]) -> usize {
     let ["---", first, rest @ ..] = file else { return 0 };
     let Some(length) = rest.iter().position(|line| matches!(line.trim_end(), "---" | "...")) else {
         return 0;
     };
     let is_markdown = |line: &&str| is_fence(line) || line.contains("<!--") || line.contains("{/*");
+    // `length` counts neither the opening line, nor `first`, nor the closing line.
     if first.contains(':') && !rest.iter().take(length).any(is_markdown) { length + 3 } else { 0 }
 }
 
@@ -107,6 +117,8 @@ impl<'t> Region<'t> {
         Self { file, spans, text, starts }
     }
 
+    /// Returns the region's elements in their order. `depth` is the number of containers, such as notes, around the
+    /// region.
     fn elements(self, depth: usize) -> Vec<Element> {
         let may_nest = depth < MAX_DEPTH;
         let mut elements = Vec::new();
@@ -115,9 +127,12 @@ impl<'t> Region<'t> {
             if self.is_indented_session(body.clone()) {
                 continue;
             }
-            let spans = body.clone().filter_map(|at| self.dedented(at, width(self.line(header)) + INDENT));
+            let spans = body
+                .clone()
+                .filter_map(|at| self.dedented(at, indentation_width(self.line(header)) + INDENT));
             let inner = Region::new(self.file, spans.collect()).elements(depth + 1);
             elements.push(Element::Container(self.index(header), inner));
+            // Hide the body from the parse of the outer text, by making each whole line a margin.
             for span in outer.get_mut(body).unwrap_or_default() {
                 span.margin = self.file.get(span.index).map_or(0, |line| line.len());
             }
@@ -129,6 +144,7 @@ impl<'t> Region<'t> {
         elements.append(&mut parsed.elements);
 
         for (lines, mut block) in parsed.blocks {
+            // An indented block that holds fences is Markdown itself.
             if may_nest
                 && block.info.is_none()
                 && block.text.lines().filter(|line| is_fence(line)).count() > 1
@@ -138,11 +154,12 @@ impl<'t> Region<'t> {
                     Region::new(self.file, block.lines).elements(depth + 1),
                 ));
             } else {
-                let above = (0..lines.start)
+                let line_above = (0..lines.start)
                     .rev()
                     .map(|at| stray::without_markers(outer.line(at)))
                     .find(|it| !it.is_empty());
-                if block.info.is_none() && above.is_some_and(is_header) {
+                // An indented block below a note's header is that note's body, and so may hold prose.
+                if block.info.is_none() && line_above.is_some_and(is_header) {
                     block.is_doubtful = true;
                 }
                 elements.push(Element::Code(block));
@@ -153,7 +170,8 @@ impl<'t> Region<'t> {
         elements
     }
 
-    /// Returns the line of each outermost note's or tab's header, with the lines of its body.
+    /// Returns the line of each outermost note's header, with the lines of its body. A header in a code block or a
+    /// comment does not count.
     fn notes(&self) -> Vec<(usize, Range<usize>)> {
         let headers: Vec<usize> = (0..self.spans.len()).filter(|at| is_header(self.line(*at))).collect();
         if headers.is_empty() {
@@ -174,16 +192,19 @@ impl<'t> Region<'t> {
                 continue;
             }
 
-            let indentation = width(self.line(header)) + INDENT;
-            let is_body =
-                |at: &usize| self.line(*at).trim().is_empty() || width(self.line(*at)) >= indentation;
+            let indentation = indentation_width(self.line(header)) + INDENT;
+            let is_body = |at: &usize| {
+                self.line(*at).trim().is_empty() || indentation_width(self.line(*at)) >= indentation
+            };
             let length = (header + 1..self.spans.len()).take_while(is_body).count();
             notes.push((header, header + 1..header + 1 + length));
         }
         notes
     }
 
-    /// Returns whether a note's body is a session without a fence. CommonMark shows that as code, so it runs.
+    /// Returns whether a note's body is a session without a fence. Such a body begins with a blank line, and then with
+    /// a line that is no ordinary text, such as a prompt or a tool's banner. CommonMark shows that body as code, so it
+    /// runs.
     fn is_indented_session(&self, body: Range<usize>) -> bool {
         let mut lines = body.clone().map(|at| self.line(at).trim_start());
         lines.next() == Some("")
@@ -215,7 +236,8 @@ impl<'t> Region<'t> {
                 }
                 (Event::Text(content), Some(block)) => {
                     block.text.push_str(&content);
-                    // The blanks that remain of a tab in the margin have no place in the text.
+                    // If the margin ends within a tab, `content` has blanks for the rest of that tab, which the
+                    // region's text lacks. So the lines are found by `range`, and not by `content`.
                     for (offset, _) in self.pieces(range) {
                         let span = self.span_at(offset);
                         if block.lines.last().is_none_or(|last| last.index != span.index) {
@@ -224,6 +246,7 @@ impl<'t> Region<'t> {
                     }
                 }
                 (Event::End(TagEnd::CodeBlock), Some(block)) => {
+                    // A closing fence takes up a line below the last line of the content.
                     let is_closed =
                         block.lines.last().is_none_or(|last| last.index < self.index(lines.end - 1));
                     block.is_doubtful = block.info.is_some() && !is_closed;
@@ -246,22 +269,25 @@ impl<'t> Region<'t> {
     /// Returns a line without up to this many columns of its indentation.
     fn dedented(&self, at: usize, columns: usize) -> Option<Span> {
         let line = self.line(at);
-        let is_margin =
-            |end: &usize| line.get(..*end).is_some_and(|it| it.trim().is_empty() && width(it) <= columns);
+        let is_margin = |end: &usize| {
+            line.get(..*end).is_some_and(|it| it.trim().is_empty() && indentation_width(it) <= columns)
+        };
         let length = (1..=line.len()).take_while(is_margin).count();
         self.spans.get(at).map(|span| Span { margin: span.margin + length, ..*span })
     }
 
+    /// Returns one of the region's lines, without its margin.
     pub(super) fn line(&self, at: usize) -> &str {
         let line = self.spans.get(at).and_then(|span| self.file.get(span.index)?.get(span.margin..));
         line.unwrap_or_default()
     }
 
-    /// Returns the index in the whole text of one of the region's lines.
+    /// Returns the index in the file of one of the region's lines.
     pub(super) fn index(&self, at: usize) -> usize {
         self.spans.get(at).map_or(0, |span| span.index)
     }
 
+    /// Returns which of the region's lines has this offset.
     pub(super) fn line_of(&self, offset: usize) -> usize {
         self.starts.partition_point(|start| *start <= offset).saturating_sub(1)
     }
@@ -280,7 +306,11 @@ impl<'t> Region<'t> {
     /// Returns the lines of a range of the text, each with its offset.
     pub(super) fn pieces(&self, range: Range<usize>) -> impl Iterator<Item = (usize, &str)> {
         let lines = self.text.get(range.clone()).unwrap_or_default().split_inclusive('\n');
-        lines.scan(range.start, |at, line| Some((std::mem::replace(at, *at + line.len()), line)))
+        lines.scan(range.start, |next_offset, line| {
+            let offset = *next_offset;
+            *next_offset += line.len();
+            Some((offset, line))
+        })
     }
 }
 
@@ -303,8 +333,8 @@ fn is_header(line: &str) -> bool {
         || title("===").is_some_and(|title| title.starts_with(['"', '\'']))
 }
 
-/// Returns the width of a line's indentation.
-fn width(line: &str) -> usize {
+/// Returns the width of a line's indentation in columns. A tab reaches to the next multiple of [`INDENT`].
+fn indentation_width(line: &str) -> usize {
     let indentation = line.chars().take_while(|it| matches!(it, ' ' | '\t'));
     indentation.fold(0, |column, it| if it == '\t' { (column / INDENT + 1) * INDENT } else { column + 1 })
 }

@@ -1,4 +1,7 @@
-//! What a deletion on a lasting cluster could rely on in vain: code that is left out, and a turn to another cluster.
+//! Finds what makes a page's deletions unsafe on a cluster that keeps its changes.
+//!
+//! A page may export a key, and then delete it. If `check` leaves out the code with the export, the key is lost. And if
+//! the page switches to another cluster, `check` does not follow, and would delete on the wrong cluster.
 
 use super::Page;
 use super::element::CodeBlock;
@@ -12,34 +15,36 @@ use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, shell_command};
 use crate::transcript::step::{Source, Step};
 
-/// The configuration of a start line that names none, in the form of [`Invocation::configuration`].
+/// The configuration of a tool that is started without naming one, in the form of [`Invocation::configuration`].
 const DEFAULT_CONFIGURATION: &str = "/opt/cloudhsm/etc/";
 
 impl Reader {
-    /// Returns the lines of a block that are neither played nor known to be harmless, and notes a change of cluster.
+    /// Returns the numbers of a block's lines that are left out, and not known to be harmless. If a line may switch to
+    /// another cluster, this records that in the page.
     pub(super) fn gaps_in(&mut self, block: &CodeBlock) -> Vec<(usize, Gap)> {
         let is_played = |step: &Step| !matches!(step.kind, LineKind::Blank | LineKind::Comment);
         let mut gaps = Vec::new();
-        // Only a prompt shows that the lines below a shell command are its output, and not further commands.
-        let mut is_below_prompt = false;
-        // Below a tool's start, though, a reader types its commands.
-        let mut started: Option<Tool> = None;
+        // If a shell command has its prompt, the lines below it are its output, which is harmless. Without the prompt,
+        // they may be further commands.
+        let mut is_below_shell_prompt = false;
+        // If that shell command has started a tool, though, the lines below it may be commands for the tool.
+        let mut started_tool: Option<Tool> = None;
 
         for Joined { indices, text } in joined_lines(block) {
             let lines = self.layout.lines.get(indices.clone()).unwrap_or_default();
-            let prompted = shell_command(text.trim_start());
-            let line = prompted.unwrap_or(&text).trim();
+            let after_shell_prompt = shell_command(text.trim_start());
+            let line = after_shell_prompt.unwrap_or(&text).trim();
             if lines.iter().any(|line| is_played(&line.step)) {
-                is_below_prompt = false;
+                is_below_shell_prompt = false;
                 continue;
             }
 
-            if prompted.is_some() {
-                is_below_prompt = true;
-                started = line.split_whitespace().find_map(tool_of_program);
-            } else if is_below_prompt
+            if after_shell_prompt.is_some() {
+                is_below_shell_prompt = true;
+                started_tool = line.split_whitespace().find_map(tool_of_program);
+            } else if is_below_shell_prompt
                 && !is_for_shell(line)
-                && !started.is_some_and(|it| it.names_command(line))
+                && !started_tool.is_some_and(|it| it.names_command(line))
             {
                 continue;
             }
@@ -48,10 +53,15 @@ impl Reader {
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
                 self.page.note_lost(number, Gap::OTHER_CLUSTER);
             }
+            // A line below `#! run` that is not played, but has this source, sets the login variables of
+            // `cloudhsm-cli`.
             let is_login = lines.iter().any(|line| line.step.source == Source::Script);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
                 self.page.note_start(number, start.tool, start.configuration());
-            } else if !(line.is_empty() || line.starts_with('#') || is_login || self.page.marks(number, line))
+            } else if !(line.is_empty()
+                || line.starts_with('#')
+                || is_login
+                || self.page.is_declared_shell_command(number, line))
             {
                 gaps.push((number, if concerns_tools(line) { Gap::TOOL_LINE } else { Gap::LINE }));
             }
@@ -61,21 +71,26 @@ impl Reader {
 }
 
 impl Page {
-    /// Notes a line below which a lasting cluster refuses a deletion. A block's lines are not found in their order.
+    /// Records that no deletion below the line with this number is safe. Only the topmost line is kept. The numbers are
+    /// compared, because the lines of a block are not reported from top to bottom.
     pub(super) fn note_lost(&mut self, number: usize, gap: Gap) {
         if self.first_lost.is_none_or(|(first, _)| number < first) {
             self.first_lost = Some((number, gap));
         }
     }
 
-    /// A line that names no configuration says nothing about that of another tool.
+    /// Records a line that starts a tool with the configuration `named`. If an earlier line has used another
+    /// configuration, the page may switch clusters here.
+    ///
+    /// For the same tool, a line that names no configuration has the default one. Different tools are compared only if
+    /// both lines name a configuration, and their usual files in one directory count as equal.
     fn note_start(&mut self, number: usize, tool: Tool, named: Option<String>) {
-        let differs = |(other, earlier): &(Tool, Option<String>)| {
-            let [one, two] = [earlier, &named].map(|it| it.as_deref().unwrap_or(DEFAULT_CONFIGURATION));
-            if *other == tool {
-                return one != two;
+        let differs = |(earlier_tool, earlier): &(Tool, Option<String>)| {
+            let [old, new] = [earlier, &named].map(|it| it.as_deref().unwrap_or(DEFAULT_CONFIGURATION));
+            if *earlier_tool == tool {
+                return old != new;
             }
-            earlier.is_some() && named.is_some() && !directories(one).eq(directories(two))
+            earlier.is_some() && named.is_some() && !directories(old).eq(directories(new))
         };
         if self.starts.iter().any(differs) {
             self.note_lost(number, Gap::OTHER_CLUSTER);
@@ -85,7 +100,8 @@ impl Page {
     }
 }
 
-/// Returns the words of a configuration without the further files that a cluster's directory has for other tools.
+/// Returns the words of a configuration, without the usual file names that [`Invocation::configuration`] has left in
+/// them. For example, `own/cloudhsm-pkcs11.cfg` becomes `own/`.
 fn directories(configuration: &str) -> impl Iterator<Item = &str> {
     configuration
         .split(' ')

@@ -1,6 +1,7 @@
-//! Lost steps: lines of code that are neither played, compared nor skipped, although they are valid commands.
+//! Finds *lost steps*: valid commands in a page that `check` neither runs, nor compares as output, nor was told to
+//! skip. An example is `deleteUser CU bob` without a prompt, in a block without `#! run`.
 //!
-//! This is guesswork, so it leads to a warning or a refusal, and never to a command that runs.
+//! This is guesswork, so it leads to a warning or to the refusal of a page, and never to a command that runs.
 
 use std::ops::Range;
 
@@ -16,7 +17,7 @@ use crate::transcript::finding::FindingKind;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, command, shell_command};
 
-/// Commands of the tools that are also a shell's, and change nothing.
+/// Commands of the tools that a shell has too. They change nothing, so without a prompt they do not count as lost.
 const AMBIGUOUS: [&str; 5] = ["exit", "help", "info", "logout", "quit"];
 
 impl Reader {
@@ -32,7 +33,8 @@ impl Reader {
         }
     }
 
-    /// Warns of a line of prose that resembles a step. If it has a valid command, no deletion may rely on that either.
+    /// Warns of a line of prose that resembles a step. If the line has a valid command, it also makes the deletions
+    /// below it unsafe, because they may rely on that command.
     pub(super) fn warn_of_prose(&mut self, index: usize) {
         self.page.warnings.push(FindingKind::LikeStep.at(index + 1));
         if self
@@ -45,10 +47,14 @@ impl Reader {
         }
     }
 
-    /// Warns of a lost step, and counts it unless it is counted as a shell command or with its block.
-    pub(super) fn lose_step(&mut self, index: usize, block: usize, gap: Gap) {
-        let mut counted = self.page.left_out.iter().rev().take_while(|(number, _)| *number > block);
-        if !counted.any(|(number, what)| *number == index + 1 || matches!(what, LeftOut::Block(_))) {
+    /// Warns of the lost step in the line with this index, and records that deletions below it are unsafe. The step is
+    /// also listed as left out, unless its line or its whole block is in that list already. `block_start` is the index
+    /// of the block's first line.
+    pub(super) fn lose_step(&mut self, index: usize, block_start: usize, gap: Gap) {
+        let mut left_out_in_block =
+            self.page.left_out.iter().rev().take_while(|(number, _)| *number > block_start);
+        if !left_out_in_block.any(|(number, what)| *number == index + 1 || matches!(what, LeftOut::Block(_)))
+        {
             self.page.left_out.push((index + 1, LeftOut::Step));
         }
         self.page.warnings.push(FindingKind::LostStep(gap).at(index + 1));
@@ -63,6 +69,8 @@ pub(super) struct Joined {
     pub(super) text: String,
 }
 
+/// Returns a block's lines, with each line that ends in a backslash joined to the next, unless the next has a tool's
+/// prompt.
 pub(super) fn joined_lines(block: &CodeBlock) -> Vec<Joined> {
     let mut joined: Vec<Joined> = Vec::new();
     for (span, line) in block.lines.iter().zip(block.text.lines().map(str::trim_end)) {
@@ -92,12 +100,13 @@ pub(super) fn is_command_in_any_form(line: &str, place: Place) -> bool {
     let line = &with_placeholders_for_variables(without_markers(line));
     let line =
         shell_command(line).or(line.strip_prefix("# ")).or(line.strip_prefix("% ")).unwrap_or(line).trim();
-    // In YAML, a colon follows a key.
-    let marks: &[char] = if place == Place::Yaml { &['>'] } else { &['>', ':', '$'] };
+    // Any of these characters may end a prompt. In YAML only `>` counts, because a colon follows every key there.
+    let prompt_ends: &[char] = if place == Place::Yaml { &['>'] } else { &['>', ':', '$'] };
+    // A prompt has at most two words. After a `<`, the `>` would only close a placeholder.
     let is_prompt =
         |(prompt, _): &(&str, &str)| prompt.split_whitespace().count() <= 2 && !prompt.contains('<');
     (is_valid_command(line) && !AMBIGUOUS.contains(&line))
-        || line.split_once(marks).filter(is_prompt).is_some_and(|(_, typed)| is_valid_command(typed))
+        || line.split_once(prompt_ends).filter(is_prompt).is_some_and(|(_, typed)| is_valid_command(typed))
         || is_single_command(line)
         // Another program may run the tool, as `sh -c` and `ssh` do, or write its input.
         || line.split(['"', '\'']).any(is_single_command)
@@ -112,7 +121,7 @@ pub(crate) fn begins_command(line: &str) -> bool {
         || (line.trim_end().ends_with('\\') && (cli::is_command(word) || Invocation::parse(line).is_some()))
 }
 
-/// Returns a line with a placeholder for each `$NAME` and `${NAME}`, since both stand for a value.
+/// Returns a line with the placeholder `<value>` for each shell variable, `$NAME` or `${NAME}`.
 fn with_placeholders_for_variables(line: &str) -> String {
     let mut pieces = line.split('$');
     let mut text = pieces.next().unwrap_or_default().to_owned();
@@ -130,7 +139,8 @@ fn is_valid_command(text: &str) -> bool {
     let text = text.trim();
     let text = text.split_once(" #").map_or(text, |(command, _)| command);
     let word = text.split_whitespace().next().unwrap_or_default();
-    // An abbreviation could be any word, unless it has a capital letter inside.
+    // Commands may be abbreviated, but an abbreviation such as `delete` could be an ordinary word. So it counts only if
+    // it has a capital letter inside, as `deleteU` has.
     let is_named = |name: &str| name == word || word.chars().skip(1).any(char::is_uppercase);
     let is_of = |tool: Tool| tool.command(text).is_some_and(is_named) && accepts_with_samples(tool, text);
     is_of(Tool::Console)

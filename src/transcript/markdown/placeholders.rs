@@ -1,4 +1,8 @@
-//! The placeholders in a page's input, such as `<admin password>`, and their values.
+//! Finds the placeholders in a page, such as `<admin password>`, and fills in their values. A value may be secret, so
+//! reports and updates get the placeholder back in its place.
+//!
+//! Each placeholder has a *variable*, which is the name of its environment variable: `CLOUDHSM_VAR_ADMIN_PASSWORD` in
+//! the example. Placeholders that differ only in case or punctuation have the same variable, and so the same value.
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
@@ -18,37 +22,42 @@ use crate::transcript::password::login_name;
 use crate::transcript::read::layout::{Layout, Line};
 use crate::transcript::step::{Assignment, ClusterKind};
 
-/// The beginning of the variables' names. Without one, `<user>` and `<path>` would silently get the shell's values.
+/// The beginning of the variables' names. Without a prefix, `<user>` and `<path>` would silently get the values of
+/// `USER` and `PATH`.
 const PREFIX: &str = "CLOUDHSM_VAR_";
 
-/// The characters with which another spelling of a placeholder begins.
+/// The characters with which a page's own spelling of a placeholder may begin, as in `$USER`, `[user]` and `{user}`.
 pub(super) const MARKS: [char; 3] = ['$', '[', '{'];
 
 /// The maximum length of a placeholder's name.
 const LONGEST_NAME: usize = 64;
 
-/// A value of this length, which is the shortest password's, is hidden even inside a longer word.
-const UNMISTAKABLE: usize = 7;
+/// A value of at least this length is hidden even inside a longer word. This is the length of the shortest password.
+const UNMISTAKABLE_LENGTH: usize = 7;
 
-/// The placeholder whose value answers the password prompts that a page leaves open.
+/// If a value has several words, each word of at least this length is also hidden on its own.
+const SHORTEST_HIDDEN_WORD: usize = 4;
+
+/// The placeholder whose value answers the password prompts that a page leaves unanswered.
 const PASSWORD: &str = "<password>";
 
 /// The values that a page has used.
 #[derive(Default)]
 pub(crate) struct Values {
-    /// Each spelling of each placeholder.
+    /// The placeholders in the input, as they are written there.
     pub(crate) placeholders: HashSet<String>,
     /// The variable of each placeholder in the input.
     variables: HashSet<String>,
     /// What no report may show. The longest comes first.
     hidden: Vec<Hidden>,
-    /// The answers to password prompts, where no command shows them as such.
+    /// The passwords that no command line shows, but that reports must hide: the answers to password prompts, and those
+    /// in login variables such as `CLOUDHSM_PIN`.
     pub(crate) passwords: Vec<Secret>,
-    /// The lines of scripts that are no commands, and so may be passwords.
+    /// The lines of `#! run` that are no commands, and so may be passwords.
     pub(crate) inputs: Vec<Secret>,
 }
 
-/// A value, or one of its longer words.
+/// A text that reports replace with its placeholder: a value, or one of the value's longer words.
 struct Hidden {
     text: String,
     placeholder: String,
@@ -60,13 +69,14 @@ struct Hidden {
 struct Sources<'a> {
     /// The arguments of `--var`, by variable.
     given: HashMap<String, &'a str>,
-    /// The page's own values, by variable. Only a test cluster uses them.
+    /// The page's own values from `#! var`, by variable, from top to bottom. Only a test cluster uses them.
     stated: HashMap<String, Vec<&'a Assignment>>,
     cluster: ClusterKind,
 }
 
 impl Sources<'_> {
-    /// Returns a placeholder's value at a line, and the lines at which it has that value.
+    /// Returns a placeholder's value in the line with this index, and the indices of all lines in which it has that
+    /// value. A `#! var` holds until the next `#! var` for the same variable.
     fn value(&self, placeholder: &str, index: usize) -> Option<(String, Range<usize>)> {
         let variable = variable(placeholder);
         let given = self.given.get(&variable).map(|value| (*value).to_owned());
@@ -86,8 +96,9 @@ impl Sources<'_> {
 }
 
 impl Values {
-    /// Puts the values into the input, and into the output that names the same placeholders. `given` has the arguments of
-    /// `--var`, which win over the environment, as that does over `#! var`.
+    /// Puts the values into the input, and into the output that names the same placeholders. A value comes from the
+    /// arguments of `--var`, which are `given`, or else from the environment, or else from the `#! var` lines, which
+    /// are `stated`.
     pub(crate) fn fill(
         layout: &mut Layout,
         stated: &[Assignment],
@@ -152,6 +163,7 @@ impl Values {
         if line.step.kind.is_scripted_input() {
             self.inputs.push(Secret::new(line.step.text.clone()));
         }
+        // Of the login variables, `CLOUDHSM_PIN` has the form `USER:PASSWORD`.
         for Assignment { index, value, .. } in &mut line.step.variables {
             *value = self.filled(*index, value, None, sources, errors);
             self.passwords
@@ -159,7 +171,10 @@ impl Values {
         }
     }
 
-    /// Returns a text with its values. For `cloudhsm-cli` they are quoted, so `above` has the command's earlier lines.
+    /// Returns a text with the values in place of its placeholders.
+    ///
+    /// `cloudhsm-cli` splits words as a shell does, so its values may need quoting, which depends on the text before
+    /// them. For that tool, `above` has the command's earlier lines. For all other text it is `None`.
     fn filled(
         &mut self,
         index: usize,
@@ -168,8 +183,9 @@ impl Values {
         sources: &Sources<'_>,
         errors: &mut Vec<Finding>,
     ) -> String {
-        // A NUL, which no page contains, stands in for each escape until the values are filled in. Removing the escapes
-        // afterwards would also change values that contain one.
+        // `<[\]name>` is no placeholder, and is to be typed as `<name>`. A NUL, which no page contains, stands in for
+        // each such escape until the values are filled in. Removing the escapes afterwards would also change values
+        // that contain one.
         let escaped = text.replace(&format!("<{ESCAPE}"), "<\0");
         let filled = replaced(&escaped, |placeholder, before| {
             let name = placeholder.trim_matches(['<', '>']).to_owned();
@@ -202,32 +218,36 @@ impl Values {
         filled.replace('\0', "")
     }
 
-    /// Gives each command the answer to the password prompts that the page leaves open.
+    /// Chooses for each command the answer to the password prompts that the page leaves unanswered. A login takes the
+    /// password of `CLOUDHSM_PIN`, if that names the same user. Otherwise, a test cluster takes the value of
+    /// `<password>`.
     fn choose_passwords(&mut self, layout: &mut Layout, sources: &Sources<'_>, errors: &mut Vec<Finding>) {
         let pin = Secret::new(env::var("CLOUDHSM_PIN").unwrap_or_default());
         let mut rest = layout.lines.as_mut_slice();
         let mut index = 0;
         while let Some((line, below)) = std::mem::take(&mut rest).split_first_mut() {
             if let Some((tool, typed)) = line.step.whole_command(below.iter().map(|it| &it.step)) {
-                let own = || {
+                let lines_of_command = || {
                     (index + 1..)
                         .zip(below.iter())
                         .take_while(|(_, it)| !matches!(it.step.kind, LineKind::Command(_)))
                 };
-                let shown = own().find(|(_, it)| it.step.leaves_password_open()).map(|(at, _)| at);
+                let open_prompt =
+                    lines_of_command().find(|(_, it)| it.step.leaves_password_open()).map(|(at, _)| at);
                 let password = match (pin.expose().split_once(':'), login_name(tool, &typed)) {
                     (Some((user, password)), Some(name)) if user.eq_ignore_ascii_case(name) => {
                         Some(password.to_owned())
                     }
                     _ if sources.cluster == ClusterKind::Test => {
-                        sources.value(PASSWORD, shown.unwrap_or(index)).map(|(value, _)| value)
+                        sources.value(PASSWORD, open_prompt.unwrap_or(index)).map(|(value, _)| value)
                     }
                     _ => None,
                 };
 
+                // Below `#! run`, a line without a command may answer the prompt instead.
                 if password.is_none()
-                    && !own().any(|(_, it)| it.step.kind == LineKind::Input)
-                    && let Some(at) = shown
+                    && !lines_of_command().any(|(_, it)| it.step.kind == LineKind::Input)
+                    && let Some(at) = open_prompt
                 {
                     errors.push(FindingKind::NoPassword.at(at + 1));
                 }
@@ -240,11 +260,13 @@ impl Values {
         }
     }
 
+    /// Records a value and its longer words, so that reports show the placeholder in their place.
     fn hide_value(&mut self, value: &str, placeholder: &str, lines: Range<usize>) {
         // A short number, such as a handle, is no secret, and its digits occur in much other text.
         let is_number =
-            |text: &str| text.len() < UNMISTAKABLE && text.bytes().all(|digit| digit.is_ascii_digit());
-        for text in value.split_whitespace().filter(|word| word.len() > 3).chain([value]) {
+            |text: &str| text.len() < UNMISTAKABLE_LENGTH && text.bytes().all(|digit| digit.is_ascii_digit());
+        for text in value.split_whitespace().filter(|word| word.len() >= SHORTEST_HIDDEN_WORD).chain([value])
+        {
             let hidden =
                 Hidden { text: text.to_owned(), placeholder: placeholder.to_owned(), lines: lines.clone() };
             if !is_number(text) {
@@ -258,8 +280,9 @@ impl Values {
         with_placeholders(text, &self.hidden.iter().collect::<Vec<_>>())
     }
 
-    /// Returns a new line of output as it is to stand above the line with this index: with placeholders for their values
-    /// there, and with an escape in text that only looks like one.
+    /// Prepares a line of output that an update inserts above the line with this index. Each value that a placeholder
+    /// has at that place is replaced by the placeholder. Printed text that only looks like a placeholder gets an
+    /// escape, as in `<[\]user>`.
     pub(crate) fn write_back(&self, index: usize, line: &str) -> String {
         let line = replaced(line, |placeholder, _| {
             self.variables
@@ -271,6 +294,7 @@ impl Values {
     }
 }
 
+/// Replaces each hidden text by its placeholder. A short text is replaced only where it is a whole word.
 fn with_placeholders(text: &str, hidden: &[&Hidden]) -> String {
     let is_word = |character: Option<char>| character.is_some_and(char::is_alphanumeric);
     let mut shown = String::new();
@@ -279,7 +303,7 @@ fn with_placeholders(text: &str, hidden: &[&Hidden]) -> String {
         let found = hidden.iter().find_map(|Hidden { text, placeholder, .. }| {
             let after = rest.strip_prefix(text.as_str())?;
             let is_whole = !is_word(shown.chars().next_back()) && !is_word(after.chars().next());
-            (is_whole || text.len() >= UNMISTAKABLE).then_some((placeholder.as_str(), after))
+            (is_whole || text.len() >= UNMISTAKABLE_LENGTH).then_some((placeholder.as_str(), after))
         });
         let (piece, after) = found.unwrap_or_else(|| rest.split_at(first.len_utf8()));
         shown.push_str(piece);
@@ -288,15 +312,16 @@ fn with_placeholders(text: &str, hidden: &[&Hidden]) -> String {
     shown
 }
 
-/// Returns a value as it must follow this text in a line of `cloudhsm-cli`, which splits words as a shell does. A
-/// password, and a value within quotation marks, is to be taken letter for letter.
+/// Returns a value as it must be written after the text `before`, in a line of `cloudhsm-cli`, which splits words as a
+/// shell does. A password, and a value within quotation marks, must arrive unchanged: after `--password `, the value
+/// `a b` becomes `'a b'`. Any other value is not quoted, and so may be several words.
 fn quoted(value: &str, before: &str) -> String {
-    let quote = before.chars().fold(Quoting::default(), Quoting::after).mark;
-    let (above, word) = before.rsplit_once(char::is_whitespace).unwrap_or(("", before));
-    let is_password = above.split_whitespace().next_back().is_some_and(is_password_flag)
+    let open_quote = before.chars().fold(Quoting::default(), Quoting::after).mark;
+    let (earlier_words, word) = before.rsplit_once(char::is_whitespace).unwrap_or(("", before));
+    let is_password = earlier_words.split_whitespace().next_back().is_some_and(is_password_flag)
         || word.split_once('=').is_some_and(|(flag, _)| is_password_flag(flag));
     let is_special = |character: char| character.is_whitespace() || "\\'\"#".contains(character);
-    match quote {
+    match open_quote {
         Some('"') => value.replace('\\', "\\\\").replace('"', "\\\""),
         Some(_) => value.replace('\'', "'\\''"),
         None if is_password && value.contains(is_special) => format!("'{}'", value.replace('\'', "'\\''")),
@@ -304,7 +329,8 @@ fn quoted(value: &str, before: &str) -> String {
     }
 }
 
-/// Returns the variable for a name, whose case and punctuation do not matter.
+/// Returns the variable for a name, whose case and punctuation do not matter. Both `<new password>` and `New-Password`
+/// give `CLOUDHSM_VAR_NEW_PASSWORD`.
 fn variable(name: &str) -> String {
     let words = name.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty());
     format!("{PREFIX}{}", words.collect::<Vec<_>>().join("_").to_uppercase())
@@ -320,7 +346,8 @@ pub(super) fn unused_variables(stated: &[Assignment], layout: &Layout) -> Vec<Fi
     unused.map(|it| FindingKind::UnusedVariable(shown(&it.name)).at(it.index + 1)).collect()
 }
 
-/// Returns whether a line is a valid command of a tool, with a number, a reference, a user type, a role or a filter in its placeholders.
+/// Returns whether a line is a valid command of a tool, once a sample value is put into all its placeholders. The
+/// samples are a number, a key reference, a user type, a role and a filter, and any one of them may fit.
 pub(super) fn accepts_with_samples(tool: Tool, line: &str) -> bool {
     let samples: &[&str] =
         if has_placeholder(line) { &["1", "0x1", "CU", "admin", "attr.label=a"] } else { &[""] };
@@ -331,12 +358,13 @@ pub(super) fn has_placeholder(line: &str) -> bool {
     placeholders(line).next().is_some()
 }
 
-/// Returns a line with a word for each placeholder that most arguments accept.
+/// Returns a line with `1` in place of each placeholder, because most arguments accept that value.
 pub(super) fn with_sample_values(line: &str) -> String {
     replaced(line, |_, _| Some("1".to_owned()))
 }
 
-/// Replaces each placeholder by what `value` returns, given the placeholder and the new text before it.
+/// Replaces each placeholder by what `value` returns, given the placeholder and the new text before it. If `value`
+/// returns `None`, the placeholder stays.
 fn replaced(line: &str, mut value: impl FnMut(&str, &str) -> Option<String>) -> String {
     let mut filled = String::with_capacity(line.len());
     let mut end = 0;
@@ -354,13 +382,13 @@ fn is_path(placeholder: &str) -> bool {
     placeholder.trim_start_matches('<').starts_with(['/', '.', '~'])
 }
 
-/// Finds the placeholders of a line, with their angle brackets.
+/// Returns the byte ranges of a line's placeholders, including their angle brackets.
 pub(super) fn placeholders(line: &str) -> impl Iterator<Item = Range<usize>> {
     let is_name = |character: char| character.is_alphanumeric() || " _-./'~".contains(character);
     line.match_indices('<').filter_map(move |(start, _)| {
         let rest =
             line.get(start + 1..).filter(|rest| rest.starts_with(char::is_alphabetic) || is_path(rest))?;
         let (length, end) = rest.char_indices().take(LONGEST_NAME + 1).find(|(_, it)| !is_name(*it))?;
-        (end == '>').then_some(start..start + length + 2)
+        (end == '>').then_some(start..start + length + "<>".len())
     })
 }

@@ -1,4 +1,5 @@
-//! What matters in the text outside code blocks and comments: headings, and lines that look like steps or directives.
+//! Searches a page's text outside code blocks and comments. It finds the headings, the `<pre>` blocks, and the lines
+//! that look like commands or directives, which `check` would not run there.
 
 use std::ops::Range;
 
@@ -46,11 +47,13 @@ impl Region<'_> {
                 }
             }
 
+            // A group ends with its paragraph or `<pre>` block, and at a line that may have a directive. Within an HTML
+            // block, a blank line ends nothing.
             if is_code || line.contains("</pre>") || self.line(at).contains("#!") || (is_blank && !is_html) {
-                elements.extend(grouped(&mut group));
+                elements.extend(take_group(&mut group));
             }
         }
-        elements.extend(grouped(&mut group));
+        elements.extend(take_group(&mut group));
 
         let is_preformatted = |lines: &&Range<usize>| self.line(lines.start).trim_start().starts_with("<pre");
         let preformatted = parsed.html_blocks.iter().filter(is_preformatted);
@@ -60,7 +63,7 @@ impl Region<'_> {
         elements
     }
 
-    /// Returns the text with only the line breaks of its comments.
+    /// Returns the region's text without its comments. Their line breaks stay, so that the lines keep their positions.
     fn without_comments(&self, parsed: &Parsed) -> String {
         let mut visible = String::with_capacity(self.text.len());
         let mut offset = 0;
@@ -72,8 +75,9 @@ impl Region<'_> {
         visible + self.text.get(offset..).unwrap_or_default()
     }
 
-    /// Returns for each line whether Markdown makes it part of a heading or a table. This is a parse of its own, because
-    /// tables are no part of CommonMark, and would change which lines are code.
+    /// Returns for each of the region's `count` lines whether Markdown makes it part of a heading or a table. This
+    /// parses the text again, because tables are no part of CommonMark, and enabling them in the main parse would
+    /// change which lines are code.
     fn contexts(&self, count: usize) -> Vec<Context> {
         let mut contexts = vec![Context::Text; count];
         for (event, range) in Parser::new_ext(&self.text, Options::ENABLE_TABLES).into_offset_iter() {
@@ -89,7 +93,9 @@ impl Region<'_> {
     }
 }
 
-/// Returns the most serious of the steps in what a browser shows of one line.
+/// Looks for a step in the `rendered` lines, which a browser shows for the page's line with this index. If there are
+/// several, a certain step wins over a line that only resembles one, and that wins over a mention in a heading or a
+/// table.
 fn stray_in(index: usize, rendered: &[(String, Context)]) -> Option<Stray> {
     let stray = |(line, context): &(String, Context)| {
         let finding = match (stray::in_prose(line), context) {
@@ -106,6 +112,7 @@ fn stray_in(index: usize, rendered: &[(String, Context)]) -> Option<Stray> {
     rendered.iter().filter_map(stray).max_by_key(|stray| (stray.is_step(), stray.finding.is_some()))
 }
 
-fn grouped(group: &mut Vec<Stray>) -> Option<Element> {
+/// Empties the group, and returns its lines as one element. Returns `None` if it has no lines.
+fn take_group(group: &mut Vec<Stray>) -> Option<Element> {
     Some(Element::Strays(group.first()?.index, std::mem::take(group)))
 }

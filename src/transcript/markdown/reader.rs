@@ -1,4 +1,7 @@
-//! Reads the elements of a page in order, and decides what runs. `block_lines` reads the lines of a block that does.
+//! Reads the elements of a page in order, and decides which of them run. `block_lines` reads the lines of each block
+//! that runs.
+//!
+//! A block runs if it shows a tool's prompt. A directive above the block can change that: see [`Mode`].
 
 use super::blocks::elements;
 use super::directive::PageDirective;
@@ -46,57 +49,67 @@ pub(super) struct Reader {
     pub(super) turns: Turns,
     /// The directive that applies to the next block, with its line's index.
     pub(super) pending: Option<(usize, Mode)>,
-    /// Whether a pending `#! skip` has passed over something that its author may have meant.
+    /// Whether a pending `#! skip` has passed over a heading, a note or other text that its author may have meant to
+    /// skip. The block that it finally skips may then be the wrong one.
     pub(super) is_skip_distant: bool,
-    /// The indices of the last command or `#! file`, the last lost step, and the last skipped part with a command.
+    /// The index of the last command or `#! file` that runs.
     pub(super) last_command: Option<usize>,
+    /// The index of the last lost step, which is a valid command that does not run although it is not skipped.
     pub(super) last_lost: Option<usize>,
+    /// The index of the last skipped element that has a command.
     pub(super) last_skipped: Option<usize>,
-    /// The index of the last line that has had a directive.
+    /// The index of the last line that has a directive in a comment.
     last_directive: Option<usize>,
-    /// Whether a block with a prompt, or a hidden line, is anywhere in the page.
+    /// Whether any element of the page, above or below, has a command that is meant to run.
     has_commands: bool,
-    /// Whether a line without a prompt is output.
+    /// Whether a session is under way, so that a line without a prompt is its output.
     pub(super) is_in_session: bool,
     /// Whether the last line that was played is input, so that no output of its command is shown.
     pub(super) lacks_output: bool,
-    /// The kind of the line that a backslash continues.
+    /// How the last line was written, if it ends with a backslash and so continues in the next line.
     pub(super) continued: Option<Continued>,
     pub(super) script: ScriptState,
-    /// Whether the output that goes on is a file's, in which only `$ ` begins a shell command.
+    /// Whether the current output is the content of a file, below `#! file`. There, only `$ ` begins a shell command.
     pub(super) is_in_file: bool,
 }
 
 /// How to read a block.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
+    /// Below `#! skip`: the block does not run.
     Skip,
+    /// Below `#! run`: the block has commands without prompts.
     Script,
+    /// Below `#! output`: the block continues the output of the last block that ran.
     Output,
-    /// By its prompts, as without a directive.
+    /// Without a directive: the block's prompts show which lines are input.
     Session,
 }
 
-/// Whom a continued command was written for.
+/// Where a reader would type a command that continues over several lines.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Continued {
+    /// At a tool's prompt.
     Prompt,
+    /// In a shell, as in `$ cloudhsm-cli user create \`.
     Shell,
 }
 
-/// Returns the lines and the turns of a page, and what else it has.
+/// Reads a page. Returns its lines with their steps, its turns, and all else that was found out about it.
 pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     let mut layout = Layout::of_prose(text);
     let mut elements = elements(&layout.lines.iter().map(|line| line.saved.as_str()).collect::<Vec<_>>());
     let mut page =
         Page { code_lines: elements.iter().flat_map(Element::code_lines).collect(), ..Page::default() };
+    // A page may spell a placeholder in its own way, such as `$USER`. It is read with the usual `<USER>` in that place,
+    // and its original lines are put back afterwards.
     page.spellings.collect(&elements);
     page.spellings.apply(&mut elements);
     let respell = |line: &mut Line| {
         let usual = page.spellings.usual(&line.saved);
         std::mem::replace(&mut line.saved, usual)
     };
-    let saved: Vec<String> = layout.lines.iter_mut().map(respell).collect();
+    let original_lines: Vec<String> = layout.lines.iter_mut().map(respell).collect();
 
     let mut reader = Reader {
         layout,
@@ -126,11 +139,12 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     page.has_session = !turns.is_empty();
     page.left_out.sort_by_key(|(number, _)| *number);
     page.warnings.extend(unused_variables(&page.variables, &layout));
-    for (line, saved) in layout.lines.iter_mut().zip(saved) {
-        line.saved = saved;
+    for (line, original) in layout.lines.iter_mut().zip(original_lines) {
+        line.saved = original;
     }
 
-    // Without a session, no player would report these.
+    // A line of `#! run` that is no command and answers no prompt is usually reported while its session is played. If
+    // the page has no session, the line must be reported here.
     if let Some(index) =
         layout.lines.iter().position(|line| !page.has_session && line.step.kind.is_scripted_input())
     {
@@ -157,7 +171,7 @@ impl Reader {
                 for element in elements {
                     self.read(element);
                 }
-                // A `#! skip` that is still pending now leaves the note.
+                // If a `#! skip` within the note is still pending, it will apply to something outside the note.
                 self.is_skip_distant = true;
             }
             Element::Code(block) => self.read_block(&block),
@@ -200,9 +214,9 @@ impl Reader {
     pub(super) fn read_directive(&mut self, index: usize, line: &str, role: Role) {
         self.page.directive_lines.insert(index);
         match PageDirective::parse(line) {
-            Some(PageDirective::Skip) => self.announce(index, Mode::Skip),
-            Some(PageDirective::RunBlock) => self.announce(index, Mode::Script),
-            Some(PageDirective::Output) => self.announce(index, Mode::Output),
+            Some(PageDirective::Skip) => self.set_pending(index, Mode::Skip),
+            Some(PageDirective::RunBlock) => self.set_pending(index, Mode::Script),
+            Some(PageDirective::Output) => self.set_pending(index, Mode::Output),
             Some(PageDirective::Run(typed)) => self.read_script_line(index, typed, Source::Hidden),
             Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::Malformed("var NAME=VALUE")),
             Some(PageDirective::Shell(words)) => self.page.add_shell_words(index + 1, words),
@@ -230,7 +244,7 @@ impl Reader {
 
     /// Notes what a directive for the testbed means for the lines below it.
     fn note_directive(&mut self, index: usize, line: &str) {
-        let is_hidden = self.last_directive == Some(index);
+        let is_in_comment = self.last_directive == Some(index);
         match directive(line).map(Directive::parse) {
             Some(Ok(directive)) => {
                 self.turns.directive(&directive);
@@ -242,8 +256,10 @@ impl Reader {
                     self.last_command = Some(index);
                 }
             }
-            // In a block, the line may yet turn out to be a key's label.
-            Some(Err(error)) if is_hidden && !has_placeholder(line) => {
+            // An invalid directive is an error here only if it stands in a comment. In a block, the line may yet turn
+            // out to be output, such as a key's label. With a placeholder, the directive may be valid once that is
+            // filled in.
+            Some(Err(error)) if is_in_comment && !has_placeholder(line) => {
                 self.fail(
                     index,
                     FindingKind::Directive { directive: redacted(line), reason: error.to_string() },
@@ -253,7 +269,8 @@ impl Reader {
         }
     }
 
-    fn announce(&mut self, index: usize, mode: Mode) {
+    /// Records the directive in the line with this index, which says how to read the next block.
+    fn set_pending(&mut self, index: usize, mode: Mode) {
         if mode == Mode::Skip {
             self.is_skip_distant = false;
         }
@@ -267,7 +284,7 @@ impl Reader {
         self.pending = Some((index, mode));
     }
 
-    /// Reports a directive that has found no block.
+    /// Forgets the pending directive. If that is `#! run` or `#! output`, it has found no block, which is an error.
     fn drop_pending(&mut self) {
         match self.pending.take() {
             Some((index, Mode::Script)) => self.fail(index, FindingKind::NoBlock("run")),
@@ -278,6 +295,7 @@ impl Reader {
 
     fn read_block(&mut self, block: &CodeBlock) {
         let (index, mode) = self.pending.take().unwrap_or((block.start, Mode::Session));
+        // A command in the line of the opening fence would not run.
         if let Some(error) = block.info.as_deref().and_then(|info| stray::find(info, Place::Prose)) {
             self.fail(block.start, error);
         }
@@ -288,7 +306,8 @@ impl Reader {
         }
 
         if mode == Mode::Output && !begins_anew(block) {
-            // The output is that of the nearest command above it, whether that runs or not.
+            // The output belongs to the nearest command above it. If that command is skipped or lost, there is nothing
+            // to compare the output with.
             if self.last_skipped > self.last_command.max(self.last_lost) {
                 self.page.warnings.push(FindingKind::SkippedOutput.at(index + 1));
                 return self.leave_out_skipped(block.start);
@@ -313,8 +332,11 @@ impl Reader {
         self.find_lost_steps(block);
     }
 
-    /// Returns whether a block runs without a directive: it shows input, consists of directives, or shows a tool that
-    /// fails at startup. Among other sessions, such a failure is taken for an illustration, unless the block stages it.
+    /// Returns whether a block runs without a directive above it. Such a block shows input, or consists of directives,
+    /// or shows a tool that fails at startup.
+    ///
+    /// If the page has commands elsewhere, a failure at startup is taken for an illustration. That block then runs only
+    /// if it also has a directive, which may cause the failure.
     fn is_session(&self, block: &CodeBlock) -> bool {
         let lines = || block.text.lines().map(str::trim).filter(|line| !line.is_empty());
         let is_directive = |line: &str| LineKind::of(line) == LineKind::Directive;
@@ -326,10 +348,12 @@ impl Reader {
             || (lines().any(banner::is_failed_start) && (!self.has_commands || lines().any(is_directive)))
     }
 
+    /// Records a block that does not run, because it has neither a prompt nor a directive above it.
     fn leave_out(&mut self, block: &CodeBlock) {
         let language = block.language().map(str::to_owned);
         self.page.left_out.push((block.start + 1, LeftOut::Block(language)));
-        // The indented body of a note is prose, which `#! skip` passes over.
+        // An indented block that is doubtful is the body of a note, and so is prose. It is no gap, because `#! skip`
+        // passes over prose, and the author could not mark it.
         if !self.gaps_in(block).is_empty() && (block.info.is_some() || !block.is_doubtful) {
             self.page.gaps.push((block.start + 1, Gap::BLOCK));
         }
@@ -341,6 +365,8 @@ impl Reader {
                 self.fail(span.index, error);
             }
         }
+        // If the command above shows no output, and this block looks like output, the author has probably forgotten
+        // `#! output`.
         if std::mem::take(&mut self.lacks_output) && OUTPUT_PHRASES.iter().any(|it| block.text.contains(it)) {
             self.page.warnings.push(FindingKind::UncomparedOutput.at(block.start + 1));
         }
@@ -353,7 +379,9 @@ impl Reader {
         }
     }
 
+    /// Reports an error in the line with this index.
     pub(super) fn fail(&mut self, index: usize, error: FindingKind) {
+        // Each of these errors is about a step that would not run, which still shows that the page has a prompt.
         if matches!(
             error,
             FindingKind::OutsideCode | FindingKind::BehindText | FindingKind::MisspeltPrompt { .. }
@@ -384,6 +412,7 @@ fn has_prompt_or_run(element: &Element) -> bool {
 /// Returns whether a block begins with a command, a file or the start of a tool, and so continues no output.
 fn begins_anew(block: &CodeBlock) -> bool {
     let mut lines = block.text.lines().map(str::trim);
+    // Blank lines, comments and directives other than `#! file` may stand above the line that decides.
     lines.find(|line| !LineKind::of(line).is_lead() || Directive::is_file(line)).is_some_and(|line| {
         matches!(LineKind::of(line), LineKind::Command(_) | LineKind::Directive | LineKind::Shell)
             || banner::is_opening(line)

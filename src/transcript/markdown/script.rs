@@ -1,4 +1,8 @@
-//! The lines of `#! run`, which have no prompts.
+//! Finds out what a line of a *script* means. A script is the block below `#! run`, or the single line of
+//! `#! run COMMAND`.
+//!
+//! Such lines usually have no prompt, so the text alone must tell which tool gets the command. They may also be written
+//! for a shell, as in `cloudhsm-cli user list`. `check` runs no shell, and so accepts only the simplest of those lines.
 
 use super::placeholders::with_sample_values;
 use super::shell_line::{Invocation, assignment, first_word, is_subcommand, needs_shell, words};
@@ -8,7 +12,7 @@ use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, shell_command, tool_of};
 use crate::transcript::step::{Assignment, Source};
 
-/// The variables by which a single command of `cloudhsm-cli` logs in.
+/// The environment variables by which `cloudhsm-cli` logs in when a shell runs it for a single command.
 const LOGIN_VARIABLES: [&str; 4] =
     ["CLOUDHSM_ROLE", "CLOUDHSM_PIN", "DESTINATION_CLOUDHSM_ROLE", "DESTINATION_CLOUDHSM_PIN"];
 
@@ -18,9 +22,10 @@ type Assignments<'a> = Vec<(&'a str, String)>;
 /// What a line without a prompt means.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum ScriptLine<'a> {
-    /// A command, without the shell's prompt and the program's name.
+    /// A command for a tool. `typed` has no prompt, and `is_for_shell` tells whether the line had a shell's prompt.
     Command { tool: Tool, typed: &'a str, is_for_shell: bool },
-    /// A command after the name of `cloudhsm-cli`, with the login variables before that name.
+    /// A shell's call of `cloudhsm-cli` for a single command, as in `CLOUDHSM_ROLE=admin cloudhsm-cli user list`.
+    /// `typed` is what follows the program's name, and `prefix` has the login variables before that name.
     Single { typed: &'a str, prefix: Assignments<'a> },
     /// A line that only starts a tool, and so selects it.
     Start(Tool),
@@ -35,19 +40,20 @@ pub(super) enum ScriptLine<'a> {
 /// What the lines of scripts so far mean for the next one.
 #[derive(Default)]
 pub(super) struct ScriptState {
-    /// The number of next lines that may be a password.
+    /// How many of the next lines may be a password, because the last command may prompt for one.
     pub(super) passwords_due: usize,
     /// The arguments of `cloudhsm-cli` so far, while a line for a shell is continued.
     pub(super) arguments: String,
-    /// A line for a shell so far, while it is continued before the name of a tool.
+    /// The beginning of a line for a shell that ends with a backslash before it has named a tool, such as `sudo \`.
     pub(super) unfinished: String,
     /// The login variables, each with its last value.
     pub(super) exported: Vec<Assignment>,
-    /// The source of the last command, if it is in the current block or hidden.
+    /// Whether the last command came from a block below `#! run`, or from `#! run COMMAND`. This is `None` after the
+    /// end of a block, and after a command in a block that is read by its prompts.
     pub(super) command: Option<Source>,
 }
 
-/// Reads a line that is no comment. If several tools accept it, the current one gets it.
+/// Reads a line that is no comment. If several tools accept the line, the `current` tool gets it.
 pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, FindingKind> {
     let line = line.trim();
     if let Some((prompt, typed)) = command(line) {
@@ -75,13 +81,13 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
         _ => {}
     }
 
-    // The program may follow another one.
+    // Another program may run the tool, as in `time cloudhsm-cli key list`. That needs a shell.
     if text.split_whitespace().any(|word| Tool::named(word).is_some()) && Tool::intended(text).is_none() {
         return Err(FindingKind::NeedsShell);
     }
 
     let sample = with_sample_values(text);
-    // `$ find .` is not short for `findAllKeys`.
+    // After a shell's prompt, a command counts only with its full name: `$ find .` is not short for `findAllKeys`.
     if is_for_shell && named_tool(&sample).is_none() {
         return Err(FindingKind::NeedsShell);
     }
@@ -89,11 +95,17 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
     Ok(tool.map_or(ScriptLine::Input, |tool| ScriptLine::Command { tool, typed: text, is_for_shell }))
 }
 
+/// Reads a line that runs a tool's program. Only login variables may be assigned before the program's name.
 fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<ScriptLine<'a>, FindingKind> {
     let &Invocation { tool, arguments: typed, .. } = invocation;
-    let login = |word: &&'a str| assignment(word).filter(|(name, _)| LOGIN_VARIABLES.contains(name));
-    let prefix =
-        invocation.assignments.iter().map(login).collect::<Option<_>>().ok_or(FindingKind::NeedsShell)?;
+    let login_assignment =
+        |word: &&'a str| assignment(word).filter(|(name, _)| LOGIN_VARIABLES.contains(name));
+    let prefix = invocation
+        .assignments
+        .iter()
+        .map(login_assignment)
+        .collect::<Option<_>>()
+        .ok_or(FindingKind::NeedsShell)?;
     match (tool, invocation.start_options()) {
         (_, Some(options)) if options.is_empty() => Ok(ScriptLine::Start(tool)),
         _ if needs_shell(line) => Err(FindingKind::NeedsShell),
@@ -104,7 +116,8 @@ fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<Script
     }
 }
 
-/// Returns `None` if a value is not known without a shell. An empty value stands for a variable that is not set.
+/// Reads an `export` or `unset` of login variables. `unset` gives a variable the empty value. Returns `None` if a value
+/// is not known without a shell.
 fn read_export(line: &str) -> Option<ScriptLine<'_>> {
     let (command, arguments) = first_word(line);
     let set = |word| if command == "unset" { Some((word, String::new())) } else { assignment(word) };
@@ -121,7 +134,7 @@ pub(super) fn is_unfinished(line: &str) -> bool {
     line.ends_with('\\') && is_prefix && Invocation::parse(text).is_none()
 }
 
-/// Returns whether these arguments of `cloudhsm-cli` are a whole `login`.
+/// Returns whether these arguments of `cloudhsm-cli` run `login`, and do not just ask for its help.
 pub(super) fn is_login(arguments: &str) -> bool {
     let words = shlex::split(arguments).unwrap_or_default();
     words.iter().find(|word| is_subcommand(word)).is_some_and(|word| word == "login")

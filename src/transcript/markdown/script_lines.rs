@@ -1,4 +1,5 @@
-//! Makes steps of hidden lines, and of the lines of a block below `#! run`.
+//! Makes steps of the lines of *scripts*: the block below `#! run`, or the single line of `#! run COMMAND`, which
+//! readers do not see. `script` finds out what each line means.
 
 use std::mem;
 
@@ -15,6 +16,9 @@ use crate::transcript::password::may_prompt;
 use crate::transcript::read::layout::Role;
 use crate::transcript::step::{Assignment, Source, Step};
 
+/// The most password prompts that one command shows. A new password is typed twice.
+const MAX_PASSWORD_PROMPTS: usize = 2;
+
 impl Reader {
     pub(super) fn read_script_line(&mut self, index: usize, line: &str, source: Source) {
         let line = &(mem::take(&mut self.script.unfinished) + without_blanks_after_backslash(line));
@@ -28,7 +32,7 @@ impl Reader {
                 }
                 Some(Step::new(LineKind::Continuation, text))
             }
-            _ if self.may_be_password(line) || cmu::is_answer(line) => Some(self.input(line, source)),
+            _ if self.may_be_password(line) || cmu::is_answer(line) => Some(self.input_step(line, source)),
             (LineKind::Comment, None) => None,
             _ if script::is_unfinished(line) => {
                 line.trim_end_matches('\\').clone_into(&mut self.script.unfinished);
@@ -48,13 +52,14 @@ impl Reader {
         self.set(index, Step { source, ..step }, Role::Hidden);
     }
 
-    /// Ends a block, below which nothing continues its lines.
+    /// Forgets the state of the script at the end of a block. Only the exported login variables last beyond the block.
     pub(super) fn end_script(&mut self) {
         self.script =
             ScriptState { exported: mem::take(&mut self.script.exported), ..ScriptState::default() };
     }
 
-    /// A password may look like a comment or an abbreviated command.
+    /// Returns whether a line may be the password for which the last command prompts. This is asked before the line is
+    /// taken for a comment or a command, because a password may begin with `#`, or look like an abbreviated command.
     fn may_be_password(&self, line: &str) -> bool {
         self.script.passwords_due > 0
             && !is_spaced_comment(line)
@@ -63,21 +68,23 @@ impl Reader {
             && !Tool::intended(line).is_some_and(|tool| tool.accepts(line))
     }
 
-    /// Returns the step of a line that is neither a comment nor a password, unless it types nothing.
+    /// Returns the step of a line that is neither a comment nor a password. Returns `None` if the line types nothing
+    /// into a tool, as with `export`.
     fn script_step(&mut self, index: usize, line: &str, source: Source) -> Option<Step> {
         match script::read(line, self.turns.current) {
             Ok(ScriptLine::Command { tool, typed, is_for_shell }) => {
                 let continued = if is_for_shell { Continued::Shell } else { Continued::Prompt };
-                return Some(self.command(index, (tool, typed), continued, source));
+                return Some(self.command_step(index, (tool, typed), continued, source));
             }
             Ok(ScriptLine::Single { typed, prefix }) => {
-                return Some(self.single(index, typed, prefix, source));
+                return Some(self.single_command_step(index, typed, prefix, source));
             }
-            Ok(ScriptLine::Input) => return Some(self.input(line, source)),
+            Ok(ScriptLine::Input) => return Some(self.input_step(line, source)),
             Ok(ScriptLine::Start(tool)) => self.turns.current = Some(tool),
             Ok(ScriptLine::Export(assignments)) => {
                 assign(&mut self.script.exported, index, assignments);
-                // A hidden login is for test clusters only, like any hidden line.
+                // The step is blank, but keeps its source. So `#! run export …` is allowed only on a test cluster, like
+                // any other line that readers do not see.
                 self.set(index, Step { source, ..Step::new(LineKind::Blank, "") }, Role::Prose);
             }
             Ok(ScriptLine::Shell) => self.page.left_out.push((index + 1, LeftOut::ShellCommand)),
@@ -86,7 +93,7 @@ impl Reader {
         None
     }
 
-    fn command(
+    fn command_step(
         &mut self,
         index: usize,
         (tool, typed): (Tool, &str),
@@ -97,31 +104,41 @@ impl Reader {
         self.continued = Some(continued);
         self.script.command = Some(source);
         typed.clone_into(&mut self.script.arguments);
-        // A new password is typed twice.
-        self.script.passwords_due = if may_prompt(tool, typed) { 2 } else { 0 };
+        self.script.passwords_due = if may_prompt(tool, typed) { MAX_PASSWORD_PROMPTS } else { 0 };
         Step::new(LineKind::Command(tool), format!("{}{typed}", prompt_of(tool)))
     }
 
-    /// Returns a single command of `cloudhsm-cli`. If variables log it in, it has a turn and a session of its own.
-    fn single(&mut self, index: usize, typed: &str, prefix: Vec<(&str, String)>, source: Source) -> Step {
+    /// Returns the step for a shell's call of `cloudhsm-cli`, such as `cloudhsm-cli user list`. `prefix` has the login
+    /// variables before the program's name. If any login variable is set, the command has a turn and a session of its
+    /// own.
+    fn single_command_step(
+        &mut self,
+        index: usize,
+        typed: &str,
+        prefix: Vec<(&str, String)>,
+        source: Source,
+    ) -> Step {
         let mut variables = self.script.exported.clone();
         assign(&mut variables, index, prefix);
         if variables.is_empty() {
-            return self.command(index, (Tool::Cli, typed), Continued::Shell, source);
+            return self.command_step(index, (Tool::Cli, typed), Continued::Shell, source);
         }
         self.turns.end_turn();
-        let step = self.command(index, (Tool::Cli, typed), Continued::Shell, source);
+        let step = self.command_step(index, (Tool::Cli, typed), Continued::Shell, source);
         self.turns.end_turn();
         Step { variables, ..step }
     }
 
-    /// Returns a line that is no command. Several words far from a command are more likely a mistake than a password.
-    fn input(&mut self, line: &str, source: Source) -> Step {
+    /// Returns the step of a line that is no command, and so can only answer a prompt. A line of several words is more
+    /// likely a mistake than a password. So it may answer a prompt only if the last command has the same `source`.
+    fn input_step(&mut self, line: &str, source: Source) -> Step {
         self.script.passwords_due = self.script.passwords_due.saturating_sub(1);
         let may_answer = self.script.command == Some(source) || !line.trim().contains(char::is_whitespace);
         Step::new(if may_answer { LineKind::Input } else { LineKind::Unrecognized }, line.trim())
     }
 
+    /// Adds a continued line to a command that is written for a shell, and reports an error if `check` cannot run the
+    /// result.
     fn continue_for_shell(&mut self, index: usize, line: &str) {
         self.script.arguments = format!("{} {line}", self.script.arguments.trim_end_matches('\\'));
         if shell_line::needs_shell(line) {
@@ -132,6 +149,7 @@ impl Reader {
     }
 }
 
+/// Sets variables, in place of their earlier values. `index` is that of the line which sets them.
 fn assign(variables: &mut Vec<Assignment>, index: usize, assignments: Vec<(&str, String)>) {
     for (name, value) in assignments {
         variables.retain(|known| known.name != name);

@@ -1,11 +1,14 @@
-//! The little that `check` understands of a line for a shell: `sudo`, assignments, and the start of a tool.
+//! Parses the shell commands that a page shows. `check` runs no shell, and understands only a little of such a line:
+//! its words and pipes, `sudo`, assignments, and the call of a tool.
 
 use super::placeholders::{placeholders, with_sample_values};
 use crate::cli::{self, Quoting};
 use crate::shell::Tool;
 
+/// The characters of a shell's pipes, lists, redirections and subshells.
 const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
 
+/// The environment variable that names a configuration file, and so can choose another cluster.
 pub(super) const CONFIG_VARIABLE: &str = "CLOUDHSM_CONFIG_FILENAME";
 
 /// A tool's program, and what stands before and after its name.
@@ -17,7 +20,8 @@ pub(super) struct Invocation<'a> {
 }
 
 impl<'a> Invocation<'a> {
-    /// Parses a line without its prompt. `sudo` is dropped, with its options.
+    /// Parses a line without its prompt. `sudo` is dropped, with its options. Returns `None` unless the program is one
+    /// of the tools.
     pub(super) fn parse(line: &'a str) -> Option<Self> {
         let mut assignments = Vec::new();
         let mut rest = line;
@@ -31,21 +35,22 @@ impl<'a> Invocation<'a> {
         }
     }
 
-    /// Returns whether the line only starts its tool. Unlike AWS's, this `key_mgmt_util` takes a configuration, too.
+    /// Returns whether the line only starts its tool. This project's `key_mgmt_util`, unlike AWS's, may be given a
+    /// configuration file as the console is, so its arguments are read by the console's rules.
     pub(super) fn is_start(&self) -> bool {
         let tool = if self.tool == Tool::Keys { Tool::Console } else { self.tool };
         Self { assignments: Vec::new(), tool, arguments: self.arguments }.start_options().is_some()
     }
 
-    /// Returns the words by which a start line chooses its cluster. The tools' usual files in one directory are equal.
+    /// Returns the words by which a line that starts a tool chooses its cluster, or `None` if there are none. The usual
+    /// file names are removed, so both `own/cloudhsm_mgmt_util.cfg` and `--config own/cloudhsm-cli.cfg` give `own/`.
     pub(super) fn configuration(&self) -> Option<String> {
         let mut named = Vec::new();
         let mut previous = "";
         for word in self.assignments.iter().chain(&words(self.arguments)).flat_map(|word| word.split('=')) {
+            // The two older tools take the file without an option. A number such as `0.5` is no file.
             if ["--config", "--cluster-id", CONFIG_VARIABLE].contains(&previous)
-                || (word.contains(['.', '/', '<', '$'])
-                    && word.parse::<f64>().is_err()
-                    && self.tool != Tool::Cli)
+                || (may_be_path(word) && word.parse::<f64>().is_err() && self.tool != Tool::Cli)
             {
                 let path = word.trim_matches(['"', '\'']).trim_start_matches("./");
                 named.push(
@@ -57,22 +62,27 @@ impl<'a> Invocation<'a> {
         (!named.is_empty()).then(|| named.join(" ").replace(['{', '}', '"', '\''], ""))
     }
 
-    /// Returns the options of a line that only starts its tool, or `None` if the line does more.
+    /// Returns the options of a line that only starts its tool, without the console's configuration file. Returns
+    /// `None` if the line does more, for example if it has a pipe or gives the tool a command.
     pub(super) fn start_options(&self) -> Option<Vec<&'a str>> {
         let words = words(self.arguments);
-        let is_configuration = |word: &&str| word.contains(['.', '/', '<', '$']);
         let options: Vec<&str> = match self.tool {
             _ if before_operator(&words.join(" ")) != words.join(" ") => return None,
             Tool::Cli if words.iter().find(|word| is_subcommand(word)) == Some(&"interactive") => {
                 words.into_iter().filter(|word| *word != "interactive").collect()
             }
             Tool::Cli => return None,
-            Tool::Console => words.into_iter().skip_while(is_configuration).collect(),
+            Tool::Console => words.into_iter().skip_while(|word| may_be_path(word)).collect(),
             Tool::Keys => words,
         };
         let runs_commands = options.iter().any(|word| ["-c", "-f", "--command", "--file"].contains(word));
         (options.first().is_none_or(|first| first.starts_with('-')) && !runs_commands).then_some(options)
     }
+}
+
+/// Returns whether a word looks like a path, or has a placeholder or a variable that may stand for a path.
+fn may_be_path(word: &str) -> bool {
+    word.contains(['.', '/', '<', '$'])
 }
 
 /// Returns whether a line without any prompt is certainly meant for a shell, and is neither output nor a password.
@@ -87,24 +97,32 @@ pub(super) fn without_sudo(line: &str) -> &str {
     let ("sudo", mut rest) = first_word(line) else { return line };
     while rest.starts_with('-') {
         let (option, after) = first_word(rest);
-        rest = if option == "-u" { first_word(after).1 } else { after };
+        rest = after;
+        if option == "-u" {
+            let (_user, after_user) = first_word(rest);
+            rest = after_user;
+        }
     }
     rest
 }
 
-/// Returns whether a line has one of these commands, and after it a variable with this text in its name.
+/// Returns whether a line has one of these commands, and after it a variable whose name contains `name`. For the
+/// command `export` and the name `CLOUDHSM_`, it accepts `export CLOUDHSM_PIN=x`; it rejects
+/// `export PIN=$CLOUDHSM_PIN`.
 pub(super) fn sets_variable(line: &str, commands: &[&str], name: &str) -> bool {
     let words = words(line).into_iter().flat_map(|word| word.split([' ', ';', '&', '(', '"', '\'']));
     let mut arguments = words.skip_while(|word| !commands.contains(word));
     arguments.any(|word| word.split('=').next().is_some_and(|it| it.contains(name) && !it.contains('$')))
 }
 
-/// Returns whether a word names a command of `cloudhsm-cli`. Options may stand before it.
+/// Returns whether a word names a command of `cloudhsm-cli`. Callers search a line for that word, because options may
+/// stand before it.
 pub(super) fn is_subcommand(word: &str) -> bool {
     word == "interactive" || word == "help" || cli::is_command(word)
 }
 
-/// Returns the tool whose program a word names, also as Windows does.
+/// Returns the tool whose program a word names. The word may be a path, also one of Windows, such as
+/// `.\cloudhsm-cli.exe`.
 pub(super) fn tool_of_program(word: &str) -> Option<Tool> {
     let name = word.trim_matches(['"', '\'']).rsplit('\\').next()?;
     Tool::named(name.strip_suffix(".exe").unwrap_or(name))
@@ -115,7 +133,8 @@ pub(super) fn assignment(word: &str) -> Option<(&str, String)> {
     let is_name =
         |name: &str| !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
     let (name, _) = word.split_once('=').filter(|(name, _)| is_name(name))?;
-    // No text has a NUL, so one can keep the blanks of a placeholder from splitting the word.
+    // The word may have blanks, as in `PW=<new password>`, at which `shlex` would split it. A NUL, which no page
+    // contains, stands in for each blank meanwhile.
     let unquoted = shlex::split(&word.replace(' ', "\0"))?.concat().replace('\0', " ");
     Some((name, unquoted.split_once('=')?.1.to_owned()))
 }
@@ -146,6 +165,7 @@ pub(super) fn before_operator(line: &str) -> &str {
         return line;
     };
     let before = line.get(..end).unwrap_or_default();
+    // The `2` of `2>` belongs to the redirection.
     before.strip_suffix(" 2").unwrap_or(before)
 }
 
@@ -157,7 +177,8 @@ pub(super) fn pipes_into_tool(line: &str) -> bool {
     })
 }
 
-/// Returns whether a line ends with a plain `grep` or one of its kin, in whose pattern `|` is no pipe.
+/// Returns whether the last command of a pipeline is a plain `grep`, `egrep` or `pgrep`. A `|` in its quoted pattern is
+/// no pipe, as in `grep -E 'hsmd|key_mgmt_util'`.
 pub(super) fn ends_with_grep(line: &str) -> bool {
     pipeline_parts(line).last().is_some_and(|part| {
         ["grep", "egrep", "pgrep"].contains(&first_word(without_sudo(part)).0) && !needs_shell(part)
@@ -180,7 +201,7 @@ fn pipeline_parts(line: &str) -> Vec<String> {
 /// Returns whether a line is one assignment, and nothing else. Accepts `PW=$(cat pw.txt)`; rejects `PW=x ./export.sh`.
 pub(super) fn is_one_assignment(line: &str) -> bool {
     let mut parser = tree_sitter::Parser::new();
-    // Without a language, there is no tree.
+    // If this fails, `parse` returns `None`.
     let _ = parser.set_language(&tree_sitter_bash::LANGUAGE.into());
     let Some(tree) = parser.parse(with_sample_values(line), None) else { return false };
     let root = tree.root_node();
@@ -218,6 +239,7 @@ pub(super) fn needs_shell(line: &str) -> bool {
             (None, '#') if previous == ' ' => return false,
             _ => {}
         }
+        // An escaped blank does not end a word, so a `#` after it begins no comment.
         previous = if quoting.is_escaped { '\\' } else { character };
         quoting = quoting.after(character);
     }

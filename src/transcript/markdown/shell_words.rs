@@ -1,4 +1,5 @@
-//! `#! shell`, by which an author marks the lines of code that are meant for a shell.
+//! `#! shell`, by which an author declares the first words of a page's shell commands. After `#! shell ssh cd`, `check`
+//! leaves out the lines of code that begin with `ssh` or `cd`, and does not take them for mistyped commands.
 
 use super::Page;
 use super::lost_step::is_command_in_any_form;
@@ -14,7 +15,8 @@ use crate::transcript::finding::FindingKind;
 use crate::transcript::line::shell_command;
 
 impl Page {
-    /// Takes the words of the directive in the line with this number.
+    /// Declares the words of the `#! shell` in the line with this number. A word that names a tool or one of its
+    /// commands is an error.
     pub(super) fn add_shell_words(&mut self, number: usize, words: &str) {
         let is_reserved = |word: &str| {
             let is_of = |tool: Tool| tool.command(word).is_some_and(|name| name.eq_ignore_ascii_case(word));
@@ -34,16 +36,17 @@ impl Page {
         }
     }
 
-    /// Returns whether a directive above the line with this number marks it. The text includes its continued lines.
-    pub(super) fn marks(&self, number: usize, text: &str) -> bool {
+    /// Returns whether a `#! shell` above the line with this number declares the line to be a shell command. `text` is
+    /// the line, joined with the lines that continue it. A line that concerns the tools is never declared.
+    pub(super) fn is_declared_shell_command(&self, number: usize, text: &str) -> bool {
         let line = shell_command(text.trim_start()).unwrap_or(text);
         let is_declared = |word: &str| self.shell_words.get(word).is_some_and(|at| *at < number);
-        let begins = |line: &str| {
+        let begins_declared = |line: &str| {
             let (word, _) = first_word(line);
             [word, before_operator(word)].into_iter().any(|word| is_declared(word) && !word.ends_with('='))
         };
 
-        // A word such as `PW=` marks the assignments to that variable.
+        // A declared word such as `PW=` covers a line that only assigns to that variable.
         let target = line.trim_start().split_inclusive('=').next().unwrap_or_default();
         let is_assignment = is_declared(target)
             && !target.contains("CLOUDHSM_")
@@ -59,9 +62,11 @@ impl Page {
         {
             command = Some(rest);
         }
-        let is_prefixed = command.is_some_and(|command| first_word(command).0 == "read" || begins(command));
+        let is_prefixed =
+            command.is_some_and(|command| first_word(command).0 == "read" || begins_declared(command));
 
-        (begins(line) || begins(without_sudo(line)) || is_assignment || is_prefixed) && !concerns_tools(line)
+        (begins_declared(line) || begins_declared(without_sudo(line)) || is_assignment || is_prefixed)
+            && !concerns_tools(line)
     }
 }
 
@@ -82,6 +87,7 @@ pub(super) fn concerns_tools(line: &str) -> bool {
         || sets_variable(line, &["export", "unset"], "CLOUDHSM_")
 }
 
+/// Returns whether the name of a tool's program stands anywhere in a line.
 fn names_tool(line: &str) -> bool {
     line.split(|it: char| !it.is_alphanumeric() && !"-_.".contains(it))
         .any(|word| tool_of_program(word).is_some())

@@ -1,6 +1,7 @@
-//! The other spellings of placeholders that `#! var` declares, such as `${CO_PASS}` and `[user]`.
+//! The other spellings of placeholders that a page may declare with `#! var`. The usual spelling is `<CO_PASS>`. After
+//! `#! var $CO_PASS=secret`, the page may also write `$CO_PASS` or `${CO_PASS}`, and `[user]` works likewise.
 //!
-//! A page is read with the usual spelling in their place, so nothing else has to know of them.
+//! A page is read with the usual spelling in their place, so the rest of the reader need not know of them.
 
 use super::directive::PageDirective;
 use super::element::Element;
@@ -31,9 +32,10 @@ impl Spellings {
         let Some(PageDirective::Variable(Some((name, _)))) = PageDirective::parse(line) else { return };
         let Some(placeholder) = placeholder_for(name) else { return };
         let bare = placeholder.trim_matches(['<', '>']);
-        let of_shell = vec![format!("${{{bare}}}"), format!("${bare}")];
-        let is_of_shell = bare.chars().all(is_name) && of_shell.iter().any(|it| it == name);
-        for spelling in if is_of_shell { of_shell } else { vec![name.to_owned()] } {
+        // A shell has two spellings of a variable, `${NAME}` and `$NAME`. Declaring either declares both.
+        let shell_spellings = vec![format!("${{{bare}}}"), format!("${bare}")];
+        let is_shell_variable = bare.chars().all(is_name) && shell_spellings.iter().any(|it| it == name);
+        for spelling in if is_shell_variable { shell_spellings } else { vec![name.to_owned()] } {
             if self.0.iter().all(|(known, _)| *known != spelling) {
                 self.0.push((spelling, placeholder.clone()));
             }
@@ -65,7 +67,8 @@ impl Spellings {
         self.replaced(line, |_, placeholder| placeholder.to_owned())
     }
 
-    /// Returns a new line of output with an escape in text that only looks like a spelling.
+    /// Prepares a line of output that an update writes into the page. Printed text that only looks like a declared
+    /// spelling gets an escape, as in `$[\]NAME`.
     pub(crate) fn escaped(&self, line: &str) -> String {
         self.replaced(line, |spelling, _| {
             let (mark, rest) = spelling.split_at(1);
@@ -73,12 +76,15 @@ impl Spellings {
         })
     }
 
-    /// Returns a new line of output in the page's own spelling. One that ends in its name could run into the next word.
+    /// Returns a new line of output with the page's own spelling of each placeholder. A spelling without a closing
+    /// bracket, such as `$NAME`, is not used, because it could run into the next word.
     pub(crate) fn own(&self, line: String) -> String {
         let closed = self.0.iter().filter(|(spelling, _)| !spelling.ends_with(is_name));
         closed.fold(line, |line, (spelling, placeholder)| line.replace(placeholder, spelling))
     }
 
+    /// Replaces each declared spelling by what `new` returns, given the spelling and its placeholder. `$USER` is not
+    /// replaced within `$USERNAME`.
     fn replaced(&self, mut rest: &str, new: impl Fn(&str, &str) -> String) -> String {
         let mut text = String::new();
         while let Some((before, marked)) = rest.find(MARKS).map(|at| rest.split_at(at)) {
@@ -96,7 +102,8 @@ impl Spellings {
     }
 }
 
-/// Returns the placeholder that a spelling means. Returns `None` for a plain name, a wildcard, and a text without a name.
+/// Returns the placeholder that a spelling means, such as `<CO_PASS>` for `${CO_PASS}`. Returns `None` for a plain name
+/// such as `user`, for a wildcard such as `[=user]`, and unless the name begins with a letter.
 pub(super) fn placeholder_for(spelling: &str) -> Option<String> {
     let name = spelling.strip_prefix(MARKS)?.trim_matches(|it| !is_name(it));
     let name = name.replace(|it| !is_name(it) && !" -.".contains(it), "_");

@@ -1,4 +1,5 @@
-//! Finds the steps that a reader would see, but that would not run: outside code, or after a misspelt prompt.
+//! Finds *stray* steps: commands and directives that a reader would see, but that `check` would not run. They stand
+//! outside code, behind other text, or after a misspelt prompt.
 //!
 //! This is guesswork, so it only ever leads to an error or a warning.
 
@@ -10,7 +11,7 @@ use crate::testbed::Directive;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, prompt_of, tool_of};
 
-/// The number of edits within which a word is taken for a prompt.
+/// A word that differs from a prompt by at most this many typing errors is taken for that prompt, misspelt.
 const MAX_EDITS: usize = 2;
 
 /// Where a line stands.
@@ -34,29 +35,32 @@ pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
     if Directive::in_line(line).is_some() {
         return Some(FindingKind::OutsideCode);
     }
+    // A heading is judged as strictly as output: a command's name must follow the prompt.
     if let Some(title) = line.strip_prefix('#') {
-        return at_start(title.trim_start_matches(['#', ' ']), Place::Output)
-            .and(Some(FindingKind::OutsideCode));
+        let is_step = step_at_start(title.trim_start_matches(['#', ' ']), Place::Output).is_some();
+        return is_step.then_some(FindingKind::OutsideCode);
     }
-    let Some((span, rest)) = leading_code(line) else { return at_start(line, Place::Prose) };
-    // Code at the beginning of a sentence is only mentioned, unless it is a prompt, and a command follows.
+    let Some((span, rest)) = leading_code(line) else { return step_at_start(line, Place::Prose) };
+    // Inline code is judged by itself if nothing follows it, or only a remark in parentheses. At the beginning of a
+    // sentence it is only mentioned, unless it is a bare prompt, and a command follows.
     let rest = rest.trim_start_matches(['`', ' ', '.', ',', ';', ':']);
     if rest.is_empty() || rest.starts_with('(') {
-        return at_start(span, Place::Prose);
+        return step_at_start(span, Place::Prose);
     }
     let is_prompt = command(span).is_some_and(|(_, typed)| typed.trim().is_empty());
     (is_prompt && resembles_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
 }
 
 /// Turns the error for a line of prose into a warning, unless the line is certainly a step. Sentences and menus can
-/// begin like a prompt, most of all like `Command:`, but do not go on with a whole command.
+/// begin like a prompt, but do not go on with a whole valid command. `Command:` is so common in prose that it always
+/// gets only the warning.
 pub(super) fn graded(line: &str, error: FindingKind) -> FindingKind {
     let line = without_markers(line);
     let is_whole = |text: &str| {
         let Some((prompt, typed)) = command(text.trim_end().trim_end_matches('.')) else { return false };
         match tool_of(prompt) {
             Tool::Keys => false,
-            // Pages also write the console's prompt with a blank.
+            // Pages also write the console's prompt with a blank, which makes it that of `cloudhsm-cli`.
             tool => [tool, Tool::Console].into_iter().any(|tool| accepts_with_samples(tool, typed)),
         }
     };
@@ -73,13 +77,14 @@ fn leading_code(line: &str) -> Option<(&str, &str)> {
 /// Returns the error for a line that shows a step, and is not played.
 pub(super) fn find(line: &str, place: Place) -> Option<FindingKind> {
     if place == Place::Output {
-        return at_start(without_markers(line), place);
+        return step_at_start(without_markers(line), place);
     }
-    // Indentation can turn HTML into code, and an export leaves markup in code.
+    // Even code may have markup around a prompt: Markdown takes indented HTML for code, and a page that was exported
+    // from another format may have tags left in its blocks. So the line is rendered first.
     Renderer::default()
         .render(line, Context::Text)
         .iter()
-        .find_map(|(line, _)| at_start(without_markers(line), place))
+        .find_map(|(line, _)| step_at_start(without_markers(line), place))
 }
 
 /// Returns whether a text is a valid command, or begins with a name that is no ordinary word. Accepts the incomplete
@@ -89,7 +94,9 @@ fn resembles_command(text: &str) -> bool {
     named_tool(text).is_some_and(|tool| tool.accepts(text) || tool.command(text).is_some_and(is_unusual))
 }
 
-fn at_start(line: &str, place: Place) -> Option<FindingKind> {
+/// Returns the error for a line that begins with a prompt, perhaps misspelt, and goes on like a command. After
+/// `Command:`, and in output, the full name of a command must follow. After another correct prompt, any text counts.
+fn step_at_start(line: &str, place: Place) -> Option<FindingKind> {
     let Some((prompt, typed)) = command(line) else { return misspelt(line, place) };
     let is_step = match (tool_of(prompt), place) {
         (Tool::Keys, Place::Yaml) => false,
@@ -99,6 +106,7 @@ fn at_start(line: &str, place: Place) -> Option<FindingKind> {
     is_step.then_some(if place == Place::Prose { FindingKind::OutsideCode } else { FindingKind::BehindText })
 }
 
+/// Returns the error for a line that begins with a misspelt prompt of the console, such as `aws_cloudhsm> listUsers`.
 fn misspelt(line: &str, place: Place) -> Option<FindingKind> {
     if !line.starts_with(char::is_alphabetic) {
         return None;
@@ -106,7 +114,9 @@ fn misspelt(line: &str, place: Place) -> Option<FindingKind> {
     if let Some((written, typed)) = line.find('>').map(|end| line.split_at(end + 1))
         && let Some(meant) = nearest_prompt(written)
     {
-        // Diagrams and menus have arrows after the word `server`, and a key's label may be anything.
+        // A misspelt `aws-cloudhsm>`, which begins with `a`, or a prompt with a server's number counts before any word.
+        // Otherwise a command's name must follow, because diagrams and menus have arrows after the word `server`, and
+        // in output a key's label may be anything.
         let is_unmistakable =
             place != Place::Output && (written.starts_with(['a', 'A']) || is_numbered(written));
         let typed = typed.trim_start_matches(['>', ' ']);
@@ -127,6 +137,7 @@ fn is_numbered(prompt: &str) -> bool {
     prompt.trim_end_matches(['>', ' ']).ends_with(char::is_numeric)
 }
 
+/// Returns the console's prompt that a text resembles: `aws-cloudhsm>`, or that of server mode, such as `server1>`.
 fn nearest_prompt(written: &str) -> Option<String> {
     if written.len() > 2 * prompt_of(Tool::Console).len() {
         return None;
@@ -143,6 +154,7 @@ pub(super) fn without_markers(mut line: &str) -> &str {
         line = line.trim_start_matches(|it: char| it.is_whitespace() || it == '>' || is_unsafe(it));
         let line_after_box = line.strip_prefix("[ ]");
         let (word, rest) = line.split_once(char::is_whitespace).unwrap_or_default();
+        // An item of a list may have a number or a single letter, as in `12.` and `a)`.
         let is_number = word
             .strip_suffix(['.', ')'])
             .is_some_and(|number| number.parse::<u32>().is_ok() || number.len() == 1);

@@ -1,4 +1,5 @@
-//! Divides a page into turns. A new one begins where the prompt changes, or a session ends or begins.
+//! Divides a page into *turns*. A turn is a run of consecutive lines that one tool's session reads, with the directives
+//! above them. A new turn begins where another tool's prompt appears, or where a session ends or begins.
 
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
@@ -12,21 +13,24 @@ pub(super) struct Turns {
     open: Option<Tool>,
     /// The tool that was used or selected last.
     pub(super) current: Option<Tool>,
+    /// The cluster that the last `#! tool` has named, if any: the original or its clone.
     site: Option<Site>,
     /// The index below the last input or output. The directives from there on belong to the next turn.
     end: usize,
-    /// Where the next turn begins, if a directive has ended all sessions.
+    /// The index at which the next turn begins, if a directive such as `#! tool` has ended all sessions.
     restart: Option<usize>,
-    /// Whether the last turn has a banner, but no prompt yet.
+    /// Whether the last turn has begun with a banner, which a tool prints at its start, and has no prompt yet.
     pub(super) is_in_banner: bool,
 }
 
 impl Turns {
+    /// Records a command for this tool, which may begin a new turn.
     pub(super) fn command(&mut self, tool: Tool) {
         if self.is_in_banner {
-            // The prompt says more than a phrase of the banner.
+            // The turn's tool was guessed from a phrase of the banner. The prompt is more reliable.
             if let Some(turn) = self.turns.last_mut() {
-                turn.target.0 = tool;
+                let (guessed_tool, _) = &mut turn.target;
+                *guessed_tool = tool;
             }
         } else if self.open != Some(tool) {
             self.begin(tool);
@@ -36,6 +40,7 @@ impl Turns {
         self.current = Some(tool);
     }
 
+    /// Begins a new turn at the banner of this tool.
     pub(super) fn banner(&mut self, tool: Tool) {
         self.is_in_banner = true;
         self.begin(tool);
@@ -46,6 +51,7 @@ impl Turns {
         self.open = None;
     }
 
+    /// Records a directive for the testbed, which may end all sessions and select a tool.
     pub(super) fn directive(&mut self, directive: &Directive<'_>) {
         if directive.begins_session() {
             self.restart.get_or_insert(self.end);
@@ -69,6 +75,7 @@ impl Turns {
 
     /// Returns the turns of a page with this many lines.
     pub(super) fn finish(mut self, lines: usize) -> Vec<Turn> {
+        // If a directive below the last command has ended all sessions, the remaining lines get a turn of their own.
         if self.restart.is_some() && !self.turns.is_empty() {
             self.begin(self.current.unwrap_or(Tool::Console));
         }
@@ -78,6 +85,8 @@ impl Turns {
         self.turns
     }
 
+    /// Ends the last turn, and adds a turn for this tool. The new turn's `end` is set later, by the next call or by
+    /// `finish`.
     fn begin(&mut self, tool: Tool) {
         if let Some(last) = self.turns.last_mut() {
             last.end = self.restart.unwrap_or(self.end);
