@@ -1,4 +1,8 @@
-//! Masked objects: encrypted copies of keys and users, for other HSMs of the clone family.
+//! The requests that copy keys and users between HSMs.
+//!
+//! A client extracts a key or user from one HSM, and inserts it into another. The copy travels as a *masked object*,
+//! which is encrypted under a key that only one *clone family* has: a cluster, and the clusters that were created from
+//! its backups.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +17,8 @@ pub use crate::deprecated::{Existing, Inserted, Place};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MaskedObject(#[serde(with = "super::byte_string")] pub Vec<u8>);
 
-/// Exports a key as a masked object. A CU may export its own keys, a CO any.
+/// Exports a key as a masked object. A crypto user may export only their own keys. A crypto officer or the appliance
+/// user may export any key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ExtractKey {
     /// A token key.
@@ -51,9 +56,9 @@ impl RequestMetadata for InsertKey {}
 /// The handle that an inserted key gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HandleChoice {
-    /// Keeps the source's handle, as the same key.
+    /// The copy gets the handle of the original, and counts as the same key.
     SameHandle,
-    /// Takes the next free handle, as a separate key.
+    /// The copy gets the next free handle, and counts as a separate key.
     NewHandle,
 }
 
@@ -69,13 +74,14 @@ pub struct ExtractKeys {
 
 impl RequestMetadata for ExtractKeys {}
 
-/// The maximum number of keys in a batch. Even the largest masked objects then fit in a frame.
+/// The maximum number of keys in a batch. The response then fits in one frame, even with the largest masked objects.
 pub const MAX_BATCH: usize = 768;
 
-/// The maximum total size of the masked objects in one request, which leaves space for the rest of it.
+/// The maximum total size of the masked objects in one request. This is below the size limit of a frame, to leave space
+/// for the request's other fields.
 pub const MAX_BATCH_BYTES: usize = 180_000;
 
-/// Inserts several keys in one commit, each as [`InsertKey`] does, under their own handles.
+/// Inserts several keys in one change, each as [`InsertKey`] does with [`HandleChoice::SameHandle`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct InsertKeys {
     /// The keys, in the order of insertion.
@@ -111,12 +117,13 @@ pub enum OnConflict {
     Compare,
     /// Overwrites the object with the copy.
     Replace,
-    /// Like `Compare`, for the commit of a new key. Unlike the others, it never restores a key that was
-    /// deleted meanwhile.
+    /// Like `Compare`, for the last step of creating a key, in which the client inserts the new key on every HSM. If
+    /// the key was deleted before that request arrives, the other policies would bring the key back. With this policy,
+    /// the request fails with [`Refusal::KeySuperseded`].
     Commit,
 }
 
-/// The result of inserting a copy.
+/// The result of inserting a copy. `I` is the key's handle or the user's ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum InsertOutcome<I> {
     /// The object did not exist, and was created.
@@ -149,8 +156,8 @@ pub enum Difference {
     Sharing,
     /// A key's attributes.
     Attributes,
-    /// A key's M value, or its number of approved changes.
+    /// A key's M value (the number of approvals that it requires), or the number of approved changes that it has had.
     MValue,
-    /// A user's key for approvals, or as a second factor.
+    /// The public key that a user has registered for quorum approvals, or its use as a second factor.
     QuorumKey,
 }

@@ -1,13 +1,17 @@
-//! The metadata of a request. Permissions, approvals and the audit record are derived from this and from the
-//! table of operations, so that no rule can forget them.
+//! The metadata of a request: which user, key or password it names, and who may send it.
+//!
+//! An HSM derives permissions, quorum approvals and the audit record from this metadata and from the table in
+//! `operation.rs`. The code of an individual operation therefore cannot forget them.
 
 use super::Secret;
 use super::key_handle::KeyHandle;
 use super::service::Service;
 use super::user_type::UserType;
 
-/// The metadata of one operation. By default an operation names no user or key, and uses the values of its
-/// row in the table.
+/// The metadata of one operation. By default an operation names no user or key.
+///
+/// A parameter named `listed` is the value in the operation's row of the table of operations. The method returns that
+/// value, unless the operation overrides it because the result depends on the request's arguments.
 pub trait RequestMetadata {
     /// Returns the user that the operation applies to.
     fn subject(&self) -> Option<(UserType, &str)> {
@@ -19,7 +23,7 @@ pub trait RequestMetadata {
         None
     }
 
-    /// Returns a second key that the operation uses, which needs its own approvals.
+    /// Returns a second key that the operation uses, such as a wrapping key. Each key needs its own quorum approvals.
     fn other_key(&self) -> Option<KeyHandle> {
         None
     }
@@ -34,7 +38,7 @@ pub trait RequestMetadata {
         false
     }
 
-    /// Returns who may send the request. `listed` is the value in the table.
+    /// Returns who may send the request.
     fn access(&self, listed: Access) -> Access {
         listed
     }
@@ -51,20 +55,22 @@ pub trait RequestMetadata {
 }
 
 /// The users who may request an operation. An HSM checks this before anything else.
+///
+/// A CO is a crypto officer, a CU is a crypto user, and the AU is the appliance user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Anyone, even on a connection whose HSM is not authenticated.
+    /// Anyone, without a login. A client sends the request even to an HSM whose certificate it has not verified.
     Public,
-    /// Anyone, once the HSM has proved that it belongs to the cluster: the request holds a secret, or the
-    /// response is used for a login.
+    /// Anyone, without a login. A client sends the request only to an HSM that has proved that it belongs to the
+    /// cluster, for example because the request holds a secret, or the response is used for a login.
     Anyone,
     /// Any logged-in user.
     LoggedIn,
     /// A CO.
     Officer,
-    /// A CO, or any user for themselves.
+    /// A CO, or the user whom the request names.
     OfficerOrSelf,
-    /// A CO or a CU, for themselves.
+    /// The user whom the request names, who must be a CO or a CU.
     Oneself,
     /// A CU.
     CryptoUser,
@@ -72,6 +78,7 @@ pub enum Access {
     Overseer,
     /// A CU, a CO or the AU.
     User,
-    /// Depends on the attribute that is set: see [`RequestMetadata::access`].
+    /// A placeholder in the row of `SetAttribute`. That operation's [`RequestMetadata::access`] replaces it with
+    /// `Officer` or `CryptoUser`, depending on the attribute.
     ByAttribute,
 }

@@ -23,11 +23,11 @@ pub struct TrustAnchor {
 /// An HSM's mutual TLS configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MutualTls {
-    /// The trust anchors, ordered by reference.
+    /// The trust anchors, ordered by [`TrustAnchor::reference`].
     pub trust_anchors: Vec<TrustAnchor>,
     /// Whether clients without a certificate are rejected.
     pub is_enforced: bool,
-    /// The number of COs who must approve a change to this configuration; 0 and 1 mean no approval.
+    /// The number of crypto officers who must approve a change to this configuration; 0 and 1 mean no approval.
     pub m_value: u8,
 }
 
@@ -35,7 +35,7 @@ pub struct MutualTls {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DescribeMutualTls;
 
-/// Registers a trust anchor. The client chooses the reference, so that it is the same on all HSMs.
+/// Registers a trust anchor. The client chooses the anchor's number, so that the number is the same on all HSMs.
 #[derive(Clone, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the type is self-explanatory")]
 pub struct RegisterTrustAnchor {

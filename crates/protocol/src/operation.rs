@@ -1,12 +1,15 @@
-//! The table of operations. Each row gives the protocol version that added an operation, its reply, who may
-//! request it, its effect, its audit opcode, and the quorum service that approves it.
+//! The table of all operations that a client can request from an HSM. The table is at the end of this file.
+//!
+//! Each row gives the protocol version that added an operation, its reply, who may request it, its effect, its audit
+//! opcode, and the quorum service (the class of operations) whose approvals it may need. A `-` means that the operation
+//! is not audited, or needs no approvals.
 //!
 //! # Adding an operation
 //!
-//! 1. In `<noun>.rs`, define its struct and implement [`RequestMetadata`], which is empty unless it names a user or a
-//!    key.
+//! 1. In the module for its subject, such as `user.rs`, define its struct and implement [`RequestMetadata`]. That
+//!    implementation is empty unless the operation names a user or a key.
 //! 2. Append a row to the table. In `since.rs`, list the fields of its struct and its reply that hold enums.
-//! 3. In `<noun>.rs` of the `hsm` crate, implement `Decide`.
+//! 3. In the `hsm` crate's module for the same subject, implement `Decide`, which works out the HSM's response.
 //! 4. In `src/cmu/json/data.rs`, implement `Data` for its reply, unless another operation has the same reply type.
 //!
 //! The compiler reports any step that is missing. A new audit opcode also needs a name in `audit/text.rs` of
@@ -74,10 +77,11 @@ pub trait Operation: RequestMetadata + Serialize + DeserializeOwned + Send {
     /// The operation's lasting effect.
     const EFFECT: Effect;
 
-    /// The opcode in the audit log, which records management commands only.
+    /// The opcode in the audit log, or `None` if the operation is not audited. Only management commands are audited.
     const OPCODE: Option<u16>;
 
-    /// The quorum service whose approvals the operation needs, if the service or the key has an M value.
+    /// The quorum service whose approvals the operation may need. Approvals are needed only if an M value (a number of
+    /// required approvals) is set for the service or for the operation's key.
     const SERVICE: Option<Service>;
 
     /// Wraps the operation in a [`Request`].
@@ -86,7 +90,7 @@ pub trait Operation: RequestMetadata + Serialize + DeserializeOwned + Send {
     /// Wraps the operation's reply in a [`Reply`].
     fn wrap(reply: Self::Reply) -> Reply;
 
-    /// Extracts the operation's reply. Returns `None` if it is the reply to another operation.
+    /// Extracts the operation's reply. Returns `None` if `reply` belongs to another operation.
     fn reply(reply: Reply) -> Option<Self::Reply>;
 }
 
@@ -106,8 +110,10 @@ pub trait Visit<T> {
 pub enum Effect {
     /// The operation changes nothing.
     None,
-    /// The operation changes only session state: a login, a token, a digest or a session key. Its response is
-    /// never replayed from the idempotency cache.
+    /// The operation changes only session state: a login, a quorum token, a second-factor challenge or a session key.
+    /// Using a key, as `Sign` does, has this effect because it may consume a quorum token.
+    ///
+    /// If the request is sent again, the HSM executes it again, instead of repeating its earlier response.
     Session,
     /// The operation makes a durable change. It has a dry run, is audited, and is executed once however often
     /// it is sent.
@@ -256,7 +262,7 @@ macro_rules! operations {
     (@optional $value:expr) => { Some($value) };
 }
 
-// Opcodes from 0x1000 are this project's own, because AWS's are unknown.
+// Where AWS's opcode for an operation is unknown, this project has chosen one above 0x1000.
 operations! {
     // since, operation      reply                access         effect   opcode  quorum service
     1:  DescribeHsm       -> HsmDescription,      Public,        None,    -,      -;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A parameter set of FIPS 204, named after its matrix.
+/// A parameter set of FIPS 204. The digits are the dimensions of its matrix: 6 by 5 for `MlDsa65`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "named as in FIPS 204")]
 pub enum ParameterSet {

@@ -1,17 +1,26 @@
-//! The closed table of errors that an HSM returns.
+//! The table of all errors that an HSM can return. Such an error is called a *refusal*.
+//!
+//! Several refusals concern quorum authentication, in which M users approve an operation by signing a *token*. M is the
+//! *M value* of a key, or of a *service*, which is a class of operations. A CO is a crypto officer, a CU is a crypto
+//! user, and the AU is the appliance user.
 
 use serde::{Deserialize, Serialize};
 
-/// Defines [`Refusal`]. Each row has the protocol version that added it, its name, the substitute that older
-/// clients get, its code and its text. If the text was improved later, the row also has the original, which
-/// the audit log keeps.
+/// Defines [`Refusal`] from rows of this form, in which `or` and `logged as` are optional:
+///
+/// ```text
+/// VERSION: Name or Substitute = CODE, "text", logged as "text in the audit log";
+/// ```
+///
+/// `VERSION` is the protocol version that added the refusal. Clients of an older version get the substitute instead.
+/// A row has `logged as` if the tools print a different text than the audit log, whose texts must never change.
 macro_rules! refusals {
     ($(
         $(#[$doc:meta])*
         $since:literal: $name:ident $(or $substitute:ident)? = $code:literal, $text:literal $(, logged as $logged:literal)?;
     )*) => {
-        /// The reason why an HSM rejected a request. Nothing has changed on the HSM, except for failure
-        /// counts.
+        /// The reason why an HSM rejected a request. Nothing has changed on the HSM, except for the counts of
+        /// failed logins.
         ///
         /// New variants must be appended: their order is the wire format.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,8 +36,8 @@ macro_rules! refusals {
                 match self { $(Self::$name => $since,)* }
             }
 
-            /// Returns this refusal, or its substitute if clients of `version` do not know it. A response
-            /// that they cannot decode would cost them the connection, and with it the login.
+            /// Returns this refusal, or its substitute if clients of `version` do not know it. A client that
+            /// cannot decode a response closes the connection, and so loses its login.
             #[must_use]
             pub fn as_known_to(self, version: u16) -> Self {
                 match self {
@@ -37,8 +46,8 @@ macro_rules! refusals {
                 }
             }
 
-            /// Returns the code in the audit log. Codes from 0x10000 are this project's own, because AWS's
-            /// are unknown.
+            /// Returns the code in the audit log. Where AWS's code is unknown, this project has chosen one above
+            /// 0x10000.
             #[must_use]
             pub fn code(self) -> u32 {
                 match self { $(Self::$name => $code,)* }
@@ -50,8 +59,8 @@ macro_rules! refusals {
                 match self { $(Self::$name => $text,)* }
             }
 
-            /// Returns the text in the audit log. Records hash this text, so it can never change: older logs
-            /// would no longer verify.
+            /// Returns the text in the audit log. This text can never change: it is part of each record's hash, so
+            /// older logs would no longer verify.
             #[must_use]
             pub fn logged(self) -> &'static str {
                 match self { $(Self::$name => refusals!(@logged $text $(, $logged)?),)* }
@@ -83,12 +92,12 @@ refusals! {
     1: UserIsLoggedIn = 0x10006, "HSM Error: Deletion or Changing password of a logged in User is denied";
     /// Too many wrong passwords were given. Only a CO's `changePswd` unlocks the user.
     1: UserLockedOut = 0x10007, "HSM Error: This user is locked out after too many login failures";
-    /// The HSM holds 1,024 users.
+    /// The HSM holds 1,024 users, or has reached a lower quota of its cluster type.
     1: TooManyUsers = 0x10008, "HSM Error: The maximum number of users is reached";
-    /// The change may not be durable. The HSM retries its store before the next change.
+    /// Writing to disk failed, so the change may not be durable. The HSM tries its disk again before the next change.
     1: StoreFailure = 0x10009, "HSM Error: The change could not be stored, try again when the HSM's disk has space",
         logged as "HSM Error: The change could not be stored, no more changes until the HSM is restarted";
-    /// The HSM executed a different operation under the same ID.
+    /// The HSM has executed a different request with the same `OperationId`.
     1: OperationIdReused = 0x1000a, "HSM Error: Operation id is already used for another operation";
     /// The HSM is stopping.
     1: ShuttingDown = 0x1000b, "HSM Error: The HSM is shutting down";
@@ -100,7 +109,7 @@ refusals! {
     1: PolicyViolation = 0xb3, "HSM Error: This operation violates the current configured/FIPS policies";
     /// The key belongs to another user.
     1: KeyAccessDenied = 0xc6, "HSM Error: Key Access is denied";
-    /// The HSM holds 16,666 keys.
+    /// The HSM holds 16,666 keys, or has reached a lower quota of its cluster type.
     1: TooManyKeys = 0x1000d, "HSM Error: The maximum number of keys is reached";
     /// The user still owns keys, which cannot outlive their owner.
     1: UserOwnsKeys = 0x1000e, "HSM Error: This user owns keys and cannot be deleted";
@@ -108,16 +117,17 @@ refusals! {
     1: KeyNotDestroyable = 0x1000f, "HSM Error: This key is not destroyable";
     /// The attribute is read-only.
     1: AttributeReadOnly = 0x10010, "HSM Error: This attribute is not modifiable";
-    /// The object was altered, or is a key where a user is expected, or the reverse.
+    /// The masked object (an encrypted copy of a key or user) was altered, or holds a key where a user is expected, or
+    /// the reverse.
     1: MaskedObjectInvalid = 0x10011, "HSM Error: The masked object is damaged or of another kind";
-    /// The object was created by an HSM with another masking key.
+    /// The masked object was encrypted under another key: it comes from neither this cluster nor a related clone.
     1: MaskedObjectForeign = 0x10012, "HSM Error: The masked object belongs to another clone family",
         logged as "HSM Error: The masked object is of another clone family";
-    /// No user with the type and name of the key's owner, or of a user that it is shared with, exists.
+    /// A copied key names its owner, and the users that it is shared with. This HSM lacks one of those users.
     1: MaskedOwnerMissing = 0x10013, "HSM Error: The owner of the key, or a user it is shared with, doesn't exist on this HSM";
-    /// A different key has the handle. A copy can replace only the same key.
+    /// A copied key cannot be inserted, because a different key has its handle. A copy can replace only the same key.
     1: HandleTaken = 0x10014, "HSM Error: Another key has this handle on this HSM";
-    /// The cluster has no owner yet, so the HSM serves only public requests.
+    /// The owner's CA has not yet certified the cluster, so the HSM serves only requests with `Access::Public`.
     1: NotInitialized = 0x10015, "HSM Error: The cluster is not initialized";
     /// The operation needs a quorum, and no token has enough approvals.
     1: MxnAuthFailed = 0x10016, "RET_MXN_AUTH_FAILED";
@@ -132,8 +142,8 @@ refusals! {
     /// M is out of range. If it exceeded the number of COs, nothing could be approved.
     1: MValueInvalid = 0x1001b, "HSM Error: M must be 2 to 8 and no more than the number of COs",
         logged as "HSM Error: M is to be 2 to 8, and at most the number of COs with a registered key";
-    /// Service 4 approves changes of M values, so its M must not be lower: fewer COs could then lower that of
-    /// service 3.
+    /// Service 4 (`MiscCo`) approves all changes of M values. If its M were lower than that of service 3
+    /// (`UserManagement`) or 7 (`Cluster`), fewer COs could bypass that service's quorum by lowering its M.
     1: MValueOrder = 0x1001c, "HSM Error: M of service 4 must be set first and must not be less than that of service 3",
         logged as "HSM Error: M of service 4 is to be set first, and never below that of service 3";
     /// The service's operations need no approval, or each key has its own M value.
@@ -142,7 +152,7 @@ refusals! {
     1: NoQuorum = 0x1001e, "HSM Error: No approvals are needed for this, M is not set";
     /// The HSM holds 1,024 tokens, and none of them has expired.
     1: TooManyTokens = 0x1001f, "HSM Error: The maximum number of tokens is reached";
-    /// The request names another user.
+    /// The request for a token names a user other than the one who is logged in.
     1: TokenForAnother = 0x10020, "HSM Error: A token is given only to the user who is logged in",
         logged as "HSM Error: A token is given to the user who is logged in only";
     /// No token in the file was issued by this HSM.
@@ -166,23 +176,23 @@ refusals! {
     /// COs approve administrative operations, and a key's users approve its use. This user is neither.
     1: NotAnApprover = 0x10028, "HSM Error: This user may not approve this",
         logged as "HSM Error: This user is none of those who may approve this";
-    /// Without this CO, nothing could be approved any more.
+    /// The request would leave fewer than M COs who can approve, so nothing could be approved any more.
     1: OfficerNeeded = 0x10029, "HSM Error: Without this CO fewer than M approvers would be left",
         logged as "HSM Error: The quorum needs this CO, fewer than M would be left to approve";
     /// The user has a second factor, and the login carries no signature.
     1: SecondFactorMissing = 0x1002a, "HSM Error: This user logs in with a second factor, use -2fa and sign the digests";
-    /// This session has no unused digest for this user and purpose.
+    /// This session has no unused digest (the challenge that a second factor signs) for this user and purpose.
     1: DigestUnknown = 0x1002b, "HSM Error: No digest was given for this, or it was used already";
-    /// CUs and the AU log in by password alone.
+    /// The AU cannot have a second factor, and a CU cannot be created with one. A CU can add one later.
     1: SecondFactorForOfficers = 0x1002c, "HSM Error: Only a CO can have a second factor";
     /// The key's attributes forbid the operation, or its type does not match the mechanism.
     1: KeyUnfit = 0x1002d, "HSM Error: The key does not allow this, or the mechanism does not fit it";
-    /// The request has no signature of the latest digest.
+    /// The request has no signature of the second-factor digest that the HSM issued last in this session.
     1: DigestUnsigned = 0x1002e, "HSM Error: The latest digest is not signed",
         logged as "HSM Error: The digest that was given last is not signed";
     /// AWS offers the service, but this HSM does not.
     1: ServiceNotOffered = 0x1002f, "HSM Error: This HSM does not offer this service";
-    /// Inserting the copy would undo a change that was approved since.
+    /// Inserting a copied key would undo a change that a quorum has approved since the copy was made.
     1: CopyIsOlder = 0x10030, "HSM Error: The copy is older than an approved change of this key",
         logged as "HSM Error: The copy is older than what was approved for this key since";
     /// The signature does not match the hash and the key.
@@ -191,18 +201,20 @@ refusals! {
     2: KeyNotExtractable or KeyUnfit = 0x10031, "HSM Error: This key is not extractable";
     /// OBJ_ATTR_WRAP_WITH_TRUSTED is 1, and the wrapping key's OBJ_ATTR_TRUSTED is 0.
     2: TrustedKeyNeeded or KeyUnfit = 0x10032, "HSM Error: Only a trusted key may wrap this key";
-    /// The plaintext could be a key that only trusted keys may wrap.
+    /// This key may have wrapped other keys whose values must stay secret, so it must not decrypt data: the plaintext
+    /// could be one of those values.
     2: TrustedKeyDecrypts or KeyUnfit = 0x10033, "HSM Error: A trusted key, or one that only trusted keys may wrap, does not decrypt data";
     /// The wrapped key was altered or truncated, was wrapped with another key or mechanism, or is of another
     /// type. The cause is not disclosed, because it could help to recover the value.
     2: WrappedKeyInvalid or InvalidInput = 0x10034, "HSM Error: The wrapped key cannot be unwrapped";
-    /// An earlier attempt of this command by the same CO created the user, who still has that password.
+    /// The caller has already created the user with the same command, and the user still has that password.
     2: CreatedAlready or UserExists = 0x10035, "HSM Error: This user is already created, by this command";
     /// An earlier attempt of this command deleted the user.
     2: DeletedAlready or NoSuchUser = 0x10036, "HSM Error: This user is already deleted, by this command";
     /// Like [`CreatedAlready`](Self::CreatedAlready), for a command that also set a second factor.
     2: CreatedWithSecondFactor or UserExists = 0x10037, "HSM Error: This user is already created with a second factor, by this command";
-    /// The client reports this on behalf of an older HSM, which would close the connection.
+    /// The HSM's protocol version lacks this request. The client reports this itself and sends nothing, because the HSM
+    /// would close the connection.
     3: OlderRelease or ServiceNotOffered = 0x10038, "HSM Error: This HSM is of an older release, which cannot do this";
     /// The HSM holds 60 certificates.
     4: TooManyCertificates or OutOfResources = 0x10039, "HSM Error: The maximum number of certificates is reached";
@@ -219,9 +231,9 @@ refusals! {
     7: TemplateExcludesKey or KeyUnfit = 0x1003e, "HSM Error: The wrapping key's template does not allow this key";
     /// Another client has reserved the same resource for a change.
     8: Reserved or OutOfResources = 0x1003f, "HSM Error: Another client is changing this, try again";
-    /// The user's password has changed since the ticket was issued.
+    /// A connection tried to join another connection's login with a ticket, but the password has changed since.
     8: PasswordChanged or LoginFailure = 0x10040, "HSM Error: The password has changed since this login";
-    /// The login behind the ticket was ended, for example by `closeSessions`.
+    /// The login that a connection tried to join or resume was ended, for example by `closeSessions`.
     8: LoginEnded or LoginFailure = 0x10041, "HSM Error: This login was ended";
     /// The HSM is throttling. The request can be sent again.
     9: Busy or OutOfResources = 0xbb, "HSM Error: HSM is already busy generating the keys(or random bytes) for another request.";
@@ -237,10 +249,11 @@ refusals! {
     9: DataTooLong or InvalidInput = 0x10054, "HSM Error: The data is longer than this mechanism allows in one call";
     /// Another key of the same class has the id.
     9: DuplicateKeyId or InvalidInput = 0x10055, "HSM Error: Another key has this id";
-    /// The key of a creation was deleted or changed before the commit arrived.
+    /// A new key is created on one HSM, and then inserted on all of them. This key was deleted or changed before the
+    /// insertion arrived.
     11: KeySuperseded or HandleTaken = 0x10056, "HSM Error: The key was deleted or changed while it was being created";
     /// The commit arrived after its reservation had expired. No other client has taken the resource since, so
-    /// it may be sent again.
+    /// the commit may be sent again.
     11: ReservationExpired or Reserved = 0x10057, "HSM Error: The change arrived too late, try again";
 }
 

@@ -1,7 +1,8 @@
 //! The restrictions of AWS's HSM types and cluster modes.
 //!
-//! One table serves enforcement, the report of `hsmd exec`, and the manual. The `hsm` crate has the
-//! conditions of the rules that HSMs check; clients check the others.
+//! The table in this file says which cluster types reject which operation. HSMs and clients enforce it, `hsmd exec`
+//! reports violations from it, and the manual lists it. The code that detects a violation is elsewhere: in the `hsm`
+//! crate or in the clients, as the row's [`Checker`] says.
 
 use super::ClusterType::{self, Hsm1, Hsm2mFips, Hsm2mNonFips};
 use super::Refusal;
@@ -13,15 +14,16 @@ use Checker::{Client, Hsm};
 pub struct Restriction {
     /// The identifier of the restriction.
     pub rule: Rule,
-    /// The cluster types that enforce it.
+    /// The cluster types that enforce the restriction.
     pub types: &'static [ClusterType],
     /// The component that detects a violation.
     pub checker: Checker,
     /// The rejected operation.
     pub operation: &'static str,
-    /// The alternative, as an imperative.
+    /// What to do instead, such as "use AES".
     pub remedy: &'static str,
-    /// The source of this row.
+    /// How we know that AWS has this restriction. "User guide" is AWS's user guide, and "observed" means that a user of
+    /// a real cluster has published the result.
     pub evidence: &'static str,
 }
 
@@ -43,6 +45,7 @@ impl Restriction {
     }
 }
 
+/// All of AWS's cluster types, which excludes this project's own `Unrestricted`.
 const ALL: &[ClusterType] = &[Hsm1, Hsm2mFips, Hsm2mNonFips];
 const FIPS: &[ClusterType] = &[Hsm1, Hsm2mFips];
 const HSM1: &[ClusterType] = &[Hsm1];

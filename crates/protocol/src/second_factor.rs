@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::metadata::RequestMetadata;
 use super::user_type::UserType;
 
-/// A challenge that an HSM issues for signing: the SHA-256 of bytes that it keeps secret. It is valid for one
-/// use in one session.
+/// A challenge that an HSM issues for signing: the SHA-256 of bytes that the HSM keeps secret. A digest is valid for
+/// one use in one session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Digest(pub [u8; 32]);
 
@@ -29,7 +29,7 @@ impl RequestMetadata for GetDigest {
     }
 }
 
-/// The only operation that a signature is valid for.
+/// The operation that a digest is requested for. The digest's signature is valid for no other operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Purpose {
     /// Creating a user with this second factor.
@@ -40,7 +40,7 @@ pub enum Purpose {
     Login,
 }
 
-/// Signatures of the digests of several HSMs. Each HSM looks for its own.
+/// The digests of several HSMs, each with its signature. Each HSM looks for the digest that it has issued.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedDigests(pub Vec<(Digest, Vec<u8>)>);
 
@@ -49,7 +49,7 @@ pub struct SignedDigests(pub Vec<(Digest, Vec<u8>)>);
 pub struct NewSecondFactor {
     /// A 2048-bit RSA key, as SubjectPublicKeyInfo in DER.
     pub public_key: Vec<u8>,
-    /// Signatures that prove possession of the private key.
+    /// The HSMs' digests, signed with the new key to prove possession of its private part.
     pub signed: SignedDigests,
 }
 

@@ -14,7 +14,7 @@ impl Secret {
         Self(Zeroizing::new(text))
     }
 
-    /// Returns the text. Every call of this method deserves review.
+    /// Returns the text. Review every call of this method, because the result can be copied or printed.
     #[must_use]
     pub fn expose(&self) -> &str {
         &self.0
@@ -32,15 +32,15 @@ impl SecretBytes {
         Self(WipedBytes(std::mem::take(&mut bytes)))
     }
 
-    /// Returns the bytes. Every call of this method deserves review.
+    /// Returns the bytes. Review every call of this method, because the result can be copied or printed.
     #[must_use]
     pub fn expose(&self) -> &[u8] {
         self.0.as_ref()
     }
 }
 
-/// Bytes that are wiped in bulk on drop. [`Zeroizing`] writes one byte at a time, which is slower than
-/// encrypting them.
+/// Bytes that are wiped in bulk on drop. [`Zeroizing`] would wipe them one at a time, which takes longer than
+/// encrypting the same bytes.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WipedBytes(#[serde(with = "super::byte_string")] Vec<u8>);
 
@@ -64,6 +64,7 @@ impl AsMut<[u8]> for WipedBytes {
 
 impl Drop for WipedBytes {
     fn drop(&mut self) {
+        // Fill the whole allocation with zeros. The barrier keeps the compiler from removing these writes.
         self.0.clear();
         self.0.resize(self.0.capacity(), 0);
         zeroize::optimization_barrier(self.0.as_slice());

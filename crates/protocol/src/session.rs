@@ -18,7 +18,7 @@ pub struct Login {
     pub name: String,
     /// The password, which is case-sensitive.
     pub password: Secret,
-    /// The signed digests. Required for users with a second factor, and ignored for others.
+    /// The HSM's challenge with its signature. Required for users with a second factor, and ignored for others.
     pub second_factor: Option<SignedDigests>,
 }
 
@@ -38,13 +38,14 @@ impl RequestMetadata for Login {
 
 /// Repeats a login with a password that the client has kept.
 ///
-/// If the user's sessions were closed since the original login, it fails with
-/// [`LoginEnded`](super::Refusal::LoginEnded), and no failure is counted.
+/// If an officer has closed the user's sessions since the original login, the request fails with
+/// [`LoginEnded`](super::Refusal::LoginEnded). That does not count as a failed login.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ResumeLogin {
     /// The original login.
     pub login: Login,
-    /// The milliseconds since the original login. A duration needs no common clock.
+    /// The milliseconds since the original login. This is a duration and not a time, so that the clocks of the client
+    /// and the HSM need not agree.
     pub age_ms: u64,
 }
 
@@ -80,9 +81,13 @@ impl RequestMetadata for GetTicket {}
 pub struct Ticket {
     /// The session that requested the ticket.
     pub session: u32,
-    /// Random bytes. Since version 8 a stamp of the password's hash follows, from which any HSM of the
-    /// cluster can tell whether that password is still valid. Since version 10 the first 16 bytes tell the
-    /// issuing HSM whether the user's sessions were closed since.
+    /// The secret that proves the login. Besides random bytes, it has two parts that let an HSM say why it rejects the
+    /// ticket:
+    ///
+    /// * Since version 8, the proof ends with hashes of the stored password hash. From these, any HSM of the cluster
+    ///   can tell whether the password has changed.
+    /// * Since version 10, the first 16 bytes tell the issuing HSM whether the user's sessions were closed after it
+    ///   issued the ticket.
     pub proof: SecretBytes,
 }
 

@@ -13,15 +13,18 @@ pub struct Sign {
     pub handle: KeyHandle,
     /// The mechanism, which must match the key's type.
     pub mechanism: SignMechanism,
-    /// The hash to sign, of the length of the mechanism's hash. Some schemes take other data instead.
+    /// The hash to sign, as long as the output of the mechanism's hash function. Some schemes take other data instead,
+    /// such as the message itself: see [`SignScheme`].
     pub hash: Vec<u8>,
 }
 
 impl Sign {
-    /// Rewrites an ECDSA request so that it does not name a hash function weaker than the curve, whose order
-    /// has `order` bytes.
+    /// Rewrites an ECDSA request so that no HSM rejects its hash function as weaker than the curve. `order` is the
+    /// length of the curve's order, in bytes.
     ///
-    /// The signature is the same: ECDSA reads the hash as an integer, which leading zeros do not change.
+    /// The new request names the hash function with the longest output that fits in `order`, and pads the hash to that
+    /// length. For example, a SHA-1 hash for P-256 gets 12 leading zero bytes, and is sent as a SHA-256 hash. The
+    /// signature is valid for the original hash: ECDSA reads a hash as an integer, which leading zeros do not change.
     #[must_use]
     pub fn into_raw_ecdsa(mut self, order: usize) -> Self {
         let widest = [Hash::Sha512, Hash::Sha384, Hash::Sha256, Hash::Sha224]
@@ -101,13 +104,13 @@ pub enum SignScheme {
 pub const MAX_MESSAGE: usize = 16_000;
 
 impl SignScheme {
-    /// Returns whether the scheme is for Ed25519 keys, which support no other.
+    /// Returns whether the scheme is for Ed25519 keys. These keys support no other schemes.
     #[must_use]
     pub fn is_ed25519(self) -> bool {
         matches!(self, Self::Ed25519 | Self::Ed25519ph)
     }
 
-    /// Returns the key type that the mechanism requires.
+    /// Returns the key type that the scheme requires.
     #[must_use]
     pub fn key_type(self) -> KeyType {
         match self {

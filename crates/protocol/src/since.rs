@@ -1,7 +1,11 @@
-//! The first protocol version that can decode a value. An older program closes the connection on it.
+//! Finds the first protocol version that can decode a request or reply.
+//!
+//! A program closes the connection if it receives a value that it cannot decode, so the sender checks the version
+//! first. The wire format lets a later version add variants to an enum, but not fields to a struct. The version of a
+//! value therefore depends on the enum variants inside it.
 //!
 //! Every match here is exhaustive, and every request and reply must implement [`Since`], so an addition does
-//! not compile until it has a version. Structs cannot grow on the wire; only the enums inside them can.
+//! not compile until it has a version.
 
 use super::amendment::{self, Amendment};
 use super::attribute::{self, Attribute, Value};
@@ -26,8 +30,8 @@ use super::{
 
 /// A part of a request or reply that has a minimum protocol version.
 pub trait Since {
-    /// Returns the first protocol version that can decode this value, given that it supports the enclosing
-    /// operation.
+    /// Returns the first protocol version that can decode this value. The version that added the enclosing operation
+    /// is not taken into account, so a value without enums returns 1.
     fn since(&self) -> u16;
 }
 
@@ -47,6 +51,7 @@ impl Reply {
     }
 }
 
+/// The visitor that calls [`Since::since`] on the value inside a request or reply.
 struct Content;
 
 impl<T: Since> Visit<T> for Content {
@@ -57,7 +62,8 @@ impl<T: Since> Visit<T> for Content {
     }
 }
 
-/// Implements [`Since`] for enums: each pattern has a version, followed by the parts that may need a later one.
+/// Implements [`Since`] for enums. Each arm gives the version that added its variants. After `&` come the fields that
+/// may need a later version: `Self::Ec(curve) => 1 & curve` means the maximum of 1 and `curve.since()`.
 macro_rules! enums {
     ($($name:ty { $($pattern:pat => $version:literal $(& $part:ident)*,)* })*) => {$(
         impl Since for $name {
@@ -68,7 +74,8 @@ macro_rules! enums {
     )*};
 }
 
-/// Implements [`Since`] for other types, from their fields that hold enums.
+/// Implements [`Since`] for other types. The braces list the fields that hold enums, and the result is the latest of
+/// their versions: `key::Sign { mechanism }` returns `self.mechanism.since()`. A type without braces returns 1.
 macro_rules! structs {
     ($($name:ty $({ $($($field:tt).+),* })?,)*) => {$(
         impl Since for $name {
@@ -229,7 +236,8 @@ structs! {
 
 impl Since for cipher::Decrypt {
     fn since(&self) -> u16 {
-        // Older HSMs can decode a one-time key, but mistake it for a public key.
+        // The recipient is the key that encrypts the reply. Since version 9 it may be a one-time AES key. Older HSMs
+        // can decode such a request, but mistake the AES key for a public key.
         self.mechanism.since().max(if self.recipient.len() == ONE_TIME_KEY { 9 } else { 1 })
     }
 }

@@ -12,14 +12,14 @@ pub const MAX_CERTIFICATES: usize = 60;
 /// The maximum length of a certificate, in bytes of DER.
 pub const MAX_VALUE: usize = 32 * 1024;
 
-/// The maximum length of each other field, in bytes.
+/// The maximum length of each field of a [`StoredCertificate`] other than `label`, `id` and `value`, in bytes.
 pub const MAX_PART: usize = 16 * 1024;
 
-/// Identifies a stored certificate. The client chooses it at random, so that it is the same on all HSMs.
+/// Identifies a stored certificate. The ID must be the same on all HSMs, so the client chooses it, at random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CertificateId(pub [u8; 16]);
 
-/// A certificate, and the attributes by which applications find it. Unknown attributes are empty.
+/// A certificate, and the attributes by which applications find it. An attribute that was not given is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "named as in PKCS #11")]
 pub struct StoredCertificate {

@@ -5,10 +5,10 @@ use serde::{Deserialize, Serialize};
 use super::flags::Flags;
 use super::user::UserId;
 
-/// The maximum length of a key's label or ID, in bytes.
+/// The maximum length of a key's label, and of the ID in a [`Template`], in bytes.
 pub const MAX_TEXT: usize = 128;
 
-/// The attributes of a new key or key pair, for any key type and source.
+/// The attributes of a new key of any type. Unlike a [`KeyTemplate`], one `Template` serves both keys of a pair.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Template {
     /// The label, which need not be unique. Both keys of a pair get it.
@@ -20,7 +20,7 @@ pub struct Template {
     pub extractable: bool,
     /// Whether the key is a token key or a session key.
     pub lifetime: Lifetime,
-    /// Other CUs who may use the secret or private key.
+    /// The other crypto users who may use the secret or private key.
     pub shared_with: Vec<UserId>,
     /// The number of users who must approve the key's use; 0 and 1 mean no approval.
     pub m_value: u8,
@@ -63,7 +63,7 @@ impl From<KeyTemplate> for Template {
     }
 }
 
-/// The maximum length of the ID in a [`KeyTemplate`]: 128 bytes, written in hexadecimal.
+/// The maximum length of the ID in a [`KeyTemplate`]: `0x`, and two hexadecimal digits for each of 128 bytes.
 pub const MAX_ID: usize = 2 + 2 * 128;
 
 /// How long a key lives.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// The role of a user. A user is identified by type and name together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum UserType {
-    /// An unrecognized type. It is sent like the others, and the HSM rejects it.
+    /// A word that [`parse`](Self::parse) does not recognize. The client sends this type anyway, for the HSM to reject.
     Unknown,
     /// Crypto user: owns and uses keys.
     Cu,

@@ -1,5 +1,8 @@
-//! Key wrapping and unwrapping. Key values always leave an HSM encrypted, either with another of its keys or
-//! for the caller alone.
+//! Key wrapping and unwrapping. Key values always leave an HSM encrypted: either with another key of that HSM, or
+//! with a key that only the caller has.
+//!
+//! In [`WrapHost`] and [`UnwrapHost`], *host* means that the plaintext is data on the caller's side, and not a key in
+//! the HSM.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +21,8 @@ pub use crate::deprecated::Sealed;
 pub struct WrapKey {
     /// The key to wrap: a secret or private key that the caller owns, with `OBJ_ATTR_EXTRACTABLE`.
     pub handle: KeyHandle,
-    /// The wrapping key, with `OBJ_ATTR_WRAP`. It must be trusted if the wrapped key requires that.
+    /// The wrapping key, with `OBJ_ATTR_WRAP`. If the key to wrap has `OBJ_ATTR_WRAP_WITH_TRUSTED`, the wrapping key
+    /// also needs `OBJ_ATTR_TRUSTED`.
     pub wrapping: KeyHandle,
     /// The mechanism, which must match the wrapping key's type.
     pub mechanism: WrapMechanism,
@@ -47,7 +51,7 @@ pub struct UnwrapKey {
     pub class: KeyClass,
     /// The key type, which must match the class and the value.
     pub key_type: KeyType,
-    /// The permitted uses. The default is that of a new key of this type.
+    /// The permitted uses. `None` gives the default uses of a new key of this type.
     pub flags: Option<Flags>,
     /// The remaining attributes of the new key.
     pub template: Template,
@@ -103,7 +107,8 @@ impl RequestMetadata for WrapHost {
 /// has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UnwrapHost {
-    /// The key, with `OBJ_ATTR_DECRYPT`. It must not be trusted.
+    /// The key, with `OBJ_ATTR_DECRYPT`. It must not have `OBJ_ATTR_TRUSTED`, or this request could reveal the keys
+    /// that it has wrapped.
     pub wrapping: KeyHandle,
     /// The mechanism that was used for encryption.
     pub mechanism: WrapMechanism,
@@ -135,9 +140,10 @@ pub struct WrappedBytes {
 /// Bytes encrypted to the caller's ephemeral key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedBytes {
-    /// The HSM's ephemeral public key: an uncompressed point on P-256.
+    /// The HSM's ephemeral public key for ECDH: an uncompressed point on P-256. Empty if the caller has sent a one-time
+    /// AES key instead of a public key.
     pub sender: Vec<u8>,
-    /// The bytes, encrypted with AES-256-GCM under the agreed key.
+    /// The bytes, encrypted with AES-256-GCM under the key that results from ECDH, or under the one-time key.
     #[serde(with = "super::byte_string")]
     pub sealed: Vec<u8>,
 }

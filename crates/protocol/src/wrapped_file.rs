@@ -1,8 +1,8 @@
 //! The file format of a wrapped key: a header that describes the key and its mechanism, then the wrapped
 //! bytes.
 //!
-//! The header is not authenticated. It therefore holds nothing that an HSM must rely on, such as whether a
-//! key is trusted, and an HSM validates all of it like any request.
+//! The header is not authenticated. It therefore holds nothing that an HSM must rely on, such as a key's
+//! `OBJ_ATTR_TRUSTED`. An HSM validates the header's values like those of any other request.
 
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ pub struct WrappedFile {
 pub struct Header {
     /// The wrapping mechanism.
     pub mechanism: WrapMechanism,
-    /// The IV, if the mechanism has it separately. Otherwise empty.
+    /// The IV, if the mechanism keeps it apart from the wrapped bytes. Otherwise empty.
     pub iv: Vec<u8>,
     /// The key's class: secret or private.
     pub class: KeyClass,
@@ -66,8 +66,8 @@ impl WrappedFile {
     ///
     /// # Errors
     ///
-    /// Returns [`WrappedFileError::Damaged`] if the header exceeds 65535 bytes, which no key of an HSM can
-    /// cause.
+    /// Returns [`WrappedFileError::Damaged`] if the header exceeds 65535 bytes. The header for a key from an HSM
+    /// is never that long.
     pub fn encode(&self) -> Result<Vec<u8>, WrappedFileError> {
         let header = self.header.without_additional_data();
         let header = postcard::to_stdvec(&header).map_err(|_| WrappedFileError::Damaged)?;
@@ -89,6 +89,7 @@ impl WrappedFile {
         let (length, rest) = rest.split_first_chunk().ok_or(WrappedFileError::Damaged)?;
         let length = usize::from(u16::from_be_bytes(*length));
         let (header, wrapped) = rest.split_at_checked(length).ok_or(WrappedFileError::Damaged)?;
+        // As in the output of `encode`, the header must have no bytes left over, and no additional data of AES-GCM.
         match postcard::take_from_bytes::<Header>(header) {
             Ok((header, [])) if header == header.without_additional_data() => {
                 Ok(Self { header, wrapped: wrapped.to_vec() })
@@ -155,7 +156,7 @@ mod tests {
         assert!(!bytes.windows(5).any(|part| part == b"known"));
         let mechanism = WrapMechanism::AesGcm(Gcm { aad: Vec::new(), tag });
         assert_eq!(WrappedFile::decode(&bytes).unwrap(), file(mechanism));
-        // The length of the additional data follows the mechanism's number.
+        // Add one byte of additional data. Byte 12 is its length, and byte 10 is the low byte of the header's length.
         let mut with_aad = bytes.clone();
         with_aad.splice(12..13, [1, b'x']);
         with_aad[10] += 1;

@@ -1,7 +1,7 @@
 //! TCP keepalive, by which each end of an idle connection notices that the other has vanished.
 //!
-//! Without it, an HSM would keep a lost client's login and connection slot forever. A client that has been offline would
-//! send its next request on a connection that the HSM has given up.
+//! Without keepalive, an HSM would keep a lost client's login and connection slot forever. And a client that has been
+//! offline would send its next request on a connection that the HSM has given up.
 
 use std::io;
 use std::time::Duration;
@@ -12,15 +12,21 @@ use tokio::net::TcpStream;
 /// How long a connection may be idle before TCP probes the other end.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// The interval between further probes, of which `COUNT` may go unanswered.
+/// The interval between further probes.
 const INTERVAL: Duration = Duration::from_secs(10);
+
+/// The number of unanswered probes after which TCP gives up the connection.
 const COUNT: u32 = 3;
 
-/// Enables keepalive on a connection. `TCP_USER_TIMEOUT` stays unset, because requests have their own timeouts.
+/// Enables keepalive on a connection.
+///
+/// TCP sends no probes while sent data is unacknowledged, and `TCP_USER_TIMEOUT`, which would limit that wait, stays
+/// unset. A client does not need it, because each request has its own timeout. But if a client vanishes while a
+/// response is in flight, the HSM keeps the login until TCP stops retransmitting, after about 16 minutes on Linux.
 ///
 /// # Errors
 ///
-/// If the system refuses an option.
+/// Fails if the system refuses a socket option.
 pub fn enable(tcp: &TcpStream) -> io::Result<()> {
     sockopt::set_socket_keepalive(tcp, true)?;
     sockopt::set_tcp_keepidle(tcp, IDLE)?;

@@ -1,7 +1,10 @@
 //! Framed TLS connections to HSMs, and certificate verification.
 //!
-//! An HSM proves that it belongs to the owner's cluster with the cluster's private key. The [`certificate`]
-//! for that key is issued by the owner's `customerCA.crt`, and identifies a cluster, not a host.
+//! The owner of a cluster has a CA, whose certificate is `customerCA.crt`. That CA issues a [`certificate`] for the
+//! cluster's private key, with which each HSM proves that it belongs to the cluster. The certificate thus identifies a
+//! cluster, not a host.
+//!
+//! A client's connection to one HSM is a [`link::Link`].
 
 pub mod anchor;
 pub mod certificate;
@@ -65,8 +68,8 @@ async fn within<T>(
     timeout(limit, work).await.map_err(|_| TimeoutError { phase, limit })
 }
 
-/// A timer for consecutive phases. It stays registered between them, because resetting a timer is cheaper
-/// than creating one.
+/// A timer that one connection reuses for all its calls. The timer stays registered with the runtime between calls,
+/// because resetting a timer is cheaper than registering a new one.
 struct Timer(Pin<Box<Sleep>>);
 
 impl Timer {
@@ -74,14 +77,14 @@ impl Timer {
         Self(Box::pin(sleep(limits.call)))
     }
 
-    /// Like [`within`].
+    /// Like the function [`within`], but uses this timer.
     async fn within<T>(
         &mut self,
         phase: &'static str,
         limit: Duration,
         work: impl Future<Output = T>,
     ) -> Result<T, TimeoutError> {
-        // A timeout may overflow `Instant`; `sleep` handles that.
+        // `Instant::now() + limit` would panic for a huge limit. `sleep` computes the deadline without overflow.
         self.0.as_mut().reset(sleep(limit).deadline());
         tokio::select! {
             biased;

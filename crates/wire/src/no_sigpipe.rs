@@ -9,8 +9,8 @@ use tokio::net::TcpStream;
 
 /// A TCP stream that is safe in a host program that does not ignore SIGPIPE, such as one written in C.
 ///
-/// A plain write passes `MSG_NOSIGNAL`. A vectored write cannot, and would kill the program if the HSM is
-/// gone, so this stream does not support vectored writes.
+/// A plain write on a `TcpStream` passes `MSG_NOSIGNAL`, but a vectored write does not, and would kill the program if
+/// the HSM is gone. This wrapper therefore does not forward `poll_write_vectored`, whose default makes a plain write.
 pub(crate) struct NoSigpipeStream(pub(crate) TcpStream);
 
 impl AsyncRead for NoSigpipeStream {
