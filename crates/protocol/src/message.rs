@@ -1,7 +1,10 @@
-//! The messages that frames carry.
+//! The messages that a client and an HSM exchange on a connection, one in each frame.
 //!
 //! The client's first frame is a [`Hello`], the HSM's a [`Welcome`]. From then on each [`Call`] gets one
 //! [`Response`], in order.
+//!
+//! A client sends a change to the HSMs in two [rounds](Round): first as a dry run, in which each HSM only says whether
+//! it would accept the change, and then as the commit.
 
 use serde::{Deserialize, Serialize};
 
@@ -16,16 +19,18 @@ use super::{Refusal, Reply, Request};
 pub use crate::deprecated::Answer;
 
 /// The current protocol version, which covers the messages, the operations and the refusals. A release that
-/// adds to them raises it, and marks each addition with it: see [`release`](super::release).
+/// adds to any of these raises the version, and marks each addition with the new number: see
+/// [`release`](super::release).
 pub const VERSION: u16 = super::release::TWELFTH;
 
-/// The flag that an HSM adds to the version in its hello when it connects to another HSM.
+/// The bit that an HSM sets in [`Hello::version`] when it connects to another HSM, to show that it is not a client.
 pub const MEMBER: u16 = 0x8000;
 
 /// The port that an HSM listens on by default.
 pub const PORT: u16 = 2225;
 
-/// The port that AWS's client daemon and Client SDK 5 use. In a configuration it stands for [`PORT`].
+/// The port that AWS's client daemon and Client SDK 5 use. If a configuration for them names this port, our clients
+/// connect to [`PORT`] instead.
 pub const CLIENT_PORT: u16 = 2223;
 
 /// The client's first frame.
@@ -35,8 +40,11 @@ pub struct Hello {
     pub version: u16,
 }
 
-/// The HSM's first frame. Since version 9 its [`ClusterType`](super::ClusterType) follows, unless that is the default.
-/// Since version 10 the type always follows, and after it the [`ClusterId`].
+/// The HSM's first frame.
+///
+/// Later protocol versions append values to this struct in the same frame. Version 9 appends the HSM's
+/// [`ClusterType`](super::ClusterType), unless that is the default. Since version 10 the type is always appended, and
+/// after it an `Option` of the [`ClusterId`].
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Welcome {
     /// The negotiated version, which is the client's. If the HSM is older, this is the HSM's version, and the
@@ -46,7 +54,8 @@ pub struct Welcome {
     pub hsm_id: String,
 }
 
-/// Distinguishes a cluster from every other, including its clones, which have the same key and certificate.
+/// Distinguishes a cluster from every other. The certificate cannot do that, because a clone (a cluster created from a
+/// backup) has the same key and certificate as its original.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterId(pub [u8; 32]);
 
@@ -59,8 +68,8 @@ pub struct Call<R = Request> {
     pub request: R,
 }
 
-/// The preconditions of a call. Since version 8 they follow it in the same frame, unless they are the
-/// default.
+/// The preconditions of a call. Since version 8 the client appends them to the [`Call`] in the same frame, unless they
+/// are the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
     /// The call fails with an invalid handle unless each of these handles still refers to the same key.
@@ -69,15 +78,18 @@ pub struct Terms {
     pub reservation: Option<Reservation>,
 }
 
-/// An action on a reservation.
+/// What a call does with the reservation of a [`Resource`].
 ///
-/// Only one connection at a time can reserve a resource, so conflicting changes have the same order on all
-/// HSMs.
+/// A reservation is a short lease on what a change affects. The dry run takes it, and the commit ends it. Only one
+/// connection at a time can reserve a resource, so conflicting changes have the same order on all HSMs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reservation {
-    /// Reserves the resource until the connection's next call ends, or for [`LEASE`].
+    /// Reserves the resource until the connection's next call ends. The reservation expires after [`LEASE`].
     Take,
-    /// Like `Take`, for a change whose dry run is being repeated.
+    /// Like `Take`, but the call does not count toward the `after N` requests of a fault that a test has injected.
+    ///
+    /// A client sends this when it repeats a dry run, because the number of repetitions depends on timing. A client
+    /// also sends this with a request that has nothing to reserve, such as a read, only to keep it out of that count.
     Retake,
     /// Releases the reservation, without a dry run.
     Release,
@@ -86,12 +98,12 @@ pub enum Reservation {
 /// The time after which a reservation expires, and another connection may take it over.
 pub const LEASE: core::time::Duration = core::time::Duration::from_secs(5);
 
-/// Something that changes conflict on.
+/// A part of an HSM's contents that can be reserved. Two changes conflict if they affect the same resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Resource {
-    /// All users, M values and mutual TLS settings together: new users take the next ID, and M values depend
-    /// on users.
+    /// All users, M values (the numbers of required approvals) and mutual TLS settings together. Even changes of
+    /// different users conflict: each new user takes the next ID, and the valid M values depend on which users exist.
     Administration,
     /// One key.
     Key(KeyHandle),
@@ -112,7 +124,8 @@ impl Resource {
                 request.key().map(Self::Key)
             }
             (Request::RegisterQuorumKey(_), _) => Some(Self::Administration),
-            (_, service) => service.filter(|service| !service.is_of_key()).map(|_| Self::Administration),
+            (_, Some(service)) if !service.is_of_key() => Some(Self::Administration),
+            _ => None,
         }
     }
 }
@@ -120,7 +133,7 @@ impl Resource {
 /// The two rounds of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Round {
-    /// The dry run: decides the request, and changes nothing.
+    /// The dry run: the HSM says whether it would accept the request, and changes nothing.
     #[doc(alias("DryRun", "Prepare"))]
     Rehearse,
     /// The commit. An HSM that has already committed this ID repeats its response, and changes nothing.
@@ -135,10 +148,10 @@ pub struct OperationId(pub u128);
 /// The HSM's response to a [`Call`]. A successful dry run is `Ok(None)`.
 pub type Response = Result<Option<Reply>, Refusal>;
 
-/// What an HSM reports besides a [`Response`]. Since version 12 it follows the response in the same frame, unless it is
-/// the default.
+/// What an HSM reports besides a [`Response`]. Since version 12 the HSM appends the notice to the response in the same
+/// frame, unless the notice is the default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
-    /// Whether the cluster's members have changed since this connection last listed them.
+    /// Whether the cluster's list of HSMs has changed since this connection last requested that list.
     pub members_changed: bool,
 }

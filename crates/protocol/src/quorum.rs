@@ -1,5 +1,8 @@
 //! Quorum authentication: operations that M of N users must approve, by signing a token outside the HSM.
 //!
+//! The *M value* is the number of approvals that are required. Each class of operations, called a [`Service`], has its
+//! own. The services for keys have one for each key.
+//!
 //! The requester gets a [`Token`] from every HSM, and concatenates them in one file. The approvers sign that
 //! file (RSA-2048, PKCS #1 v1.5, SHA-256), so that one signature is valid for all HSMs. Each HSM receives the
 //! signatures together with the whole file ([`ApproveToken`]). The first operation that succeeds consumes the
@@ -14,7 +17,7 @@ use super::user_type::UserType;
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{NotTokens, TokenAbout};
 
-/// The maximum length of a registration token, in bytes.
+/// The maximum length of [`RegisterQuorumKey::token`], in bytes.
 pub const MAX_REGISTRATION_TOKEN: usize = 245;
 
 /// The maximum number of tokens in a file: one for each HSM.
@@ -30,7 +33,7 @@ pub struct RegisterQuorumKey {
     pub user_type: UserType,
     /// The caller's name.
     pub name: String,
-    /// Arbitrary bytes, at most [`MAX_REGISTRATION_TOKEN`].
+    /// The registration token: at most [`MAX_REGISTRATION_TOKEN`] bytes that the caller chooses. It is not a [`Token`].
     pub token: Vec<u8>,
     /// The signature of the token, which proves possession of the private key.
     pub signature: Vec<u8>,
@@ -44,11 +47,11 @@ impl RequestMetadata for RegisterQuorumKey {
     }
 }
 
-/// Sets how many COs have to approve the operations of a service.
+/// Sets how many crypto officers (COs) have to approve the operations of a service.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct SetMValue {
-    /// The service: [`Service::UserManagement`] or [`Service::MiscCo`]. A key gets its M value when it is
-    /// created.
+    /// The service: [`Service::UserManagement`], [`Service::MiscCo`] or [`Service::Cluster`]. This request cannot set
+    /// the M value of a key.
     pub service: Service,
     /// The number of approvals: 2 to 8, and no more than there are COs.
     pub m: u8,
@@ -56,7 +59,7 @@ pub struct SetMValue {
 
 impl RequestMetadata for SetMValue {}
 
-/// Requests the number of approvals that a service needs; 1 means none.
+/// Requests the M value of a service. The reply 1 means that the service needs no approvals.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct GetMValue {
     /// The service.
@@ -76,7 +79,7 @@ pub struct GetToken {
     pub key: KeyHandle,
 }
 
-// The request names a key, but neither uses nor changes it.
+// `key()` stays `None`: the request names a key, but neither uses nor changes it.
 impl RequestMetadata for GetToken {}
 
 /// Submits one user's approval of a token that the caller got in this session.
@@ -133,11 +136,11 @@ impl RequestMetadata for DeleteTokens {}
 /// The purpose and the owner of a token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenInfo {
-    /// The token's ID, which counts from 1 on each HSM and restarts with it.
+    /// The token's ID. Each HSM numbers its tokens from 1, and begins again at 1 when it restarts.
     pub id: u32,
     /// The quorum service of the operation.
     pub service: Service,
-    /// The HSM's node id.
+    /// The node ID of the issuing HSM, which is its number within the cluster.
     pub node: u32,
     /// The key that the token is valid for, or 0 if it has none.
     pub key: KeyHandle,
@@ -159,7 +162,10 @@ pub struct Token {
 /// The prefix of a token. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMTOK1";
 
+/// The width of a token's field for the user's name, in bytes.
 const NAME_LEN: usize = 32;
+
+/// The width of a token's field for the HSM's ID, in bytes.
 const HSM_ID_LEN: usize = 16;
 
 impl Token {
@@ -181,8 +187,8 @@ impl Token {
         bytes
     }
 
-    /// Returns whether the token matches the request and the HSM. Whoever signs it approves exactly what it
-    /// says.
+    /// Returns whether the token is the one that `request` asked this HSM for. A client checks this because the
+    /// approvers will sign whatever the token says, even if that is not what was requested.
     #[must_use]
     pub fn is_for(&self, request: &GetToken, hsm_id: &str) -> bool {
         let TokenInfo { service, key, user, id: _, node: _ } = &self.about;
@@ -216,12 +222,12 @@ impl Token {
     /// as the same tokens.
     fn parse(bytes: &[u8]) -> Option<Self> {
         let rest = bytes.strip_prefix(MAGIC)?;
-        let (id, rest) = number(rest)?;
-        let (service, rest) = number(rest)?;
-        let (node, rest) = number(rest)?;
-        let (key, rest) = number(rest)?;
-        let (user, rest) = text::<NAME_LEN>(rest)?;
-        let (hsm_id, rest) = text::<HSM_ID_LEN>(rest)?;
+        let (id, rest) = take_number(rest)?;
+        let (service, rest) = take_number(rest)?;
+        let (node, rest) = take_number(rest)?;
+        let (key, rest) = take_number(rest)?;
+        let (user, rest) = take_text::<NAME_LEN>(rest)?;
+        let (hsm_id, rest) = take_text::<HSM_ID_LEN>(rest)?;
         let service = Service::in_token(u8::try_from(service).ok()?)?;
         let about = TokenInfo { id, service, node, key: KeyHandle(key), user };
         Some(Self { about, hsm_id, nonce: <[u8; 32]>::try_from(rest).ok()? })
@@ -242,18 +248,22 @@ pub enum TokenFileError {
     Content,
 }
 
+/// Returns a text as a field of `SIZE` bytes, padded with zeros or truncated.
 fn padded<const SIZE: usize>(text: &str) -> [u8; SIZE] {
     let mut field = [0; SIZE];
     field.iter_mut().zip(text.bytes()).for_each(|(to, from)| *to = from);
     field
 }
 
-fn number(bytes: &[u8]) -> Option<(u32, &[u8])> {
+/// Reads a big-endian number, and returns it with the remaining bytes.
+fn take_number(bytes: &[u8]) -> Option<(u32, &[u8])> {
     let (number, rest) = bytes.split_first_chunk::<4>()?;
     Some((u32::from_be_bytes(*number), rest))
 }
 
-fn text<const SIZE: usize>(bytes: &[u8]) -> Option<(String, &[u8])> {
+/// Reads a field of `SIZE` bytes, and returns its text with the remaining bytes. Returns `None` unless the field is
+/// visible ASCII followed only by zeros.
+fn take_text<const SIZE: usize>(bytes: &[u8]) -> Option<(String, &[u8])> {
     let (field, rest) = bytes.split_first_chunk::<SIZE>()?;
     let end = field.iter().position(|byte| *byte == 0).unwrap_or(SIZE);
     let (text, padding) = field.split_at_checked(end)?;

@@ -1,4 +1,7 @@
-//! Quorum services.
+//! Quorum services: the classes of operations for which approvals by several users can be required.
+//!
+//! The number of required approvals is called the M value. A CO is a crypto officer. "AWS's older tools" are
+//! `cloudhsm_mgmt_util` and `key_mgmt_util`.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,14 +22,14 @@ pub enum Service {
     MiscCo,
     /// Using a key. Approved by the key's users.
     UseKey,
-    /// Sharing a key and changing its attributes. Approved by the key's users.
+    /// Sharing a key, wrapping it, and changing its attributes. Approved by the key's users.
     ManageKey,
     /// Configuring mutual TLS. Approved by COs. AWS's older tools do not know this service.
     Cluster,
 }
 
 impl Service {
-    /// The services of AWS's older tools, ordered by number.
+    /// The services of AWS's older tools, ordered by number: all except [`Cluster`](Self::Cluster).
     pub const ALL: [Self; 7] = [
         Self::BackupByCu,
         Self::BackupByCo,
@@ -58,12 +61,12 @@ impl Service {
         Self::ALL.into_iter().find(|service| service.number() == number)
     }
 
-    /// Returns the service that this number denotes in a token.
+    /// Returns the service that this number denotes in a quorum token. Unlike `numbered`, this includes `Cluster`.
     pub(super) fn in_token(number: u8) -> Option<Self> {
-        Self::numbered(number).or((number == Self::Cluster.number()).then_some(Self::Cluster))
+        if number == Self::Cluster.number() { Some(Self::Cluster) } else { Self::numbered(number) }
     }
 
-    /// Returns whether the service's tokens apply to one key.
+    /// Returns whether the service concerns keys, so that each of its quorum tokens is valid for one key only.
     #[must_use]
     pub fn is_of_key(self) -> bool {
         matches!(self, Self::UseKey | Self::ManageKey)

@@ -1,4 +1,7 @@
 //! Users, and the operations on them.
+//!
+//! A CO is a crypto officer, who manages users. A CU is a crypto user, who owns keys. A PRECO is an officer who still
+//! has to change their initial password. See [`UserType`].
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -38,6 +41,9 @@ impl fmt::Display for UserId {
 /// The number of wrong passwords or second factors that lock a user out of the HSM that counted them.
 pub const LOCKOUT: u32 = 5;
 
+/// The audit opcode for creating a CO. AWS logs this as a different command than the creation of a CU.
+const CREATE_CO_OPCODE: u16 = 0x04;
+
 /// Creates a CO or CU.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct CreateUser {
@@ -64,9 +70,8 @@ impl RequestMetadata for CreateUser {
         self.second_factor.is_some()
     }
 
-    /// AWS has a separate command for creating a CO.
     fn opcode(&self, listed: Option<u16>) -> Option<u16> {
-        if self.user_type == UserType::Co { Some(0x04) } else { listed }
+        if self.user_type == UserType::Co { Some(CREATE_CO_OPCODE) } else { listed }
     }
 }
 
@@ -87,7 +92,8 @@ impl RequestMetadata for DeleteUser {
 
 /// Logs a user out of every session except the caller's.
 ///
-/// A logged-in user's password cannot be changed, so without this a thief could stay logged in forever.
+/// An officer cannot change the password of a user who is logged in. Without this request, whoever has stolen a
+/// password could therefore stay logged in forever.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct EndSessions {
     /// The user's type.
@@ -102,7 +108,7 @@ impl RequestMetadata for EndSessions {
     }
 }
 
-/// Replaces a user's password, sets its failure count to zero, and makes a PRECO a CO.
+/// Replaces a user's password, and resets the user's count of failed logins. If the user is a PRECO, they become a CO.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ChangePassword {
     /// The user's type: CO, CU or PRECO.

@@ -1,4 +1,4 @@
-//! The owner's CA certificates, `customerCA.crt`: the clients' trust anchor.
+//! The trust anchor against which clients verify HSMs: the CA certificates of the cluster's owner, in `customerCA.crt`.
 
 use std::path::{Path, PathBuf};
 
@@ -8,8 +8,8 @@ use super::certificate::{self, TrustError};
 use super::path::{check_issuers, is_self_issued};
 use super::pem_file::{self, PemError};
 
-/// A self-signed root CA, optionally preceded by intermediate CAs that chain to it. All signatures are
-/// verified.
+/// A self-signed root CA, optionally preceded by intermediate CAs that chain to it. The certificates are in DER,
+/// and their signatures have been verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Anchor(Vec<Vec<u8>>);
 
@@ -75,15 +75,15 @@ impl Anchor {
             return Err(AnchorError::TooLong(path.to_owned(), chain.len()));
         }
         let unusable = |source| PemError::Unusable(path.to_owned(), source);
-        let broken = |source| AnchorError::NotAChain(path.to_owned(), source);
+        let not_a_chain = |source| AnchorError::NotAChain(path.to_owned(), source);
         let parsed = parse_all(chain).map_err(unusable)?;
-        let root = match parsed.split_last() {
-            Some((root, _)) if is_self_issued(root) => root,
-            Some((_, [_, ..])) => return Err(broken(TrustError::Issuer)),
-            Some((_, [])) | None => return Err(AnchorError::NotSelfSigned(path.to_owned())),
+        let root = match parsed.last() {
+            Some(root) if is_self_issued(root) => root,
+            _ if parsed.len() > 1 => return Err(not_a_chain(TrustError::Issuer)),
+            _ => return Err(AnchorError::NotSelfSigned(path.to_owned())),
         };
         certificate::check_signature(root.public_key(), root).map_err(unusable)?;
-        check_issuers(&parsed).map_err(broken)?;
+        check_issuers(&parsed).map_err(not_a_chain)?;
         Ok(Self(chain.iter().map(|der| der.as_ref().to_vec()).collect()))
     }
 
@@ -124,8 +124,10 @@ impl Anchor {
         certificate::check_message(&certificate::parse(certificate)?, message, signature)
     }
 
-    /// Like [`check`](Self::check), with the issuers that an HSM presents. An anchor that has intermediate
-    /// CAs trusts only its own.
+    /// Like [`check`](Self::check), for an HSM that presents `issuers` after its certificate.
+    ///
+    /// If the anchor is only a root, the intermediate CAs among `issuers` complete the path to that root. If the anchor
+    /// has intermediate CAs itself, the path must lead through those, and `issuers` is ignored.
     ///
     /// # Errors
     ///
@@ -137,10 +139,11 @@ impl Anchor {
         now: i64,
     ) -> Result<(), TrustError> {
         let mut path = vec![certificate::parse(certificate)?];
-        if self.0.len() == 1 && issuers.len() <= MAX_CHAIN {
+        let is_root_only = self.0.len() == 1;
+        if is_root_only && issuers.len() <= MAX_CHAIN {
             let mut issuers = parse_all(issuers)?;
-            // Only an owner's chain ends with its root. The chain of an uninitialized HSM must not be
-            // accepted as one.
+            // A chain from the owner's CA ends with a root, which the anchor's own root replaces in the path. An
+            // uninitialized HSM presents its manufacturer's chain without a root, and those issuers must not be used.
             if issuers.pop().is_some_and(|root| is_self_issued(&root)) {
                 path.extend(issuers);
             }

@@ -1,4 +1,4 @@
-//! Verifies a cluster certificate against the owner's CA.
+//! Verifies a cluster certificate, which all HSMs of a cluster present, against the CA of the cluster's owner.
 //!
 //! `openssl x509 -req` creates the cluster certificate from the cluster's CSR: X.509 version 1, without a
 //! host name. webpki, rustls's verifier, rejects version 1, so all checks are implemented here: strict DER,
@@ -20,8 +20,8 @@ pub use super::x509::{check_dates, is_version_1, parse};
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{Distrust, is_about, vouches_for_version_1};
 
-/// Prefix of a cluster certificate's common name. Without this check the holder of any certificate from the same
-/// CA, a client's for instance, could pose as an HSM.
+/// The prefix that a cluster certificate's common name must have. If any name were accepted, the holder of another
+/// certificate from the same CA, a client's for instance, could pose as an HSM.
 pub const SUBJECT: &str = "HSM:";
 
 /// Verifies that `ca` issued `certificate` to a cluster, and that both are valid at `now` (Unix time in
@@ -42,13 +42,11 @@ pub fn check(
 pub(crate) fn check_path(path: &[X509Certificate<'_>], now: i64) -> Result<(), TrustError> {
     let [certificate, _, ..] = path else { return Err(TrustError::Issuer) };
     path::check(path, now)?;
-    let is_hsm = |name: &str| name.starts_with(SUBJECT);
     let mut names = certificate.subject().iter_common_name();
-    if names.next().and_then(|name| name.as_str().ok()).is_some_and(is_hsm) && names.next().is_none() {
-        Ok(())
-    } else {
-        Err(TrustError::Subject)
-    }
+    let first_name = names.next().and_then(|name| name.as_str().ok());
+    let is_hsm = first_name.is_some_and(|name| name.starts_with(SUBJECT));
+    // The subject must have no second common name.
+    if is_hsm && names.next().is_none() { Ok(()) } else { Err(TrustError::Subject) }
 }
 
 /// Verifies an HSM's signature on a message. The type of the certificate's key determines the algorithm.
@@ -78,6 +76,9 @@ pub fn check_message(
 /// Returns whether a certificate's public key belongs to a private key.
 #[must_use]
 pub fn matches_private_key(certificate: &[u8], key: &PrivateKeyDer<'_>) -> bool {
-    let key = any_supported_type(key).ok().and_then(|key| Some(key.public_key()?.to_vec()));
-    parse(certificate).is_ok_and(|certificate| key.is_some_and(|key| key == certificate.public_key().raw))
+    let public_key = any_supported_type(key).ok().and_then(|key| Some(key.public_key()?.to_vec()));
+    match (parse(certificate), public_key) {
+        (Ok(certificate), Some(public_key)) => public_key == certificate.public_key().raw,
+        _ => false,
+    }
 }

@@ -1,4 +1,4 @@
-//! Message framing: a four-byte big-endian length, followed by that many bytes of postcard.
+//! Message framing: a four-byte big-endian length, followed by that many bytes: a message in the postcard format.
 //!
 //! Frames carry passwords, so each has its own buffer, which is never reallocated and is wiped on drop.
 
@@ -23,20 +23,22 @@ pub const MAX_HELLO: usize = 1024;
 /// The maximum size of a request.
 pub const MAX_CALL: usize = 64 * 1024;
 
-/// The maximum size of a request from a logged-in client, which may be a batch of copies. Larger batches need
-/// fewer commits and round trips.
+/// The maximum size of a request from a logged-in client. This exceeds [`MAX_CALL`] so that one request can insert many
+/// copied keys, which saves commits and round trips.
 pub const MAX_BATCH_CALL: usize = 192 * 1024;
 
 /// The maximum size of a response.
 pub const MAX_RESPONSE: usize = 4 * 1024 * 1024;
 
-/// The length above which a frame's buffers together exceed glibc's default threshold for trimming the heap.
+/// The length above which a frame needs `retain_freed_buffers`. The buffers that are used to process a longer frame
+/// together exceed glibc's default threshold for returning freed memory to the kernel.
 const BULK_FRAME: usize = 32 * 1024;
 
 /// A stream split into frames.
 pub struct Frames<S> {
     stream: S,
     limit: usize,
+    /// The length prefix of the frame that is being read.
     length: PartialBuffer<[u8; 4]>,
     /// The content of the frame whose length has been read.
     content: Option<PartialBuffer<WipedBytes>>,
@@ -46,6 +48,7 @@ pub struct Frames<S> {
 #[derive(Default)]
 struct PartialBuffer<B> {
     bytes: B,
+    /// The number of bytes that have been filled.
     read: usize,
 }
 
@@ -54,7 +57,7 @@ struct PartialBuffer<B> {
 #[error("not a message of this protocol")]
 pub struct MessageError;
 
-/// Splits a stream into frames of at most `limit` bytes, which is checked before memory is reserved.
+/// Splits a stream into frames of at most `limit` bytes. A longer frame is rejected before memory is allocated for it.
 pub fn frames<S: AsyncRead + AsyncWrite + Unpin>(stream: S, limit: usize) -> Frames<S> {
     Frames { stream, limit, length: PartialBuffer::default(), content: None }
 }
@@ -84,10 +87,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
     /// Fails if the stream is broken.
     pub async fn send(&mut self, frame: Bytes) -> io::Result<()> {
         let length = u32::try_from(frame.len()).map_err(|_| io::ErrorKind::InvalidInput)?;
-        // Write both parts at once: two writes would be two TLS records.
+        // Write the length and the content at once: two writes would be two TLS records.
         let length = length.to_be_bytes();
-        let mut written = Buf::chain(length.as_slice(), frame);
-        self.stream.write_all_buf(&mut written).await?;
+        let mut length_and_content = Buf::chain(length.as_slice(), frame);
+        self.stream.write_all_buf(&mut length_and_content).await?;
         self.stream.flush().await
     }
 
@@ -116,8 +119,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
         if length > BULK_FRAME {
             retain_freed_buffers();
         }
-        let unread = || PartialBuffer { bytes: WipedBytes::from(vec![0; length]), read: 0 };
-        if !self.content.get_or_insert_with(unread).fill(&mut self.stream).await? {
+        let new_buffer = || PartialBuffer { bytes: WipedBytes::from(vec![0; length]), read: 0 };
+        if !self.content.get_or_insert_with(new_buffer).fill(&mut self.stream).await? {
             return Err(truncated_frame());
         }
         self.length.read = 0;
@@ -125,8 +128,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Frames<S> {
     }
 }
 
-/// Keeps glibc from returning the buffers of each long frame to the kernel, whose page faults would add half to the time
-/// of bulk encryption. Its threshold for that is twice the largest block that was freed so far; see mallopt(3).
+/// Makes glibc keep the freed buffers of long frames for reuse.
+///
+/// When the free memory at the top of the heap exceeds a threshold, glibc returns it to the kernel. If that happened
+/// after each long frame, the page faults for the next frame would make bulk encryption take 50% longer. glibc raises
+/// the threshold to twice the largest block that was freed so far (see mallopt(3)), so this function allocates and
+/// frees one large block.
 fn retain_freed_buffers() {
     static DONE: Once = Once::new();
     DONE.call_once(|| drop(black_box(Vec::<u8>::with_capacity(16 * BULK_FRAME))));
@@ -153,7 +160,7 @@ impl<B: AsMut<[u8]>> PartialBuffer<B> {
 ///
 /// # Errors
 ///
-/// Returns [`MessageError`] if postcard cannot encode the type; it can encode every message.
+/// Returns [`MessageError`] if postcard cannot encode the type, which never happens for this protocol's messages.
 pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, MessageError> {
     // Allocate the exact size: a growing vector would leave copies in freed memory.
     let length = postcard::experimental::serialized_size(message).map_err(|_| MessageError)?;
@@ -174,7 +181,7 @@ pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, MessageError> {
     }
 }
 
-/// Appends terms to an encoded call.
+/// Appends a call's preconditions, its [`Terms`], to the encoded call. The default terms are not sent.
 ///
 /// # Errors
 ///
@@ -196,7 +203,8 @@ pub fn decode_call(frame: &[u8]) -> Result<(Call, Terms), MessageError> {
     decode_with_trailer(frame)
 }
 
-/// Decodes a message and the optional trailer that later protocol versions append to it.
+/// Decodes a message and its trailer: a second value that later protocol versions append in the same frame. If the
+/// frame ends after the message, the trailer is `T::default()`.
 ///
 /// # Errors
 ///

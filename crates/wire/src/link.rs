@@ -1,4 +1,7 @@
-//! A client's connection to one HSM.
+//! A client's connection to one HSM, called a *link*.
+//!
+//! Opening a link has three phases: the TCP connection, the TLS handshake, and the hello, in which the two sides agree
+//! on a protocol version. The link then carries one call at a time.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
@@ -104,7 +107,8 @@ impl Link {
         Self::open_and_log(address, tls, limits, "ok").await
     }
 
-    /// Like [`open`](Self::open), for a `tls` that does not authenticate the HSM. The log calls the connection `limited`.
+    /// Like [`open`](Self::open), for a `tls` that does not authenticate the HSM. The only difference is that the debug
+    /// log gives the outcome as `limited` instead of `ok`.
     ///
     /// # Errors
     ///
@@ -117,6 +121,8 @@ impl Link {
         Self::open_and_log(address, tls, limits, "limited").await
     }
 
+    /// Opens a link with the latest protocol version that the HSM supports, and logs the outcome. `success` is the word
+    /// to log if the link opens.
     async fn open_and_log(
         address: &Address,
         tls: Arc<ClientConfig>,
@@ -141,8 +147,8 @@ impl Link {
 
     /// Connects to an HSM of an earlier release.
     ///
-    /// The first two releases announce the same version. Only the second supports `DescribePartition`; the
-    /// first closes the connection.
+    /// An HSM that announces version 1 may really have version 2. To find out, this function sends `DescribePartition`,
+    /// which version 2 added. An HSM of version 1 closes the connection at that, so the link is then opened again.
     async fn open_older(
         version: u16,
         address: &Address,
@@ -161,7 +167,7 @@ impl Link {
         }
     }
 
-    /// Like [`open`](Self::open), but announces the given protocol version.
+    /// Like [`open`](Self::open), but announces the given protocol version, and does not fall back to an older one.
     ///
     /// # Errors
     ///
@@ -206,13 +212,13 @@ impl Link {
         self.cluster_type
     }
 
-    /// Returns the id of the HSM's cluster, or `None` if the HSM is of an earlier release.
+    /// Returns the ID of the HSM's cluster, or `None` if the link's protocol version is older than 10.
     #[must_use]
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.cluster_id
     }
 
-    /// Returns the protocol version that the HSM supports.
+    /// Returns the protocol version that is used on this link.
     #[must_use]
     pub fn version(&self) -> u16 {
         self.version
@@ -238,7 +244,7 @@ impl Link {
         self.request(call, limits).await
     }
 
-    /// Like [`call`](Self::call), for other request and response types.
+    /// Like [`call`](Self::call), for other request and response types, such as those that HSMs exchange to replicate.
     ///
     /// # Errors
     ///
@@ -260,7 +266,7 @@ impl Link {
     }
 
     /// Exports TLS keying material, which only the two ends of this connection can compute. Returns `None` if
-    /// rustls cannot.
+    /// the export fails.
     pub fn exported(&mut self, label: &[u8]) -> Option<[u8; 32]> {
         let (_, tls) = self.frames.get_mut().get_ref();
         tls.export_keying_material([0; 32], label, None).ok()
@@ -299,7 +305,10 @@ impl OpenError {
     }
 }
 
-/// The server chooses this text. Log it as a string, whose line breaks the log escapes, and not with `%`.
+/// Returns the subject of the server's certificate, for the log.
+///
+/// The server chooses this text, so it may contain line breaks. Log it as a string field, in which the log escapes
+/// them, and not with tracing's `%`.
 fn certificate_subject(session: &ClientConnection) -> Option<String> {
     Some(super::x509::parse(session.peer_certificates()?.first()?).ok()?.subject().to_string())
 }
@@ -316,7 +325,8 @@ async fn connect(address: &Address) -> io::Result<TcpStream> {
     Ok(tcp)
 }
 
-/// Looks a name up on a thread of its own, or else on this one. Tokio's resolver panics in a process that may start no thread.
+/// Resolves a host name. The lookup blocks, so it runs on a new thread. If the process cannot start a thread, the
+/// lookup runs on the current thread instead; Tokio's resolver would panic in that case.
 async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     if let Ok(address) = host.parse() {
         return Ok(vec![SocketAddr::new(address, port)]);
@@ -331,15 +341,22 @@ async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     }
 }
 
+/// Announces `version` and reads the HSM's welcome. Returns the HSM's ID, its cluster's type, and its cluster's ID.
+///
+/// If the caller is itself an HSM, `version` has the [`MEMBER`] bit set.
 async fn exchange_hello(
     frames: &mut Frames<TlsStream<NoSigpipeStream>>,
     version: u16,
 ) -> Result<(String, ClusterType, Option<ClusterId>), OpenError> {
+    let is_from_hsm = version & MEMBER != 0;
+    let plain_version = version & !MEMBER;
+    let expects_cluster_id = !is_from_hsm && plain_version >= TENTH;
+
     let sent = frames.send(frame::encode(&Hello { version })?).await;
-    // A failed write shows only that the connection is broken. The TLS alert with the reason can still be
-    // read.
+    // Read even if the write has failed. The write's error shows only that the connection is broken, but the server
+    // may have sent a TLS alert with the reason.
     let (welcome, (cluster_type, cluster_id)): (Welcome, _) = match (frames.next().await, sent) {
-        (Some(Ok(frame)), _) if (TENTH..MEMBER).contains(&version) => frame::decode_with_trailer(&frame)?,
+        (Some(Ok(frame)), _) if expects_cluster_id => frame::decode_with_trailer(&frame)?,
         (Some(Ok(frame)), _) => {
             let (welcome, cluster_type) = frame::decode_with_trailer(&frame)?;
             (welcome, (cluster_type, None))
@@ -348,7 +365,7 @@ async fn exchange_hello(
         (None, Err(error)) => return Err(tls_error(&error)),
         (None, Ok(())) => return Err(OpenError::Closed),
     };
-    if welcome.version != version & !MEMBER {
+    if welcome.version != plain_version {
         return Err(OpenError::Version(welcome.version));
     }
     if welcome.hsm_id.is_empty() || !welcome.hsm_id.bytes().all(|byte| byte.is_ascii_graphic()) {
@@ -377,7 +394,7 @@ fn tls_error(error: &io::Error) -> OpenError {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => {
                 OpenError::Closed
             }
-            // Reported by the frame codec, not by TLS.
+            // This comes from `Frames`, not from TLS: the peer has announced a frame that is too long.
             io::ErrorKind::InvalidData => OpenError::NotAnHsm(MessageError),
             _ => OpenError::Tls(os_error_text(error)),
         };
