@@ -65,26 +65,30 @@ pub fn escaped(json: &str) -> Cow<'_, str> {
     escaped.into()
 }
 
-/// Returns a path as one argument of a shell command in advice.
+/// Quotes a path for a shell command that a message suggests to the user, so that the path is one argument.
 pub(crate) fn shell_argument(path: impl AsRef<Path>) -> String {
     let path = path.as_ref().to_string_lossy();
-    // The program would take it for an option.
+    // The suggested program would take a path that begins with `-` for an option.
     let path = if path.starts_with('-') { format!("./{path}").into() } else { path };
     // Only a NUL cannot be quoted, and no path has one.
     shlex::try_quote(&path).map_or_else(|_| path.to_string(), Cow::into_owned)
 }
 
-/// The word that a script takes for a prompt, and answers with its secret.
+/// The word that an expect script commonly takes for a password prompt, and answers by sending its password.
 pub(crate) const PASSWORD_PROMPT: &str = "password";
 
-/// Splits each of these lowercase words with a backslash, in any letter case, so that no script that waits for one reacts.
-/// Advice is worded without them, so this is for the names, labels and paths in it.
+/// Puts a backslash in the middle of each of `words` in the text, so that `Password` becomes `Pass\word`. The `words`
+/// are in lowercase, and match any letter case.
+///
+/// An expect script may be waiting for such a *trigger word*, and must not react to it in a message. The tools' own
+/// advice is worded without these words, but a name, label or path in it may contain one.
 pub(crate) fn split_trigger_words(text: &str, words: &[&str]) -> String {
     let lowercase = text.to_ascii_lowercase();
     let middles = words
         .iter()
         .flat_map(|word| lowercase.match_indices(word))
         .map(|(at, word)| at.saturating_add(word.len() / 2));
+    // Insert from the end, so that the remaining offsets stay valid.
     let mut text = text.to_owned();
     for middle in middles.collect::<BTreeSet<_>>().into_iter().rev() {
         text.insert(middle, '\\');

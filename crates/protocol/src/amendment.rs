@@ -1,5 +1,5 @@
-//! The key operations that Client SDK 5 added: changes that the older tools reject, and a full description in
-//! one reply.
+//! The key operations that AWS's Client SDK 5 needs in addition: changes to attributes that `cloudhsm_mgmt_util` and
+//! `key_mgmt_util` treat as read-only, and a key's full description in one reply.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,7 @@ use super::metadata::RequestMetadata;
 pub struct AmendKey {
     /// The key, which the caller must own.
     pub handle: KeyHandle,
-    /// The change. Repeating it succeeds.
+    /// The change. A request for a change that was already made succeeds.
     pub amendment: Amendment,
 }
 
@@ -28,7 +28,7 @@ impl RequestMetadata for AmendKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Amendment {
-    /// Sets a new ID, in the form of [`key_id`](super::key_id).
+    /// Sets a new ID, in the text form that [`key_id`](super::key_id) describes.
     Id(String),
     /// Makes a secret or private key permanently unextractable.
     Unextractable,
@@ -39,7 +39,7 @@ pub enum Amendment {
 /// Requests everything about a key except its value.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct InspectKey {
-    /// The key: for a CU, one that it may use; for a CO or the AU, who copy keys, any token key.
+    /// The key. A CU may name a key that it may use. A CO or the AU may name any token key, because they copy keys.
     pub handle: KeyHandle,
 }
 
@@ -50,7 +50,7 @@ impl RequestMetadata for InspectKey {}
 pub struct KeyDetails {
     pub(crate) description: KeyDescription,
     pub(crate) attributes: Attributes,
-    /// Sent separately, because the encoding of [`Attributes`] predates it.
+    /// The value of [`Attributes::unmodifiable`], which the encoding of [`Attributes`] omits.
     unmodifiable: bool,
 }
 

@@ -41,15 +41,15 @@ pub struct Attestation {
     pub signature: Vec<u8>,
 }
 
-/// The prefix of a statement; the digit is the format version. It separates statements from the TLS
-/// handshakes and CSRs that the cluster's key also signs.
+/// The prefix of an encoded statement. The cluster's key also signs TLS handshakes and CSRs, and the prefix keeps a
+/// statement from being mistaken for one of them. The digit is the format version.
 const MAGIC: &[u8] = b"CHSMATT1";
 
 impl Statement {
     /// Returns the bytes to be signed.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        // Postcard fails only on types of unknown length, and its encoding is deterministic.
+        // Postcard fails only on a sequence of unknown length, and a statement has none.
         [MAGIC, &postcard::to_stdvec(self).unwrap_or_default()].concat()
     }
 

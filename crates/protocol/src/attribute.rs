@@ -17,7 +17,7 @@ pub struct ReadAttributes {
 
 impl RequestMetadata for ReadAttributes {}
 
-/// Changes an attribute of a key. The owner sets most attributes; a CO sets only whether the key is trusted.
+/// Changes an attribute of a key. The owner sets most attributes; a CO sets only `OBJ_ATTR_TRUSTED`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SetAttribute {
     /// The key: the caller's own or, for a CO, any.
@@ -41,7 +41,8 @@ impl RequestMetadata for SetAttribute {
         }
     }
 
-    /// Approvals come from the key's users, who have no say in whether it is trusted.
+    /// A change to a key may need the approval of the key's users. They have no say in whether a CO trusts the key, so
+    /// that change belongs to no quorum service.
     fn service(&self, listed: Option<Service>) -> Option<Service> {
         match self.attribute.set_by() {
             SetBy::Officer => None,
@@ -76,7 +77,7 @@ pub struct Attributes {
     pub derive: bool,
     /// Whether the key may be wrapped.
     pub extractable: bool,
-    /// Whether the key was generated in this clone family.
+    /// Whether the key was generated in this cluster or a clone of it.
     pub local: bool,
     /// Whether the key has never been extractable.
     pub never_extractable: bool,
@@ -86,7 +87,8 @@ pub struct Attributes {
     pub destroyable: bool,
     /// Whether only a trusted key may wrap this key.
     pub wrap_with_trusted: bool,
-    /// The length in bytes. For an RSA key, this is the value that AWS reports.
+    /// The length in bytes. For an RSA key, this is twice the length of the modulus, as AWS reports it. For an EC key,
+    /// it is [`Curve::key_length`].
     pub value_len: u32,
     /// The key check value: the first bytes of an encrypted zero block for a symmetric key, or of the public
     /// key's SHA-1 for a pair. A generic secret has none.
@@ -97,14 +99,15 @@ pub struct Attributes {
     pub modulus_bits: Option<u32>,
     /// The public exponent of an RSA key.
     pub public_exponent: Option<Vec<u8>>,
-    /// Whether `CKA_MODIFIABLE` is false. HSMs store this among a key's properties; it is set here only in
-    /// the reply to [`InspectKey`](super::amendment::InspectKey).
+    /// Whether `CKA_MODIFIABLE` is false. HSMs store this in the
+    /// [`KeyProperties`](super::key_properties::KeyProperties). This field is filled in only in the reply to
+    /// [`InspectKey`](super::amendment::InspectKey).
     #[serde(skip)]
     pub unmodifiable: bool,
 }
 
 impl Attributes {
-    /// Returns the curve of an EC key. The encoding has no field for it, but the key's length identifies it.
+    /// Returns the curve of an EC key. No attribute names the curve, but `value_len` differs for each curve.
     #[must_use]
     pub fn curve(&self) -> Option<Curve> {
         Curve::ALL
@@ -157,7 +160,7 @@ macro_rules! attributes {
         pub enum Attribute { $($name,)* }
 
         impl Attribute {
-            /// All attributes, in the order of `listAttributes`.
+            /// All attributes, in the order in which the command `listAttributes` shows them.
             pub const ALL: &[Self] = &[$(Self::$name,)*];
 
             /// Returns the numeric value that PKCS #11 assigns.
@@ -208,7 +211,7 @@ attributes! {
     Destroyable      = 370, "OBJ_ATTR_DESTROYABLE",       Owner;
     Kcv              = 371, "OBJ_ATTR_KCV",               Nobody;
     WrapWithTrusted  = 528, "OBJ_ATTR_WRAP_WITH_TRUSTED", Owner;
-    // Applications read these with a separate operation. How AWS's tools print them is unknown.
+    // Applications read the templates with `ReadKeyTemplates`. How AWS's tools print them is unknown.
     WrapTemplate     = 1_073_742_353, "OBJ_ATTR_WRAP_TEMPLATE",   Nobody;
     UnwrapTemplate   = 1_073_742_354, "OBJ_ATTR_UNWRAP_TEMPLATE", Nobody;
 }
@@ -220,7 +223,7 @@ pub const ALL_ATTRIBUTES: u32 = 512;
 pub const ALL_ATTRIBUTES_NAME: &str = "OBJ_ATTR_ALL";
 
 impl Attribute {
-    /// The attributes that a dump of all attributes shows, in AWS's order.
+    /// The attributes that the tools show when asked for [`ALL_ATTRIBUTES`], in AWS's order.
     pub const DUMPED: [Self; 26] = [
         Self::Class,
         Self::KeyType,
@@ -296,6 +299,7 @@ impl Attributes {
         Some(())
     }
 
+    /// Returns the value of a Boolean attribute. The clone lets this share the list in `flag_mut`.
     fn flag(&self, attribute: Attribute) -> Option<bool> {
         self.clone().flag_mut(attribute).copied()
     }

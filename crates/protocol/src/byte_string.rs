@@ -1,6 +1,7 @@
 //! Serializes bytes as one string, for `#[serde(with = …)]`.
 //!
-//! In postcard the encoding equals that of a sequence, but it is many times faster.
+//! By default, serde treats a `Vec<u8>` as a sequence, and handles each byte separately. In postcard a byte string has
+//! the same encoding, and is many times faster to write and read.
 
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serializer};

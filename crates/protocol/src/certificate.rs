@@ -46,8 +46,8 @@ pub struct Certificate(pub Vec<u8>);
 pub struct InvalidCertificateError;
 
 impl Certificate {
-    /// Checks that the bytes are a certificate. An unauthenticated HSM can send anything, and users trust the
-    /// file that they get.
+    /// Checks that the bytes are a certificate. Call this before saving them: an HSM that is not yet authenticated can
+    /// send anything, and users will trust the saved file.
     ///
     /// # Errors
     ///
@@ -77,7 +77,7 @@ impl CertificateKind {
         Self::ClusterByHardware,
     ];
 
-    /// Returns the number that `getCert` uses for this certificate.
+    /// Returns the number that the command `getCert` uses for this certificate.
     #[must_use]
     pub fn number(self) -> usize {
         match self {

@@ -11,13 +11,14 @@ use super::secret::SecretBytes;
 use super::wrap::WrappedBytes;
 use super::wrapping::Gcm;
 
-/// The maximum number of data bytes in one request.
+/// The maximum number of data bytes in one request, except an [`EncryptMore`] or [`DecryptMore`].
 pub const MAX_DATA: usize = 16 * 1024;
 
 /// The maximum number of data bytes in an [`EncryptMore`] or [`DecryptMore`], which then still fits in a frame.
 pub const MAX_MORE_DATA: usize = 63 * 1024;
 
-/// The length of a [`Decrypt::recipient`] that is a one-time AES key instead of a public key.
+/// The length of a one-time AES key, in bytes. A [`Decrypt::recipient`] of this length is such a key, and any other is
+/// a public key.
 pub const ONE_TIME_KEY: usize = 32;
 
 /// Encrypts data.
@@ -37,16 +38,18 @@ impl RequestMetadata for Encrypt {
     }
 }
 
-/// Decrypts data. The plaintext is returned encrypted to a key that only the caller has.
+/// Decrypts data. The HSM encrypts the plaintext in its reply for [`recipient`](Self::recipient).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Decrypt {
-    /// A secret or private key with `OBJ_ATTR_DECRYPT`. It must not be trusted.
+    /// A secret or private key with `OBJ_ATTR_DECRYPT`. A key that protects other keys, such as a trusted wrapping key,
+    /// is rejected.
     pub key: KeyHandle,
     /// The mechanism that was used for encryption.
     pub mechanism: CipherMechanism,
     /// The ciphertext.
     pub encrypted: WrappedBytes,
-    /// The caller's ephemeral public key for the response: an uncompressed point on P-256.
+    /// The caller's key for the reply: either a one-time AES key of [`ONE_TIME_KEY`] bytes, or an ephemeral public key
+    /// as an uncompressed point on P-256.
     pub recipient: Vec<u8>,
 }
 
@@ -56,10 +59,11 @@ impl RequestMetadata for Decrypt {
     }
 }
 
-/// Encrypts further blocks of an application's call in ECB, CBC or CTR mode, up to [`MAX_MORE_DATA`] bytes.
+/// Encrypts further blocks in ECB, CBC or CTR mode, up to [`MAX_MORE_DATA`] bytes.
 ///
-/// AWS limits the length of a call. The call's first request, an [`Encrypt`], is long enough to show whether it exceeds
-/// that limit, so these requests are exempt.
+/// An application may pass more data in one call, such as `C_Encrypt`, than fits in one request. The client then sends
+/// the first part as an [`Encrypt`], and the rest in these requests. AWS limits the length of some calls. The first
+/// part is long enough for the HSM to see whether the call exceeds that limit, so these requests are exempt from it.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct EncryptMore(pub Encrypt);
 
@@ -121,8 +125,8 @@ impl CipherMechanism {
         if self.key_type() == KeyType::TripleDes { 8 } else { 16 }
     }
 
-    /// Returns whether the mechanism exposes raw block encryptions, which could be used to decrypt GCM
-    /// ciphertext under the same key.
+    /// Returns whether a caller can use the mechanism to encrypt any single block, as in ECB, CBC and CTR mode. Such a
+    /// caller could encrypt GCM's counter blocks, and so decrypt any GCM ciphertext under the same key.
     #[must_use]
     pub fn reveals_blocks(&self) -> bool {
         match self {
@@ -138,7 +142,7 @@ impl CipherMechanism {
 #[derive(Clone, Serialize, Deserialize)]
 #[doc(alias("Mac", "ComputeMac"))]
 pub struct Authenticate {
-    /// A secret key with OBJ_ATTR_SIGN.
+    /// A secret key with `OBJ_ATTR_SIGN`.
     pub key: KeyHandle,
     /// The mechanism, which must match the key's type.
     pub mechanism: MacMechanism,
@@ -156,7 +160,7 @@ impl RequestMetadata for Authenticate {
 #[derive(Clone, Serialize, Deserialize)]
 #[doc(alias = "VerifyMac")]
 pub struct VerifyCode {
-    /// A secret key with OBJ_ATTR_VERIFY.
+    /// A secret key with `OBJ_ATTR_VERIFY`.
     pub key: KeyHandle,
     /// The mechanism, which must match the key's type.
     pub mechanism: MacMechanism,

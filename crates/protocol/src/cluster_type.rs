@@ -4,13 +4,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The set of AWS's restrictions that an HSM enforces.
+/// The kind of AWS cluster that an HSM emulates, which determines the restrictions that it enforces.
 ///
 /// New variants must be appended: their order is the wire format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ClusterType {
-    /// No restrictions. The HSM describes itself as the hardware that the older tools managed.
+    /// No restrictions. The tools show the same model as for hsm1.medium.
     #[default]
     Unrestricted,
     /// hsm1.medium, which has FIPS mode only.
@@ -31,13 +31,14 @@ impl ClusterType {
         }
     }
 
-    /// Returns the model of the PKCS #11 token, which has at most 16 characters.
+    /// Returns the model of the PKCS #11 token, which has at most 16 characters. Unlike in
+    /// [`model`](Self::model), an unrestricted HSM has the model of hsm2m.medium here.
     #[must_use]
     pub fn token_model(self) -> &'static str {
         if self == Self::Hsm1 { "NITROX-III" } else { Self::Hsm2mFips.model() }
     }
 
-    /// Returns the number of the FIPS state.
+    /// Returns the number that the tools show for the FIPS state: 2 in FIPS mode, and 0 otherwise.
     #[must_use]
     pub fn fips_mode(self) -> u8 {
         if self == Self::Hsm2mNonFips { 0 } else { 2 }
@@ -51,7 +52,7 @@ impl ClusterType {
     }
 
     /// Returns whether a backup of this type can be restored to `other`: the mode must stay the same, and the
-    /// hardware must not be older.
+    /// hardware must not be older. A backup of an unrestricted cluster can be restored to any type.
     #[must_use]
     pub fn restores_to(self, other: Self) -> bool {
         self == other || matches!((self, other), (Self::Unrestricted, _) | (Self::Hsm1, Self::Hsm2mFips))

@@ -1,4 +1,7 @@
 //! The contents of HSMs in a form that can be compared: names, and fingerprints instead of values.
+//!
+//! In [`PrintUsers`] and [`PrintKeys`], "print" is short for "fingerprint". Fingerprints can be compared only within a
+//! *clone family*: a cluster together with the clusters that were made from its backups.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +12,7 @@ use super::user::{UserId, UserType};
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{KeyPrint, KeyPrints, Print, UserPrint, UserPrints};
 
-/// A keyed fingerprint of a value. Within one clone family, equal values have equal fingerprints. It reveals
+/// A keyed hash of a value. Within one clone family, equal values have equal fingerprints. A fingerprint reveals
 /// nothing about the value.
 pub type Fingerprint = [u8; 16];
 
@@ -62,7 +65,7 @@ pub struct UserDetails {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[doc(alias = "FingerprintKeys")]
 pub struct PrintKeys {
-    /// The last handle of the previous page.
+    /// The last handle of the previous reply, or `None` for the first page of keys.
     pub after: Option<KeyHandle>,
 }
 
@@ -75,7 +78,8 @@ pub struct KeyFingerprints {
     pub keys: Vec<KeyFingerprint>,
     /// Whether this is the last page.
     pub is_last: bool,
-    /// The keys on this page that replication cannot merge with another HSM's version, and leaves unchanged.
+    /// The handles on this page under which another HSM of the cluster has a key that cannot be merged with this HSM's.
+    /// Replication leaves these keys unchanged.
     pub unordered: Vec<KeyHandle>,
 }
 
@@ -94,28 +98,32 @@ pub struct KeyFingerprint {
     pub attributes: Fingerprint,
     /// The number of users who must approve the key's use.
     pub m_value: u8,
-    /// The key's [approved changes](Self::approved_changes) and [marks](Self::marks).
+    /// Two values in one number: the [marks](Self::marks) in the bits of [`MARKS`], and the number of
+    /// [approved changes](Self::approved_changes) in the other bits.
     pub approved: u32,
-    /// The approximate size of the key's masked object, in bytes.
+    /// The approximate size in bytes of the key's masked object, the encrypted form in which HSMs copy it.
     pub size: u32,
 }
 
 impl KeyFingerprint {
-    /// Returns the number of approved changes to the key.
+    /// Returns the number of changes to the key that its users have approved as a quorum. An older copy has fewer.
     #[must_use]
     pub fn approved_changes(&self) -> u32 {
         self.approved & !MARKS
     }
 
-    /// Returns the flags of a key that may protect other keys, or 0.
+    /// Returns the key's marks, or 0 if it has none. A mark is a bit that permanently records that the key may protect
+    /// other keys, for example because it is or was a trusted wrapping key.
     #[must_use]
     pub fn marks(&self) -> u32 {
         self.approved & MARKS
     }
 }
 
-/// The bits of a key's number of approved changes that are flags. HSMs of every release store and copy them.
+/// The two highest bits of [`KeyFingerprint::approved`], which hold the key's marks. The number of approved changes
+/// never gets that high. Because the marks are part of that number, even an HSM of an earlier release stores and copies
+/// them.
 pub const MARKS: u32 = 0b11 << 30;
 
-/// The maximum number of keys on a page, which keeps it within a few hundred kilobytes.
+/// The maximum number of keys in one reply, or page. This keeps a reply within a few hundred kilobytes.
 pub const PAGE: usize = 4096;

@@ -67,8 +67,7 @@ pub struct X963 {
 }
 
 impl Derivation {
-    /// Returns whether a base key of this type is valid. HMAC accepts an AES key here, although not for
-    /// computing MACs.
+    /// Returns whether a base key of this type is valid. The counter-mode KDF accepts an AES key with either MAC.
     #[must_use]
     pub fn accepts(&self, key_type: KeyType) -> bool {
         key_type == self.key_type() || (key_type == KeyType::Aes && matches!(self, Self::Counter { .. }))

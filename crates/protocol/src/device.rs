@@ -49,10 +49,10 @@ pub struct DescribePartition;
 
 impl RequestMetadata for DescribePartition {}
 
-/// The description of a partition. This HSM has exactly one.
+/// The description of a partition, which is the part of an HSM that one customer uses. Here, an HSM has exactly one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartitionDescription {
-    /// The HSM's id.
+    /// The HSM's ID.
     pub name: String,
     /// The node ID, which forms the high bits of the handles of keys generated here.
     pub node_id: u32,
@@ -78,12 +78,14 @@ pub struct PartitionDescription {
     pub cert_auth: bool,
     /// Whether restoring a backup requires two people.
     pub two_key_backup: bool,
-    /// The method of copying keys to other HSMs; 0 means masked objects.
+    /// The method of copying keys to other HSMs; 0 means masked objects, which are keys encrypted for the clones of
+    /// a cluster.
     pub cloning_method: u8,
-    /// The source of the key that encrypts backups; 0 means the clone family.
+    /// The source of the key that encrypts backups; 0 means that the key belongs to the cluster and its clones.
     pub kek_method: u8,
     /// The number of COs with a registered quorum key: the N of M of N.
     pub approvers: u32,
-    /// The M value of each service; 1 means no approval.
+    /// For each quorum service, such as user management, the number of approvals that it requires: the M of M of N. The
+    /// value 1 means that it requires none.
     pub m_values: Vec<(Service, u8)>,
 }

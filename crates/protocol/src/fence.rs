@@ -1,4 +1,7 @@
-//! Fences against messages that arrive after a later change was acknowledged.
+//! Keeps a late message from undoing a change to a key.
+//!
+//! A client may change or delete a key while one HSM does not have the key yet. A message that creates the key there
+//! may still be on its way, and would bring back the earlier state. So the client *fences* the key on that HSM.
 
 use serde::{Deserialize, Serialize};
 

@@ -9,10 +9,11 @@ use super::metadata::RequestMetadata;
 use super::search::KeyRef;
 use super::secret::SecretBytes;
 
-/// Creates a key with this value, as [`CreateKeys`](super::creation::CreateKeys) would: a token key is provisional.
+/// Creates a key with this value. As with [`CreateKeys`](super::creation::CreateKeys), a token key is provisional: it
+/// ends with the connection unless the client commits it.
 ///
-/// The audit log records an unwrap. The request is not idempotent, so no hash of the value is stored; a key whose
-/// response was lost ends with its connection.
+/// The audit log records an unwrap. An HSM normally stores a hash of each change, to recognize a retry. It stores none
+/// for this request, which contains the key's value. If the response is lost, the key ends with its connection.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ImportKey {
     /// The key's class: secret or private.

@@ -4,7 +4,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Identifies a key on every HSM of its clone family: node ID × 131072 + index.
+/// The number that identifies a key on every HSM of a cluster and of its clones.
+///
+/// A handle is node ID × [`HANDLES_PER_NODE`] + index, where the node is the HSM that created the key. For example,
+/// 262150 is index 6 of node 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct KeyHandle(pub u32);
 

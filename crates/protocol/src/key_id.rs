@@ -1,7 +1,8 @@
 //! Converts key IDs between bytes, for PKCS #11, and text, which is used everywhere else.
 //!
-//! An ID that is printable text is represented by itself. Any other is written as `0x` and hexadecimal
-//! digits, and so is text that could be mistaken for that form. The mapping is one-to-one.
+//! An ID that is printable text is represented by itself. Any other ID is written as `0x` and hexadecimal digits, and
+//! so is text that could be mistaken for that form. For example, the byte 1 becomes `0x01`, and so the four characters
+//! `0x01` become `0x30783031`. The mapping is one-to-one.
 
 use std::fmt::Write;
 
@@ -18,7 +19,7 @@ pub fn text(id: &[u8]) -> String {
     }
 }
 
-/// Returns the bytes of an id.
+/// Returns the bytes of an ID, given its text form.
 #[must_use]
 pub fn bytes(id: &str) -> Vec<u8> {
     hexadecimal(id).unwrap_or_else(|| id.as_bytes().to_vec())
@@ -29,6 +30,8 @@ fn hexadecimal(text: &str) -> Option<Vec<u8>> {
     let digits = text.strip_prefix("0x")?;
     let pairs = digits.as_bytes().chunks(2).map(std::str::from_utf8);
     let bytes = pairs.map(|pair| u8::from_str_radix(pair.ok()?, 16).ok()).collect::<Option<Vec<_>>>()?;
+    // The text is the hexadecimal form only if these bytes are written that way. `0x61` is not, because the byte 0x61
+    // is written as `a`.
     (self::text(&bytes) == text).then_some(bytes)
 }
 

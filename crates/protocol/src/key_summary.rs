@@ -6,11 +6,10 @@ use super::key::{KeyClass, KeyHandle, KeyType};
 use super::metadata::RequestMetadata;
 use super::user::UserId;
 
-/// Lists the token keys that the caller could inspect individually: for a CU, those that it may use; for a
-/// CO, all.
+/// Lists token keys. A CU gets the keys that it may use, and a CO or the AU gets all keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SummarizeKeys {
-    /// The last handle of the previous page.
+    /// The last handle of the previous reply, or `None` for the first page of keys.
     pub after: Option<KeyHandle>,
 }
 
@@ -39,7 +38,8 @@ impl KeySummaries {
 pub struct KeySummary {
     /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
-    /// Distinguishes different keys with the same handle, as in a [`KeyRef`](super::search::KeyRef).
+    /// A hash of the key's immutable properties, as in a [`KeyRef`](super::search::KeyRef). It tells apart two keys
+    /// that have had the same handle.
     pub identity: [u8; 16],
     /// The key's class.
     pub class: KeyClass,

@@ -4,10 +4,14 @@
 //! * [`message`] defines the frames that carry them.
 //! * [`refusal`] is the closed list of errors that an HSM returns.
 //! * [`release`] describes the protocol versions.
-//! * [`restriction`] lists what AWS's cluster types reject.
+//! * [`restriction`] lists what AWS's clusters reject, for each combination of HSM type and mode.
 //!
 //! The other modules define the request and reply types by subject, such as [`user`], [`session`],
 //! [`quorum`], [`key`], [`cipher`] and [`wrap`].
+//!
+//! The users have AWS's types: a crypto officer (CO) manages users, a crypto user (CU) owns and uses keys, and the
+//! appliance user (AU) synchronizes HSMs. A *clone family* is a cluster together with the clusters that were made from
+//! its backups. Only the HSMs of one family can copy keys to each other.
 //!
 //! # Example
 //!

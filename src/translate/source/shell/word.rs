@@ -1,4 +1,7 @@
-//! Evaluates shell words, with a marker for each plain variable. Any other expansion gives `None`.
+//! Evaluates the words of a shell script without running it.
+//!
+//! Quotes and escapes are removed. A plain variable (`$NAME`, `${NAME}` or `$1`) becomes a marker, which holds its name
+//! in place of the unknown value. Any other expansion, such as `$(date)` or `*.pem`, gives `None`.
 
 use std::iter::{Peekable, from_fn};
 use std::str::Chars;
@@ -6,6 +9,7 @@ use std::str::Chars;
 use crate::translate::line::{IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT};
 use crate::translate::variable::{is_identifier, is_name_character, marker};
 
+/// Evaluates one word of a command.
 pub(super) fn word(text: &str) -> Option<String> {
     let mut chars = text.chars().peekable();
     let mut value = String::new();
@@ -28,7 +32,8 @@ pub(super) fn in_here_document(line: &str) -> Option<String> {
     expanded(&mut line.chars().peekable(), IN_HERE_DOCUMENT)
 }
 
-/// Expands text up to the closing double quote, if that is one of the `special` characters, or else to its end.
+/// Evaluates text between double quotes, or in a here-document. `special` has the characters that a backslash escapes
+/// there. If `"` is one of them, the text ends at the closing quote.
 fn expanded(chars: &mut Peekable<Chars<'_>>, special: &str) -> Option<String> {
     let mut value = String::new();
     while let Some(character) = chars.next() {
@@ -58,6 +63,7 @@ fn variable(chars: &mut Peekable<Chars<'_>>) -> Option<String> {
         Some('(' | '[' | '@' | '*' | '#' | '?' | '$' | '!' | '-') => return None,
         _ => return Some("$".to_owned()),
     };
+    // `$0` is the script's name and not an argument.
     let is_argument = name.parse::<u8>().is_ok_and(|number| number > 0 && number.to_string() == name);
     (is_identifier(&name) || is_argument).then(|| marker(&name))
 }
