@@ -1,5 +1,7 @@
-//! The commands that the old tools receive, as a saved session without passwords. `translate` reads it in place of a program
-//! whose logic it cannot follow.
+//! The command log: a file in which `cloudhsm_mgmt_util` and `key_mgmt_util` record the commands that they receive.
+//!
+//! `translate` cannot follow the logic of every program that drives these tools. The user can then run the program with
+//! `CLOUDHSM_COMMAND_LOG=FILE`, and translate the log. The log looks like a saved terminal session, without passwords.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Seek, Write};
@@ -22,27 +24,30 @@ pub(crate) const OVERLAP: &str = "# an earlier session continues";
 #[derive(Default)]
 pub struct CommandLog {
     file: Option<File>,
-    /// The line that begins this session.
+    /// The line that begins this session in the log, such as `$ key_mgmt_util`.
     heading: String,
-    /// The length of the file after this session's last command.
-    end: Option<u64>,
-    /// The lines below the current command.
+    /// The length of the file after this session's last command, or `None` before its first.
+    length_after_last_command: Option<u64>,
+    /// The lines to write below the current command, such as the answer to a prompt.
     notes: String,
 }
 
 impl CommandLog {
-    /// Opens the file that `CLOUDHSM_COMMAND_LOG` names, if it is set.
+    /// Opens the file that `CLOUDHSM_COMMAND_LOG` names, if it is set. `program` and `config` are the tool and
+    /// its configuration file, for the line that begins the session.
     ///
     /// # Errors
     ///
     /// If the file cannot be opened for appending.
     pub fn open(program: &str, config: Option<&Path>) -> Result<Self, ReadError> {
-        let path = |name| env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
-        let Some(log) = path("CLOUDHSM_COMMAND_LOG") else { return Ok(Self::default()) };
+        let path_in_variable = |name| env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
+        let Some(log) = path_in_variable("CLOUDHSM_COMMAND_LOG") else { return Ok(Self::default()) };
         let file =
             OpenOptions::new().append(true).create(true).mode(0o600).open(&log).map_err(unreadable(&log))?;
-        // The cluster of `hsmd exec` stands in for the default one.
-        let config = config.filter(|config| Some(*config) != path("CLOUDHSM_CONSOLE_CONFIG").as_deref());
+        // `hsmd exec` names its development cluster in `CLOUDHSM_CONSOLE_CONFIG`. That cluster stands for the user's
+        // default cluster, so its configuration file is not logged.
+        let config =
+            config.filter(|config| Some(*config) != path_in_variable("CLOUDHSM_CONSOLE_CONFIG").as_deref());
         let config = config.map(|config| format!(" {}", config.display())).unwrap_or_default();
         Ok(Self { file: Some(file), heading: format!("$ {program}{config}\n"), ..Self::default() })
     }
@@ -51,14 +56,15 @@ impl CommandLog {
         self.file.is_some()
     }
 
-    /// Adds a line below the current command. It is dropped if the command fails.
+    /// Adds a line below the current command. The line is dropped if the command is logged as failed.
     pub(crate) fn note(&mut self, line: &str) {
         if self.is_on() {
             self.notes.extend([line, "\n"]);
         }
     }
 
-    /// Logs a command. A failed command is logged only by name, because a password may be in the wrong position.
+    /// Logs a command, whose `line` must already be redacted. A command that failed and created no key is logged only
+    /// by `name`, because its password may have been in the wrong position, where redaction misses it.
     pub(crate) fn write(&mut self, name: &str, line: &str, outcome: Outcome, new_keys: &[KeyHandle]) {
         new_keys.iter().for_each(|handle| self.note(&format!("\tKey Handle: {handle}")));
         let notes = mem::take(&mut self.notes);
@@ -77,16 +83,16 @@ impl CommandLog {
             }
         };
 
-        let heading = match self.end {
+        let heading = match self.length_after_last_command {
             None => self.heading.clone(),
-            Some(end) if file.metadata().is_ok_and(|now| now.len() > end) => {
+            Some(length) if file.metadata().is_ok_and(|now| now.len() > length) => {
                 format!("{}{OVERLAP}\n", self.heading)
             }
             Some(_) => String::new(),
         };
 
         match file.write_all(format!("{heading}{entry}").as_bytes()) {
-            Ok(()) => self.end = Some(file.stream_position().unwrap_or_default()),
+            Ok(()) => self.length_after_last_command = Some(file.stream_position().unwrap_or_default()),
             Err(error) => {
                 report(&format!("CLOUDHSM_COMMAND_LOG lacks {name}: {}", files::os_error_text(&error)));
             }
@@ -94,7 +100,7 @@ impl CommandLog {
     }
 }
 
-/// Returns whether a word is a password as a terminal shows it.
+/// Returns whether a word consists only of stars, as a redacted password does.
 pub(crate) fn is_masked(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte == b'*')
 }

@@ -11,16 +11,17 @@ pub enum Successor {
 
 use Successor::{Gone, Is};
 
-const ONE_SERVER: Successor = Gone("commands always address the whole cluster");
+// The successors that several old commands share.
+const NO_SINGLE_SERVER: Successor = Gone("commands always address the whole cluster");
 const CERTIFICATES: Successor = Gone("get the certificates from `aws cloudhsmv2 describe-clusters`");
-const TO_A_CLONE: Successor = Gone(
+const NO_MANUAL_COPY: Successor = Gone(
     "within a cluster, rerun the failed command; between clones, use `user replicate` or `key replicate`",
 );
-const PLAIN_OUT: Successor =
+const NO_PLAINTEXT_EXPORT: Successor =
     Gone("keys are not exported in plaintext; use `key wrap` with an RSA public key");
-const PLAIN_IN: Successor =
+const NO_PLAINTEXT_IMPORT: Successor =
     Gone("keys are not imported in plaintext; encrypt the key with an RSA public key, then use `key unwrap`");
-const ONE_KEY: Successor = Is("key list --verbose --filter key-reference=<handle>");
+const LIST_ONE_KEY: Successor = Is("key list --verbose --filter key-reference=<handle>");
 
 /// The commands of both old tools. A name that they share has the same successor.
 const SUCCESSORS: &[(&str, Successor)] = &[
@@ -39,41 +40,41 @@ const SUCCESSORS: &[(&str, Successor)] = &[
     ("deleteKey", Is("key delete --filter key-reference=<handle>")),
     ("deleteUser", Is("user delete --username <user-name> --role <role>")),
     ("enable_e2e", Gone("connections are always encrypted")),
-    ("exSymKey", PLAIN_OUT),
+    ("exSymKey", NO_PLAINTEXT_EXPORT),
     ("exit", Is("quit")),
-    ("exportPrivateKey", PLAIN_OUT),
+    ("exportPrivateKey", NO_PLAINTEXT_EXPORT),
     (
         "exportPubKey",
         Is("key generate-file --encoding pem --path <key-file> --filter key-reference=<handle>"),
     ),
-    ("extractMaskedObject", TO_A_CLONE),
+    ("extractMaskedObject", NO_MANUAL_COPY),
     ("findAllKeys", Is("key list")),
     ("findKey", Is("key list --filter attr.<name>=<value>")),
-    ("findSingleKey", ONE_KEY),
+    ("findSingleKey", LIST_ONE_KEY),
     ("genDSAKeyPair", Gone("DSA keys are not supported")),
     ("genECCKeyPair", Is("key generate-asymmetric-pair ec --curve <curve>")),
     ("genPBEKey", Gone("PBE keys are not supported")),
     ("genRSAKeyPair", Is("key generate-asymmetric-pair rsa --modulus-size-bits <modulus length>")),
     ("genSymKey", Is("key generate-symmetric aes --key-length-bytes <key-size>")),
-    ("getAttribute", ONE_KEY),
+    ("getAttribute", LIST_ONE_KEY),
     (
         "getCaviumPrivKey",
         Is("key generate-file --encoding reference-pem --path <file> --filter key-reference=<handle>"),
     ),
     ("getCert", CERTIFICATES),
-    ("getClusterInfo", ONE_SERVER),
+    ("getClusterInfo", NO_SINGLE_SERVER),
     ("getHSMInfo", Is("cluster hsm-info")),
-    ("getKeyInfo", ONE_KEY),
+    ("getKeyInfo", LIST_ONE_KEY),
     ("getLoginFailureCount", Is("user list")),
     ("getMValue", Is("quorum token-sign list-quorum-values")),
-    ("getPartitionInfo", ONE_SERVER),
+    ("getPartitionInfo", NO_SINGLE_SERVER),
     ("getToken", Is("quorum token-sign generate --service <service> --token <token-file>")),
     ("help", Is("help")),
-    ("imSymKey", PLAIN_IN),
-    ("importPrivateKey", PLAIN_IN),
+    ("imSymKey", NO_PLAINTEXT_IMPORT),
+    ("importPrivateKey", NO_PLAINTEXT_IMPORT),
     ("importPubKey", Is("key import pem --path <key-file> --label <label> --key-type-class <class>")),
-    ("info", ONE_SERVER),
-    ("insertMaskedObject", TO_A_CLONE),
+    ("info", NO_SINGLE_SERVER),
+    ("insertMaskedObject", NO_MANUAL_COPY),
     ("listAttributes", Gone("`key list --verbose` shows attributes by name")),
     ("listECCCurveIds", Gone("curves are selected by name; see `key generate-asymmetric-pair ec --help`")),
     ("listKeys", Is("key list")),
@@ -87,14 +88,14 @@ const SUCCESSORS: &[(&str, Successor)] = &[
         "registerQuorumPubKey",
         Is("user change-quorum token-sign register --public-key <public-key> --signed-token <token>"),
     ),
-    ("server", ONE_SERVER),
+    ("server", NO_SINGLE_SERVER),
     ("setAttribute", Is("key set-attribute --filter key-reference=<handle> --name <name> --value <value>")),
     ("setMValue", Is("quorum token-sign set-quorum-value --service <service> --value <m>")),
     ("shareKey", Is("key share --filter key-reference=<handle> --username <user-name> --role crypto-user")),
     ("sign", Is("crypto sign <mechanism> --key-filter key-reference=<handle> --data-path <message file>")),
-    ("syncHSM", TO_A_CLONE),
-    ("syncKey", TO_A_CLONE),
-    ("syncUser", TO_A_CLONE),
+    ("syncHSM", NO_MANUAL_COPY),
+    ("syncKey", NO_MANUAL_COPY),
+    ("syncUser", NO_MANUAL_COPY),
     ("unWrapKey", Is("key unwrap <mechanism> --filter key-reference=<handle> --data-path <key-file>")),
     (
         "verify",
@@ -114,10 +115,12 @@ pub fn successor(name: &str) -> Option<Successor> {
     SUCCESSORS.iter().find(|(old, _)| *old == name).map(|(_, successor)| *successor)
 }
 
-/// Returns the old commands that a `cloudhsm-cli` line replaces, each with the name of the new command.
+/// Returns the old commands that a `cloudhsm-cli` line replaces, each with the name of the new command. For
+/// `user create --username bob`, that is `createUser` with `user create`.
 pub(crate) fn predecessors(line: &str) -> impl Iterator<Item = (&'static str, String)> {
     SUCCESSORS.iter().filter_map(move |(old, successor)| {
         let Is(new) = successor else { return None };
+        // The command's name is the words before its first option or placeholder.
         let name: Vec<_> = new.split(' ').take_while(|word| !word.starts_with(['-', '<'])).collect();
         line.split_whitespace().take(name.len()).eq(name.iter().copied()).then(|| (*old, name.join(" ")))
     })

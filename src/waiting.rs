@@ -11,23 +11,26 @@ use tokio::time::{Instant, MissedTickBehavior, interval_at};
 /// Runs `work` to completion, and calls `report` periodically with the elapsed time.
 pub fn watched<T>(runtime: &Runtime, work: impl Future<Output = T>, mut report: impl FnMut(Duration)) -> T {
     let mut work = pin!(work);
-    let mut done = None;
+    let mut output = None;
+    // The loop runs only once, because `wait_until` returns only after `work` has stored its output.
     loop {
         // Erase the future's type, so that the waiting code is compiled once instead of once for each command.
-        let end = pin!(poll_fn(|context| work.as_mut().poll(context).map(|result| done = Some(result))));
-        runtime.block_on(until(end, &mut report));
-        if let Some(done) = done {
-            return done;
+        let finished =
+            pin!(poll_fn(|context| work.as_mut().poll(context).map(|result| output = Some(result))));
+        runtime.block_on(wait_until(finished, &mut report));
+        if let Some(output) = output {
+            return output;
         }
     }
 }
 
-async fn until(mut end: Pin<&mut dyn Future<Output = ()>>, report: &mut dyn FnMut(Duration)) {
+/// Waits for `finished`: first by polling for `SPIN_TIME`, and then by sleeping between reports.
+async fn wait_until(mut finished: Pin<&mut dyn Future<Output = ()>>, report: &mut dyn FnMut(Duration)) {
     let start = Instant::now();
     while start.elapsed() < SPIN_TIME {
         tokio::select! {
             biased;
-            () = &mut end => return,
+            () = &mut finished => return,
             () = yield_now() => {}
         }
     }
@@ -36,7 +39,7 @@ async fn until(mut end: Pin<&mut dyn Future<Output = ()>>, report: &mut dyn FnMu
     loop {
         tokio::select! {
             biased;
-            () = &mut end => return,
+            () = &mut finished => return,
             _ = ticks.tick() => report(start.elapsed()),
         }
     }
@@ -46,5 +49,6 @@ async fn until(mut end: Pin<&mut dyn Future<Output = ()>>, report: &mut dyn FnMu
 /// wake-up.
 const SPIN_TIME: Duration = Duration::from_micros(100);
 
-/// The interval between reports, short enough that a key press seems to take effect at once.
+/// The interval between reports. A caller may check the keyboard in its report, so the interval is short enough that a
+/// key press seems to take effect at once.
 const REPORT_INTERVAL: Duration = Duration::from_millis(100);

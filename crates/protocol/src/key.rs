@@ -67,7 +67,10 @@ impl RequestMetadata for GenerateByTemplate {
     }
 }
 
-/// Returns the opcode for generating a key. AWS has a separate command for pairs.
+/// The opcode in the audit log for generating a pair. AWS has another opcode for a single key.
+const CN_GENERATE_KEY_PAIR: u16 = 0x19;
+
+/// Returns the opcode in the audit log for generating this key or pair.
 fn opcode(spec: KeySpec, single_key_opcode: Option<u16>) -> Option<u16> {
     match spec {
         KeySpec::Aes { .. } | KeySpec::GenericSecret { .. } | KeySpec::TripleDes => single_key_opcode,
@@ -75,7 +78,7 @@ fn opcode(spec: KeySpec, single_key_opcode: Option<u16>) -> Option<u16> {
         | KeySpec::RsaWithExponent { .. }
         | KeySpec::Dsa { .. }
         | KeySpec::Ec(_)
-        | KeySpec::MlDsa(_) => Some(0x19),
+        | KeySpec::MlDsa(_) => Some(CN_GENERATE_KEY_PAIR),
     }
 }
 
@@ -103,7 +106,7 @@ pub struct FindKeys {
     /// The exact ID.
     pub id: Option<String>,
     pub lifetime: Option<Lifetime>,
-    /// Users who must all be able to use the key too.
+    /// Other users, each of whom must also be able to use the key.
     pub users: Vec<UserId>,
     /// The modulus of an RSA key.
     pub modulus: Option<Vec<u8>>,
@@ -112,7 +115,8 @@ pub struct FindKeys {
 
 impl RequestMetadata for FindKeys {}
 
-/// Like [`FindKeys`], but omits other users' public keys. Finds own and shared keys, and their public keys.
+/// Like [`FindKeys`], but omits other users' public keys. Finds the keys that the caller owns or that are shared with
+/// the caller, and the public keys of those pairs.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FindHeldKeys {
     /// The search criteria.
@@ -130,7 +134,7 @@ pub struct DescribeKey {
 
 impl RequestMetadata for DescribeKey {}
 
-/// The users of a key.
+/// The reply to [`DescribeKey`]: who may use a key, and how long it lives.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyDescription {
     /// The user who created the key.

@@ -1,7 +1,7 @@
-//! The properties of a stored key that its original format has no field for.
+//! The properties of a stored key that the key format of the first release has no field for.
 //!
-//! They are encoded as a list of tagged values, in events, snapshots, masked objects and replies alike. A
-//! reader rejects an unknown tag, because it would otherwise use the key without that restriction.
+//! They are encoded as a list of tagged values wherever a key is stored, copied or described. A reader
+//! rejects an unknown tag, because it would otherwise use the key without the restriction that the tag stands for.
 //!
 //! # Adding a property
 //!
@@ -18,7 +18,7 @@ use super::curve::Curve;
 use super::key_handle::KeyHandle;
 use super::key_templates::KeyTemplates;
 use super::metadata::RequestMetadata;
-use super::release::{NINTH, SEVENTH, TENTH};
+use super::release::{FIRST, NINTH, SEVENTH, TENTH};
 
 /// The properties of one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,8 +30,8 @@ pub struct KeyProperties {
     pub unmodifiable: bool,
     /// The curve of an EC key.
     pub curve: Option<Curve>,
-    /// The number of users who must approve the key's use, if that differs from its M value, which then
-    /// applies to management only.
+    /// The number of users who must approve the key's use, if that differs from the key's `m_value`. The `m_value` then
+    /// applies only to changes of the key.
     pub use_quorum: Option<u8>,
 }
 
@@ -49,21 +49,21 @@ enum Tagged {
 /// Requests the properties of a key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ReadKeyProperties {
-    /// The key: for a CU, one that it may use; for a CO or the AU, any token key.
+    /// The key. A CU may name a key that it may use. A CO or the AU may name any token key.
     pub handle: KeyHandle,
 }
 
 impl RequestMetadata for ReadKeyProperties {}
 
 impl KeyProperties {
-    /// Returns the properties that follow from a key's attributes. A new key, or one in the original format,
-    /// has no others.
+    /// Returns the properties that follow from a key's attributes. A new key, or a key in the format of the first
+    /// release, has no others.
     #[must_use]
     pub fn implied_by(attributes: &Attributes) -> Self {
         Self { curve: attributes.curve(), ..Self::default() }
     }
 
-    /// Adds the restrictions of another version of the same key.
+    /// Adds the restrictions of another copy of the same key, so that merging two copies never lifts a restriction.
     pub fn restrict(&mut self, other: &Self) {
         let Self { templates, unmodifiable, curve: _, use_quorum } = other;
         self.templates = self.templates.take().or_else(|| templates.clone());
@@ -71,8 +71,10 @@ impl KeyProperties {
         self.use_quorum = self.use_quorum.max(*use_quorum);
     }
 
-    /// Returns the properties that only this list can carry, if there are any. The others must be hashed and
-    /// masked the way releases without the list do it.
+    /// Returns the properties that no release before the tagged list knew, or `None` if the key has none.
+    ///
+    /// Earlier releases know the templates, `unmodifiable` and the curve by other means. A hash of a key must include
+    /// those as they do, so that HSMs of different releases agree on it. Only the rest is hashed as a list.
     #[must_use]
     pub fn of_list_only(&self) -> Option<Self> {
         let rest = Self { templates: None, unmodifiable: false, curve: None, ..self.clone() };
@@ -81,7 +83,7 @@ impl KeyProperties {
 }
 
 impl Since for KeyProperties {
-    /// Returns the first version whose HSMs can hold a key with these properties.
+    /// Returns the first protocol version whose HSMs can hold a key with these properties.
     fn since(&self) -> u16 {
         let since = |tagged| match tagged {
             Tagged::Templates(_) => SEVENTH,
@@ -89,7 +91,7 @@ impl Since for KeyProperties {
             Tagged::Curve(curve) => curve.since(),
             Tagged::UseQuorum(_) => TENTH,
         };
-        Vec::from(self.clone()).into_iter().map(since).max().unwrap_or(1)
+        Vec::from(self.clone()).into_iter().map(since).max().unwrap_or(FIRST)
     }
 }
 

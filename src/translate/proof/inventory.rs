@@ -1,5 +1,5 @@
-//! Describes a cluster's users and keys as text. Key material, IDs and handles are omitted, because they are random or
-//! differ by design.
+//! Describes a cluster's users and keys as text, so that the clusters of the old and the new script can be compared.
+//! Key material, user IDs and handles are omitted, because they are random or differ by design.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,8 @@ use protocol::Secret;
 use protocol::attribute::Attributes;
 use protocol::user::UserId;
 
-/// Lists the users of each HSM, and the keys of each cluster, whose HSMs replicate them.
+/// Lists the users and the keys. Users are listed for each HSM. A key is listed once for the original cluster or its
+/// clone, because the HSMs of a cluster replicate their keys.
 pub(super) fn inventory(prepared: &PreparedCluster) -> String {
     let mut lines = Vec::new();
     let mut keys = BTreeSet::new();
@@ -31,10 +32,12 @@ pub(super) fn inventory(prepared: &PreparedCluster) -> String {
     lines.concat()
 }
 
+/// Describes a user. The password is not shown: it is identified by its position among the passwords that the scripts
+/// name for this user.
 fn describe_user(user: &User, prepared: &PreparedCluster) -> String {
-    let own = (user.user_type, user.name.folded());
+    let type_and_name = (user.user_type, user.name.folded());
     let mut memory = Memory::default();
-    let mut candidates = prepared.passwords.iter().filter(|(owner, _)| is_same_user(&own, owner));
+    let mut candidates = prepared.passwords.iter().filter(|(owner, _)| is_same_user(&type_and_name, owner));
     let hasher = Hasher::new(HashCost::LEAST).ok();
     let position = candidates.position(|(_, password)| {
         hasher
@@ -44,7 +47,8 @@ fn describe_user(user: &User, prepared: &PreparedCluster) -> String {
     let password = position.map_or("none of the script's".to_owned(), |at| {
         format!("number {} in the script", at.saturating_add(1))
     });
-    format!("{} {}, password: {password}", own.0, own.1)
+    let (user_type, name) = &type_and_name;
+    format!("{user_type} {name}, password: {password}")
 }
 
 fn describe_key(key: &Key, hsm: &Hsm) -> String {
@@ -52,6 +56,7 @@ fn describe_key(key: &Key, hsm: &Hsm) -> String {
     let shared_with: BTreeSet<String> = key.shared_with.iter().filter_map(name).collect();
     let attributes = Attributes { kcv: None, modulus: None, ..key.attributes.clone() };
     let owner = name(&key.owner).unwrap_or_default();
+    // The M values 0 and 1 both mean that the key needs no approval.
     let quorum = key.m_value.max(1);
     format!(
         "key {:?} of {owner}, shared with {shared_with:?}, quorum {quorum}, {attributes:?}",

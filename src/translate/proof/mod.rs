@@ -1,7 +1,8 @@
-//! Checks that scripts and their translation have the same effect.
+//! Checks that scripts and their translation have the same effect, for `translate --check`.
 //!
-//! Each side runs on its own development cluster: the old lines through the old tools, and the generated commands
-//! through a shell. The outcomes, users, passwords, keys and output files are then compared.
+//! The check has two sides, each with its own development cluster. The old side runs the scripts' lines through the old
+//! tools, `cloudhsm_mgmt_util` and `key_mgmt_util`. The new side runs the generated `cloudhsm-cli` commands through a
+//! shell. The outcomes, users, passwords, keys and output files are then compared.
 
 mod inventory;
 mod new;
@@ -44,23 +45,26 @@ pub struct Report {
     pub new: (usize, usize),
     /// The commands whose outcomes differ, each as the script's index, the line number and a description.
     pub differences: Vec<(usize, usize, String)>,
-    /// The commands that failed on both sides, and so prove nothing.
+    /// The commands that failed on both sides, and so prove nothing. The entries are like those of `differences`.
     pub unproven: Vec<(usize, usize, String)>,
-    /// Whether a command other than a login succeeded on both sides.
+    /// Whether a command other than a login or logout succeeded on both sides.
     pub has_proof: bool,
     /// The final state of the old and of the new cluster, as text.
     pub clusters: [String; 2],
 }
 
-/// Runs the old scripts, and translates them again with the observed handles and users. This needs a single known
-/// cluster, and scripts without branches.
+/// Completes the `first` translation of scripts that refer to users or to their own keys by number. Runs the old
+/// scripts to see what those numbers stand for, and translates the scripts again.
+///
+/// Such a run is reliable only if the scripts have no branches, and use one cluster whose initial users and keys are
+/// known. Otherwise `first` is returned unchanged.
 pub(super) fn retranslate(mut first: Translation, options: &Options) -> Result<Translation, ProofError> {
     let has_branches =
         first.sources.iter().filter_map(|source| source.shell.as_ref()).any(|shell| shell.has_branches);
     let has_several_clusters = first
         .all_sessions()
         .zip(first.all_sessions().skip(1))
-        .any(|(one, next)| one.2.config != next.2.config);
+        .any(|((_, _, one), (_, _, next))| one.config != next.config);
     if has_branches || has_several_clusters || !preparation::is_cluster_known(&first, options) {
         return Ok(first);
     }
@@ -94,59 +98,75 @@ pub(super) fn retranslate(mut first: Translation, options: &Options) -> Result<T
 ///
 /// Fails if a cluster does not start, the setup fails, or the shell or `cloudhsm-cli` is missing.
 pub fn check(translation: &Translation, options: &Options) -> Result<Report, ProofError> {
-    let before = PreparedCluster::new(translation, options)?;
-    let after = PreparedCluster::new(translation, options)?;
+    let old_cluster = PreparedCluster::new(translation, options)?;
+    let new_cluster = PreparedCluster::new(translation, options)?;
     // The scripts would otherwise overwrite the user's real files with keys and signatures from throwaway clusters.
     let old_files = tempdir()?;
     let new_files = tempdir()?;
-    let runs = with_scratch(old_files.path(), || old::run(translation, &before))?;
+    let runs = with_scratch(old_files.path(), || old::run(translation, &old_cluster))?;
 
     let mut report = Report::default();
     for ((script, session, translated), runs) in translation.all_sessions().zip(runs) {
-        let mut results = new::run(translation, (session, translated), &after, new_files.path())?.into_iter();
+        let mut results =
+            new::run(translation, (session, translated), &new_cluster, new_files.path())?.into_iter();
         for (step, run) in translated.steps.iter().zip(runs) {
-            let results: Vec<_> = results.by_ref().take(step.new.lines().len()).collect();
+            // One old command can become several new lines, or none.
+            let step_results: Vec<_> = results.by_ref().take(step.new.lines().len()).collect();
+            // Skip comments and lines that were not understood, which have no name, and `quit`, which has no result.
             let Some(name) = step.name.filter(|_| !step.new.lines().iter().any(|line| line.is("quit")))
             else {
                 continue;
             };
 
-            let old = run.map(|run| run.failure);
-            report.count(old.as_ref(), &results);
-            let failure = results.into_iter().flatten().next();
-            let at = |text: String| (script, step.number, format!("{name} {text}"));
-            match (&step.new, old.unwrap_or_else(|| Some("it did not run".to_owned())), failure) {
+            let old_result = run.map(|run| run.failure);
+            report.count(old_result.as_ref(), &step_results);
+            let old_failure = old_result.unwrap_or_else(|| Some("it did not run".to_owned()));
+            let new_failure = step_results.into_iter().flatten().next();
+            let entry = |text: String| (script, step.number, format!("{name} {text}"));
+            match (&step.new, old_failure, new_failure) {
                 (Rewrite::Needless(_) | Rewrite::Lost(..), ..) => {}
                 (_, None, None) => report.has_proof |= !["loginHSM", "logoutHSM"].contains(&name),
                 (_, Some(_), Some(reason)) => {
-                    report.unproven.push(at(format!("failed on both clusters: {reason}")));
+                    report.unproven.push(entry(format!("failed on both clusters: {reason}")));
                 }
                 (_, None, Some(reason)) => {
-                    report.differences.push(at(format!("succeeded, but its translation failed: {reason}")));
+                    report
+                        .differences
+                        .push(entry(format!("succeeded, but its translation failed: {reason}")));
                 }
                 (_, Some(reason), None) => {
-                    report.differences.push(at(format!("failed, but its translation succeeded: {reason}")));
+                    report
+                        .differences
+                        .push(entry(format!("failed, but its translation succeeded: {reason}")));
                 }
             }
         }
     }
 
     let describe = |prepared, files: &Path| Ok::<_, io::Error>(inventory(prepared) + &output_files(files)?);
-    report.clusters = [describe(&before, old_files.path())?, describe(&after, new_files.path())?];
+    report.clusters = [describe(&old_cluster, old_files.path())?, describe(&new_cluster, new_files.path())?];
     Ok(report)
 }
 
 impl Report {
+    /// Counts one old command, if it ran, and the new lines that replace it. Each result is an error message, or `None`
+    /// for success.
     fn count(&mut self, old: Option<&Option<String>>, new: &[Option<String>]) {
-        for (side, failure) in old.into_iter().map(|item| (0, item)).chain(new.iter().map(|item| (1, item))) {
-            let (ran, succeeded) = if side == 0 { &mut self.old } else { &mut self.new };
-            (*ran, *succeeded) =
-                (ran.saturating_add(1), succeeded.saturating_add(usize::from(failure.is_none())));
+        let add = |(ran, succeeded): &mut (usize, usize), failure: &Option<String>| {
+            *ran = ran.saturating_add(1);
+            *succeeded = succeeded.saturating_add(usize::from(failure.is_none()));
+        };
+        if let Some(failure) = old {
+            add(&mut self.old, failure);
+        }
+        for failure in new {
+            add(&mut self.new, failure);
         }
     }
 }
 
-/// Lists the output files by the hashes of their paths. Their contents are random, like the keys, and are not compared.
+/// Lists the files that one side has written to its `scratch` directory, where each is named by a hash of the path that
+/// the script gave. Their contents are random, like the keys, and are not compared.
 fn output_files(scratch: &Path) -> io::Result<String> {
     let line =
         |entry: io::Result<fs::DirEntry>| Ok(format!("output file {}\n", entry?.file_name().display()));

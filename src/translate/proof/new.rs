@@ -1,4 +1,4 @@
-//! Runs the generated commands through `sh` and the real `cloudhsm-cli`.
+//! The new side of a check: runs the generated commands through `sh` and the real `cloudhsm-cli`.
 
 use std::env;
 use std::io::Write;
@@ -19,7 +19,8 @@ use crate::translate::state::Origin;
 use crate::translate::variable::is_identifier;
 use crate::translate::{Translated, Translation};
 
-/// Runs a session, and returns for each of its lines the error message, if it failed.
+/// Runs the translation of a session. Returns one result for each new line except `quit`: the error message, or `None`
+/// if the line succeeded. The files that the commands write go to the directory `scratch`.
 pub(super) fn run(
     translation: &Translation,
     (session, translated): (&Session, &Translated),
@@ -27,15 +28,15 @@ pub(super) fn run(
     scratch: &Path,
 ) -> Result<Vec<Option<String>>, ProofError> {
     let cli = env::current_exe()?.with_file_name(Tool::Cli.name());
-    let programs = cli.parent().filter(|_| cli.is_file()).ok_or(ProofError::NoCli)?;
+    let cli_directory = cli.parent().filter(|_| cli.is_file()).ok_or(ProofError::NoCli)?;
 
     let config = prepared
         .testbed
         .cli_config((!translated.is_cross_cluster).then_some(Site::Original))?
         .display()
         .to_string();
-    let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap_or_default());
-    let configs =
+    let path = format!("{}:{}", cli_directory.display(), env::var("PATH").unwrap_or_default());
+    let config_variables =
         translation.state.variables.iter().filter(|variable| matches!(variable.origin, Origin::Config(_)));
     // These are assigned last, so that no variable of the script can point to a real cluster or file.
     let overrides =
@@ -45,10 +46,12 @@ pub(super) fn run(
         .iter()
         .map(|(name, value)| (name.as_str(), value))
         .filter(|(name, _)| is_identifier(name));
-    let values = values.chain(configs.map(|variable| (variable.name.as_str(), &config))).chain(overrides);
+    let values =
+        values.chain(config_variables.map(|variable| (variable.name.as_str(), &config))).chain(overrides);
     let assignments: String = values.map(|(name, value)| format!("{name}={}\n", quoted(value))).collect();
 
-    let call = call(session, translated, "");
+    let without_sudo = "";
+    let call = call(session, translated, without_sudo);
     let mut script = NamedTempFile::new()?;
     write!(
         script,
@@ -56,11 +59,14 @@ pub(super) fn run(
         translation.prelude(&call)
     )?;
 
-    let last = prepared.values.keys().filter_map(|name| name.parse::<u8>().ok()).max().unwrap_or_default();
-    let arguments =
-        (1..=last).map(|number| prepared.values.get(&number.to_string()).cloned().unwrap_or_default());
+    // The variables whose names are numbers, such as `$1`, cannot be assigned. They are passed as arguments.
+    let last_argument =
+        prepared.values.keys().filter_map(|name| name.parse::<u8>().ok()).max().unwrap_or_default();
+    let arguments = (1..=last_argument)
+        .map(|number| prepared.values.get(&number.to_string()).cloned().unwrap_or_default());
     let output = Command::new("sh").arg(script.path()).args(arguments).stdin(Stdio::null()).output()?;
 
+    // `cloudhsm-cli` prints one JSON value for each command that it runs.
     let results = Deserializer::from_slice(&output.stdout).into_iter::<Value>().map_while(Result::ok);
     let results: Vec<_> = results.map(|result| failure(&result)).collect();
     let expected =
@@ -69,7 +75,8 @@ pub(super) fn run(
         return Ok(results);
     }
 
-    // A line without a result was rejected, and the remaining results cannot be matched to their lines.
+    // A line that is rejected prints no result. The remaining results then cannot be matched to their lines, so every
+    // line is reported as failed.
     let reason = String::from_utf8_lossy(&output.stderr);
     let reason = reason
         .lines()
@@ -82,6 +89,7 @@ pub(super) fn run(
     ])
 }
 
+/// Returns the error message in the JSON result of a command, or `None` if the command succeeded.
 fn failure(result: &Value) -> Option<String> {
     let has_failed = result.get("error_code") != Some(&Value::from(0));
     has_failed.then(|| result.get("data").and_then(Value::as_str).unwrap_or_default().to_owned())

@@ -1,4 +1,4 @@
-//! Runs the old lines through the old tools.
+//! The old side of a check: runs the scripts' lines through `cloudhsm_mgmt_util` and `key_mgmt_util`, in this process.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -22,6 +22,7 @@ use protocol::user::UserId;
 pub(super) struct Run {
     /// The tool's reason, if the command failed.
     pub(super) failure: Option<String>,
+    /// The handles of the keys that the command created.
     pub(super) handles: Vec<u32>,
     /// The users that existed before the command.
     pub(super) users: BTreeMap<UserId, User>,
@@ -43,15 +44,18 @@ fn run_session(
     translated: &Translated,
     prepared: &PreparedCluster,
 ) -> Result<Vec<Option<Run>>, ProofError> {
-    let is_run = |command: &Command| !command.is_comment() && !command.observed.has_failed;
-    let steps = session.commands.iter().zip(&translated.steps).filter(|(command, _)| is_run(command));
-    let input: String = steps.map(|(command, step)| typed(session.tool, command, step, prepared)).collect();
+    // A command that failed in a saved session has no translation, so it does not run on this side either.
+    let should_run = |command: &Command| !command.is_comment() && !command.observed.has_failed;
+    let steps = session.commands.iter().zip(&translated.steps).filter(|(command, _)| should_run(command));
+    let input: String =
+        steps.map(|(command, step)| typed_lines(session.tool, command, step, prepared)).collect();
     let console = Script::new(input.as_bytes(), io::sink(), session.tool.redact(), EchoedBy::Console);
     let mut console = console.skipping_answers(session.tool.is_answer());
     let caution = if session.is_confirmed { Caution::Taken } else { Caution::Asked };
 
-    let work = |mut shell: Option<&mut dyn Shell>| {
-        let mut step = || {
+    // `shell` is the command loop of the tool. Once the tool has quit, the remaining commands do not run.
+    let run_commands = |mut shell: Option<&mut dyn Shell>| {
+        let mut run_next = || {
             let hsm = prepared.testbed.snapshots().into_iter().next()?;
             let users =
                 hsm.users().map(|(id, user)| (id, (user.user_type, user.name.as_str().to_owned()))).collect();
@@ -65,37 +69,46 @@ fn run_session(
             let handles = result.new_keys().map(|handle| handle.0).collect();
             Some(Run { failure: (!outcome.is_success()).then(reason), handles, users })
         };
-        let runs = session.commands.iter().map(|command| is_run(command).then(&mut step).flatten()).collect();
+        let runs = session
+            .commands
+            .iter()
+            .map(|command| should_run(command).then(&mut run_next).flatten())
+            .collect();
         shell.into_iter().for_each(Shell::say_goodbye);
         runs
     };
 
+    // A session that copies between servers needs the clone too. `None` selects both clusters.
     let site = (!translated.is_cross_cluster).then_some(Site::Original);
     Ok(prepared.testbed.session(
         (session.tool, site),
         &mut console,
         SessionOptions { caution, ..SessionOptions::default() },
-        work,
+        run_commands,
     )?)
 }
 
-/// Returns the lines of a command as the script has them. A password that it lacks, or takes from elsewhere, is typed
-/// at the prompt.
-fn typed(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCluster) -> String {
+/// Returns the text to type for a command: its line, the inputs for its prompts, and its confirmations.
+///
+/// The script may show a password only as stars, or take it from `-env NAME` or `-file PATH`. Those words are then
+/// replaced with `-hpswd`, and the password that was chosen for the check is typed at the prompt.
+fn typed_lines(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCluster) -> String {
     let mut line = prepared.text(&command.line);
     let mut inputs = command.inputs.iter().map(|item| prepared.text(item)).collect::<Vec<_>>();
     let password =
         step.password.as_ref().map_or(FIRST_PASSWORD.to_owned(), |password| prepared.text(password));
     let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
-    let source = words.iter().position(|word| is_masked(word) || ["-env", "-file"].contains(word));
-    match source.filter(|_| matches!(step.name, Some("loginHSM" | "createUser" | "changePswd"))) {
+    let password_at = words.iter().position(|word| is_masked(word) || ["-env", "-file"].contains(word));
+    match password_at.filter(|_| matches!(step.name, Some("loginHSM" | "createUser" | "changePswd"))) {
         Some(at) => {
+            // Remove `-env` or `-file` with the value after it, or the stars with `key_mgmt_util`'s `-p` before them.
             let is_flag = words.get(at).is_some_and(|word| !is_masked(word));
             let start = at.saturating_sub(usize::from(tool == Tool::Keys && !is_flag));
             let end = at.saturating_add(usize::from(is_flag));
             let kept =
                 words.iter().enumerate().filter(|(at, _)| !(start..=end).contains(at)).map(|(_, word)| *word);
             line = prepared.text(&kept.chain([PROMPTED]).collect::<Vec<_>>().join(" "));
+            // A new password is typed twice.
             inputs = vec![password; if step.name == Some("loginHSM") { 1 } else { 2 }];
         }
         None => {

@@ -1,4 +1,7 @@
 //! Prepares a cluster in the state that the scripts assume, and chooses a value for each of their variables.
+//!
+//! The user may describe that state in a *setup*: a script that creates the users and keys. Without a setup, the users
+//! and keys that the scripts use but do not create are made up here.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -15,31 +18,34 @@ use crate::translate::{Options, Translation};
 use hsm::FIRST_INDEX;
 use protocol::user::UserType;
 
-/// The highest handle that is prepared without a setup script. It is small because all lower handles must be created
-/// too.
+/// The highest handle for which a key is made up. It is small because an HSM assigns handles in order, so a key must be
+/// created for every lower handle too.
 const LAST_HANDLE: u32 = 50;
 
 /// A development cluster that is ready for the scripts.
 pub(super) struct PreparedCluster {
     pub(super) testbed: Testbed,
-    /// The values of the old and the new variables, by name.
+    /// The values of the variables of the old scripts and of their translation, by name.
     pub(super) values: BTreeMap<String, String>,
     /// Each password that the scripts name, with its user.
     pub(super) passwords: Vec<(User, String)>,
 }
 
-/// Returns whether every user and key of the cluster is known.
+/// Returns whether the cluster's initial users and keys are known. They are if a setup describes them, or if the
+/// scripts activate the cluster, which must then be new.
 pub(super) fn is_cluster_known(translation: &Translation, options: &Options) -> bool {
-    setup(translation, options).is_some() || is_activated_by(translation)
+    setup(translation, options).is_some() || activates_cluster(translation)
 }
 
+/// Returns the text of `--setup`, followed by the scripts' own setup directives, or `None` if there is neither.
 fn setup(translation: &Translation, options: &Options) -> Option<String> {
-    let own: String = translation.sources.iter().map(|source| source.setup.as_str()).collect();
-    (options.setup.is_some() || !own.is_empty())
-        .then(|| format!("{}\n{own}", options.setup.as_deref().unwrap_or_default()))
+    let directives: String = translation.sources.iter().map(|source| source.setup.as_str()).collect();
+    (options.setup.is_some() || !directives.is_empty())
+        .then(|| format!("{}\n{directives}", options.setup.as_deref().unwrap_or_default()))
 }
 
-fn is_activated_by(translation: &Translation) -> bool {
+/// Returns whether a `changePswd` of the scripts was translated to `cluster activate`.
+fn activates_cluster(translation: &Translation) -> bool {
     let steps = translation.all_sessions().flat_map(|(_, _, translated)| &translated.steps);
     steps
         .filter(|step| step.name == Some("changePswd"))
@@ -54,14 +60,14 @@ impl PreparedCluster {
         setup.iter().try_for_each(|setup| testbed.set_up(setup))?;
         let mut prepared = Self { testbed, values: BTreeMap::new(), passwords: Vec::new() };
         prepared.choose_values(translation);
-        if setup.is_none() && !is_activated_by(translation) {
+        if setup.is_none() && !activates_cluster(translation) {
             prepared.create_users(translation, options.nodes)?;
             prepared.create_keys(translation)?;
         }
-        let named = |((user_type, name), password): &(User, String)| {
+        let with_values = |((user_type, name), password): &(User, String)| {
             ((*user_type, prepared.text(name)), prepared.text(password))
         };
-        prepared.passwords = translation.state.passwords.iter().map(named).collect();
+        prepared.passwords = translation.state.passwords.iter().map(with_values).collect();
         Ok(prepared)
     }
 
@@ -69,16 +75,17 @@ impl PreparedCluster {
     pub(super) fn text(&self, text: &str) -> String {
         substitute(text, |Expansion { name, format }| {
             let value = self.values.get(name).cloned().unwrap_or_default();
+            // If the script passes the value through `printf`, do the same.
             let Some(format) = format else { return value };
             let printed = Command::new("sh").args(["-c", "printf \"$@\"", "sh", format, &value]).output();
             printed.map_or(value, |printed| String::from_utf8_lossy(&printed.stdout).into_owned())
         })
     }
 
-    /// Gives each variable the first available value: the script's own, the environment's, the setup's password, or an
-    /// invented word.
+    /// Gives each variable a value. The steps go from the best source to the worst, and the first value stays.
     fn choose_values(&mut self, translation: &Translation) {
         let state = &translation.state;
+        // The variables that the translation has introduced stand for a known password, file or cluster.
         for variable in &state.variables {
             let value = match &variable.origin {
                 Origin::Password(_, value) => value.as_ref().map(|value| value.expose().to_owned()),
@@ -89,6 +96,7 @@ impl PreparedCluster {
             self.values.extend(value.map(|value| (variable.name.clone(), value)));
         }
 
+        // The old scripts' own variables get the constant that a shell script assigns, or the environment's value.
         let commands = translation.all_sessions().flat_map(|(_, session, _)| &session.commands);
         let texts = commands.flat_map(|command| command.inputs.iter().chain([&command.line]));
         let texts = texts.chain(state.passwords.iter().map(|(_, password)| password));
@@ -109,6 +117,7 @@ impl PreparedCluster {
             }
         }
 
+        // The variable for an existing user's password gets the password from the setup.
         for ((user_type, name), password) in &state.assumed_users {
             let known = self.testbed.password_of(*user_type, &self.text(name));
             for (variable, known) in password.iter().flat_map(|item| expansions(item)).zip(known) {
@@ -116,11 +125,13 @@ impl PreparedCluster {
             }
         }
 
+        // The variables for existing keys get the handles of an HSM's first keys.
         let handles = state.assumed_keys.iter().flat_map(|(handle, _)| expansions(handle));
         for (variable, handle) in handles.zip(FIRST_INDEX..) {
             self.values.entry(variable.name.to_owned()).or_insert_with(|| handle.to_string());
         }
 
+        // Any other variable gets an invented word.
         for (count, name) in names.iter().enumerate() {
             self.values.entry((*name).to_owned()).or_insert_with(|| format!("invented_{count}"));
         }
@@ -132,54 +143,65 @@ impl PreparedCluster {
         for ((user_type, name), password) in &translation.state.assumed_users {
             let name = self.text(name);
             let password = password.as_ref().map_or("password1".to_owned(), |item| self.text(item));
+            // Every cluster has the CO `admin`, so that user only needs the right password.
             let is_admin = *user_type == UserType::Co && name.eq_ignore_ascii_case("admin");
-            let (old, new) =
+            let (old_command, new_command) =
                 if is_admin { ("changePswd", "change-password") } else { ("createUser", "create") };
             let role = if *user_type == UserType::Cu { "crypto-user" } else { "admin" };
             // Only the old tool accepts a password of seven characters, and only the new one accepts a space.
             lines.push(if password.contains(char::is_whitespace) {
                 format!(
-                    "user {new} --username {} --role {role} --password={}",
+                    "user {new_command} --username {} --role {role} --password={}",
                     quoted(&name),
                     quoted(&password)
                 )
             } else {
-                format!("{old} {user_type} {name} {password}")
+                format!("{old_command} {user_type} {name} {password}")
             });
         }
 
         if !translation.state.assumed_keys.is_empty() {
-            lines.push(format!("createUser CU {OWNER} password1"));
+            lines.push(format!("createUser CU {DEFAULT_OWNER} password1"));
         }
 
-        let servers = translation.state.variables.iter().filter_map(|variable| match variable.origin {
-            Origin::Cluster(server) => u32::try_from(server).ok()?.checked_sub(nodes),
-            Origin::Password(..) | Origin::File(_) | Origin::Config(_) => None,
-        });
-        lines.extend(servers.max().map(|last| format!("#! clone {}", last.saturating_add(1))));
+        // Servers 0 to `nodes - 1` are the original cluster, and the higher ones its clone. With 2 nodes, server 3 has
+        // index 1 in the clone, which therefore needs 2 HSMs.
+        let indexes_in_clone =
+            translation.state.variables.iter().filter_map(|variable| match variable.origin {
+                Origin::Cluster(server) => u32::try_from(server).ok()?.checked_sub(nodes),
+                Origin::Password(..) | Origin::File(_) | Origin::Config(_) => None,
+            });
+        lines.extend(indexes_in_clone.max().map(|last| format!("#! clone {}", last.saturating_add(1))));
 
         // An invalid user is simply missing on both clusters, and the commands that need it report that.
         lines.iter().for_each(|line| drop(self.testbed.set_up(line)));
+        // Even an empty setup activates the cluster.
         Ok(self.testbed.set_up("")?)
     }
 
     /// Creates AES keys with the low handles that the scripts use, each owned by the CU who uses it.
     fn create_keys(&self, translation: &Translation) -> Result<(), ProofError> {
-        let wanted = |(handle, user): &(String, Option<User>)| {
+        let handle_and_owner = |(handle, user): &(String, Option<User>)| {
             let handle = self.text(handle).parse().ok().filter(|handle| *handle <= LAST_HANDLE)?;
-            let name = user.as_ref().filter(|user| user.0 == UserType::Cu).map(|user| self.text(&user.1));
+            let crypto_user = user.as_ref().filter(|(user_type, _)| *user_type == UserType::Cu);
+            let name = crypto_user.map(|(_, name)| self.text(name));
             Some((handle, name))
         };
         let owners: BTreeMap<u32, Option<String>> =
-            translation.state.assumed_keys.iter().filter_map(wanted).collect();
+            translation.state.assumed_keys.iter().filter_map(handle_and_owner).collect();
         for handle in FIRST_INDEX..=owners.keys().last().copied().unwrap_or_default() {
-            let known = |name: &str| Some((name.to_owned(), self.testbed.password_of(UserType::Cu, name)?));
-            let owner = owners.get(&handle).and_then(|name| known(name.as_ref()?)).or_else(|| known(OWNER));
+            let credentials =
+                |name: &str| Some((name.to_owned(), self.testbed.password_of(UserType::Cu, name)?));
+            let owner = owners
+                .get(&handle)
+                .and_then(|name| credentials(name.as_ref()?))
+                .or_else(|| credentials(DEFAULT_OWNER));
             let Some((name, password)) = owner else { continue };
             let login = format!(
                 "login --username {name} --role crypto-user --password={}",
                 quoted(password.expose())
             );
+            // Key type 31 is AES.
             self.testbed.set_up(&format!("{login}\ngenSymKey -t 31 -s 32 -l prepared_{handle}"))?;
         }
         Ok(())
@@ -187,4 +209,4 @@ impl PreparedCluster {
 }
 
 /// The owner of the prepared keys that no CU of the scripts uses.
-const OWNER: &str = "key_owner";
+const DEFAULT_OWNER: &str = "key_owner";

@@ -1,5 +1,7 @@
-//! Parses straight-line expect scripts: `spawn`, `expect` with one pattern, `send`, and `set` for constants and
-//! arguments.
+//! Parses expect scripts without branches or loops: `spawn`, `expect` with one pattern, `send`, and `set` for constants
+//! and arguments.
+//!
+//! A value that is known only when the script runs, such as `$env(PIN)`, is replaced with a marker that names it.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
@@ -10,6 +12,8 @@ use crate::shell::Tool;
 use crate::transcript::line::PROMPTS;
 use crate::translate::variable::{MARKS, expansions, is_identifier, is_name_character, marker};
 
+/// Follows a script line by line, and collects what it types into the tools. Each method that returns an `Option`
+/// returns `None` for something that it does not understand.
 #[derive(Default)]
 struct Interpreter {
     variables: BTreeMap<String, String>,
@@ -17,18 +21,23 @@ struct Interpreter {
     typed: String,
     sessions: Vec<Session>,
     has_exited: bool,
-    /// The number of the first line that waits for a command's result instead of a prompt.
+    /// The number of the first line that waits for a command's result instead of a prompt, as `expect "success"` does.
     condition: Option<usize>,
-    /// The number of the line in `condition`, once a later command depends on it.
+    /// The number of the line in `condition`, once the script has sent a later line that does not just end the tool.
+    /// That later line may depend on the result, whereas its translation would always run.
     blocking_condition: Option<usize>,
 }
 
 /// The command prompts, in the forms that a pattern may use.
 const COMMAND_PROMPTS: [&str; 3] = ["aws-cloudhsm>", "server>", "Command:"];
 
+/// The length up to which a pattern from the middle of a prompt is too short to identify that prompt.
+const MAX_SHORT_WORD: usize = 6;
+
 const CONDITION: &str =
     "this line waits for a command's result, and the translation would go on after a failure too";
 
+/// Adds the sessions of an expect script to `source`, or flags one line and adds no session.
 pub(super) fn read(text: &str, source: &mut Source) {
     let mut interpreter = Interpreter::default();
     for (number, line) in numbered(text) {
@@ -44,6 +53,7 @@ pub(super) fn read(text: &str, source: &mut Source) {
 }
 
 impl Interpreter {
+    /// Splits a line into Tcl commands, and runs them.
     fn line(&mut self, number: usize, line: &str) -> Option<()> {
         let mut chars = line.chars().peekable();
         let mut words = Vec::new();
@@ -51,6 +61,7 @@ impl Interpreter {
             while chars.next_if(char::is_ascii_whitespace).is_some() {}
             match chars.peek() {
                 None => return self.run(number, &words),
+                // A comment that ends with a backslash continues on the next line, which is not supported.
                 Some('#') if words.is_empty() => return (!line.ends_with('\\')).then_some(()),
                 Some(';') => {
                     chars.next();
@@ -61,19 +72,22 @@ impl Interpreter {
         }
     }
 
+    /// Runs one Tcl command of line `number`.
     fn run(&mut self, number: usize, words: &[String]) -> Option<()> {
         match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
             [] => {}
             _ if self.has_exited => return None,
-            // This excludes elements of `env`, which the next `spawn` would inherit.
+            // `set env(NAME) value` is not accepted, because it would change the environment of the next `spawn`.
             ["set", name, value] if is_identifier(name) => {
                 self.variables.insert((*name).to_owned(), (*value).to_owned());
             }
             ["spawn", "sudo" | "-noecho", program, config @ ..] | ["spawn", program, config @ ..] => {
                 let tool = Tool::named(program).filter(|tool| *tool != Tool::Cli && config.len() < 2)?;
-                // A positional argument could select a different cluster on each run.
+                // An argument of the script, whose name is a number, could select a different cluster on each run.
                 let mut variables = words.iter().flat_map(|word| expansions(word));
-                variables.all(|variable| is_identifier(variable.name)).then_some(())?;
+                if !variables.all(|variable| is_identifier(variable.name)) {
+                    return None;
+                }
                 let session = Session::new(tool, config.first().copied());
                 self.sessions.push(Session { returns_status: false, ..session });
                 self.typed.clear();
@@ -81,7 +95,9 @@ impl Interpreter {
             ["send" | "exp_send", text] | ["send" | "exp_send", "--", text] => self.send(number, text)?,
             ["expect", options @ .., pattern] if are_options(options) => {
                 let has_sent = self.sessions.last().is_some_and(|session| !session.commands.is_empty());
-                self.condition = self.condition.or((has_sent && !is_prompt(pattern)).then_some(number));
+                if has_sent && !is_prompt(pattern) {
+                    self.condition = self.condition.or(Some(number));
+                }
             }
             // `interact` is harmless once the tool has exited, because nothing more can be typed.
             ["interact"] if self.sessions.last()?.has_ended() => {}
@@ -106,7 +122,8 @@ impl Interpreter {
         Some(())
     }
 
-    /// Parses one Tcl word. Braces that close on the same line hold a pattern, never a list of actions.
+    /// Parses one Tcl word, and returns its value. A word in braces must end on the same line. Such a word can be a
+    /// pattern for `expect`, but never a list of actions.
     fn word(&self, chars: &mut Peekable<Chars<'_>>) -> Option<String> {
         if chars.next_if_eq(&'{').is_some() {
             return take_until(chars, '}').filter(|text| !text.contains('{') && !text.ends_with('\\'));
@@ -126,12 +143,15 @@ impl Interpreter {
                 }),
                 '$' => word.push_str(&self.variable(chars)?),
                 '[' => {
+                    // `[lindex $argv 0]` is the first argument, which a shell calls `$1`.
                     let index: u8 = take_until(chars, ']')?.strip_prefix("lindex $argv ")?.parse().ok()?;
                     word.push_str(&marker(&index.checked_add(1)?.to_string()));
                 }
                 other => word.push(other),
             }
-            (word.len() <= MAX_VALUE).then_some(())?;
+            if word.len() > MAX_VALUE {
+                return None;
+            }
         }
         (!is_quoted).then_some(word)
     }
@@ -148,6 +168,7 @@ impl Interpreter {
                 take_until(chars, ')').filter(|name| is_identifier(name)).map(|name| marker(&name))
             }
             (name, None) => self.variables.get(name).cloned(),
+            // An element of another array, or a name with a namespace, such as `$::name`.
             (_, Some(_)) => None,
         }
     }
@@ -157,18 +178,22 @@ impl Interpreter {
 /// succeeded.
 fn is_prompt(pattern: &str) -> bool {
     // Spaces, digits, and glob or regex operators do not help to tell a prompt from a result.
-    let plain = |text: &str| -> String {
+    let simplify = |text: &str| -> String {
         let kept = text.chars().filter(|character| character.is_alphabetic() || ">:/".contains(*character));
         kept.flat_map(char::to_lowercase).collect()
     };
-    let wanted = plain(&pattern.replace("\\s", "").replace("\\d", ""));
-    let is_literal = !pattern.contains(MARKS) && (!wanted.is_empty() || !pattern.contains(char::is_numeric));
-    // A short word from the middle of a prompt, such as `key`, also occurs in results.
-    let is_part =
-        |prompt: String| prompt.ends_with(&wanted) || (wanted.len() > 6 && prompt.contains(&wanted));
+    let wanted = simplify(&pattern.replace("\\s", "").replace("\\d", ""));
+    // A variable could have any value, and a bare number is a result.
+    let has_variable = pattern.contains(MARKS);
+    let is_number = wanted.is_empty() && pattern.contains(char::is_numeric);
+    // The pattern must be the end of a prompt, or a long part of it. A short word from the middle of a prompt, such as
+    // `key`, also occurs in results.
+    let is_part = |prompt: String| {
+        prompt.ends_with(&wanted) || (wanted.len() > MAX_SHORT_WORD && prompt.contains(&wanted))
+    };
     // Retry prompts appear only after a failure.
     let prompts = COMMAND_PROMPTS.into_iter().chain(PROMPTS).filter(|prompt| !prompt.starts_with("Retry"));
-    pattern == "eof" || (is_literal && prompts.map(plain).any(is_part))
+    pattern == "eof" || (!has_variable && !is_number && prompts.map(simplify).any(is_part))
 }
 
 /// Returns whether these arguments of `expect` are all options, and not a pattern with an action.

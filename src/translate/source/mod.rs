@@ -1,5 +1,10 @@
-//! Parses an old script into sessions of commands. Each parser accepts only what it fully understands, and flags the
-//! rest.
+//! Parses a script for the old tools, `cloudhsm_mgmt_util` and `key_mgmt_util`, into sessions of commands.
+//!
+//! The script may be a shell script, an expect script, a saved session, or a plain file of commands. Each parser
+//! accepts only what it fully understands. It *flags*, or *marks*, every other line, which the translation then
+//! replaces with a TODO.
+//!
+//! In the parsed text, a variable of the script appears as a *marker*: its name between the two characters of `MARKS`.
 
 mod expect;
 mod saved;
@@ -22,12 +27,12 @@ pub(super) struct Source {
     /// The text, with every line ending normalized to LF.
     pub(super) text: String,
     pub(super) sessions: Vec<Session>,
-    /// The lines that were not understood, by number, with the reason. Continuation lines of a flagged statement have
-    /// none.
+    /// The lines that were not understood, by number, with the reason. If a flagged statement has several lines, only
+    /// the first has a reason.
     pub(super) marked: BTreeMap<usize, Option<&'static str>>,
     /// Present if the sessions are embedded in a shell script, which the translation keeps.
     pub(super) shell: Option<Shell>,
-    /// The directives that prepare the script's cluster.
+    /// The script's directives that prepare its cluster, such as `#! setup createUser CU alice crypto123`.
     pub(super) setup: String,
 }
 
@@ -49,7 +54,8 @@ pub(super) struct Session {
     pub(super) config: Option<String>,
     /// Whether the tool was started with `--yes`.
     pub(super) is_confirmed: bool,
-    /// Whether the tool's exit status reaches a script or its caller. It does not for a saved or spawned session.
+    /// Whether the tool's exit status reaches a script or its caller. It does not in a saved session or an
+    /// expect script.
     pub(super) returns_status: bool,
     /// The commands, including comments and blank lines.
     pub(super) commands: Vec<Command>,
@@ -62,12 +68,15 @@ pub(super) struct ToolCall {
     /// The byte range of the program and its arguments, starting at the `echo` if one feeds it.
     pub(super) words: Range<usize>,
     pub(super) has_sudo: bool,
+    /// The here-document with the commands, unless they come from `echo`, `printf` or `singlecmd`.
     pub(super) document: Option<HereDocument>,
 }
 
+/// The location of a here-document in a shell script. The ranges are in bytes.
 pub(super) struct HereDocument {
     /// The word after `<<`, with its quotes.
     pub(super) start: Range<usize>,
+    /// The word after `<<`, without its quotes.
     pub(super) delimiter: String,
     pub(super) body: Range<usize>,
 }
@@ -75,6 +84,7 @@ pub(super) struct HereDocument {
 /// A command line, and the lines that answer its prompts.
 #[derive(Default)]
 pub(super) struct Command {
+    /// The line number in the script, from 1.
     pub(super) number: usize,
     pub(super) line: String,
     /// The answers to prompts for a password or a value.
@@ -90,6 +100,7 @@ pub(super) struct Observed {
     pub(super) has_failed: bool,
     /// The handles of the keys that the command created.
     pub(super) handles: Vec<u32>,
+    /// The type and name of each user whose ID was seen with this command.
     pub(super) users: BTreeMap<UserId, (UserType, String)>,
 }
 
@@ -100,8 +111,8 @@ pub(super) enum Position {
     Last,
 }
 
-/// The limit on the lines that a script sends to the old tools, and on the commands of a shell script. It exists
-/// because each is compared with all earlier ones.
+/// The limit on the lines that a script sends to the old tools, and on the commands of a shell script. The translation
+/// compares each command with all earlier ones, so a longer script would take too long.
 const MAX_COMMANDS: usize = 10_000;
 
 const TOO_LONG: &str = "the script has more than 10,000 commands: split it";
@@ -109,15 +120,18 @@ const TOO_LONG: &str = "the script has more than 10,000 commands: split it";
 /// The maximum length of a variable's value, in bytes. Repeated assignments could otherwise grow it exponentially.
 const MAX_VALUE: usize = 64 * 1024;
 
+/// The reason for flagging a line that may, for example, edit a tool's configuration file or change `PATH`.
 const RECONFIGURED: &str = "this line may change which cluster or program a call reaches";
 
 /// The old tools' default configuration paths, which stand for the default cluster.
 const DEFAULT_CONFIGS: [&str; 3] = [
     "/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg",
     "/opt/cloudhsm/etc/cloudhsm_client.cfg",
+    // The marker of the variable `$CLOUDHSM_CONSOLE_CONFIG`.
     "\u{e000}CLOUDHSM_CONSOLE_CONFIG\u{e001}",
 ];
 
+/// The advice for a program whose logic the parsers cannot follow.
 pub(super) const USE_COMMAND_LOG: &str =
     "run this program with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE";
 
@@ -128,30 +142,33 @@ impl Source {
             text.replace("\r\n", "\n").replace('\r', "\n").lines().flat_map(|line| [line, "\n"]).collect();
         let mut source = Self::default();
 
+        // A directive begins with `#!` too, but only an interpreter follows it with an absolute path.
         let interpreter = text
             .lines()
             .next()
             .and_then(|line| line.strip_prefix("#!"))
             .filter(|path| path.trim().starts_with('/'));
-        let runs = |names: &[&str]| {
+        let has_interpreter = |names: &[&str]| {
             interpreter.is_some_and(|line| line.split([' ', '/']).any(|word| names.contains(&word)))
         };
-        let has = |is: fn(&str) -> bool| {
-            text.lines().map(str::trim_start).any(|line| !line.starts_with('#') && is(line))
+        let has_code_line = |is_wanted: fn(&str) -> bool| {
+            text.lines().map(str::trim_start).any(|line| !line.starts_with('#') && is_wanted(line))
         };
 
         if let Some((number, _)) = numbered(&text).find(|(_, line)| line.contains([MARKS[0], MARKS[1], '\0']))
         {
             source.mark(number, "a control or private-use character");
-        } else if runs(&["sh", "bash", "dash", "ksh", "zsh"]) {
+        } else if has_interpreter(&["sh", "bash", "dash", "ksh", "zsh"]) {
             shell::read(&text, position, &mut source);
-        } else if runs(&["expect"]) || has(|line| line.starts_with("spawn ")) {
+        } else if has_interpreter(&["expect"]) || has_code_line(|line| line.starts_with("spawn ")) {
             expect::read(&text, &mut source);
         } else if interpreter.is_some() {
             source.mark(1, USE_COMMAND_LOG);
-        } else if has(|line| command(line).is_some()) {
+        } else if has_code_line(|line| command(line).is_some()) {
+            // The line begins with a prompt, such as `aws-cloudhsm>`.
             saved::read(&text, &mut source);
-        } else if has(|line| shell::suggests_shell(line) && Tool::of(line).command(line).is_none()) {
+        } else if has_code_line(|line| shell::suggests_shell(line) && Tool::of(line).command(line).is_none())
+        {
             shell::read(&text, position, &mut source);
         } else {
             source.read_command_file(&text);
@@ -174,17 +191,21 @@ impl Source {
         Self { text, ..source }
     }
 
+    /// Parses a plain file of commands. A directive such as `#! tool key_mgmt_util` starts a new session.
     fn read_command_file(&mut self, text: &str) {
-        let first = text.split("#! tool ").next().unwrap_or_default();
-        self.sessions.push(Session::new(Tool::of(first), None));
+        // No directive names the tool of the first session, so it is guessed from the commands.
+        let first_session = text.split("#! tool ").next().unwrap_or_default();
+        self.sessions.push(Session::new(Tool::of(first_session), None));
         for (number, line) in numbered(text) {
-            if let (false, Some(session)) = (self.takes_directive(number, line), self.sessions.last_mut()) {
+            let is_directive = self.takes_directive(number, line);
+            if !is_directive && let Some(session) = self.sessions.last_mut() {
                 session.type_line(number, line);
             }
         }
     }
 
-    /// Returns whether the line is a directive, and records it if it starts a session or prepares the cluster.
+    /// Returns whether the line is a directive, which begins with `#!`. Records a directive that starts a session, or
+    /// that prepares the cluster before the first command. Flags any other directive.
     fn takes_directive(&mut self, number: usize, line: &str) -> bool {
         let has_begun =
             || self.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
@@ -201,6 +222,7 @@ impl Source {
         true
     }
 
+    /// Flags a line. If the line already has a reason, that reason stays.
     fn mark(&mut self, number: usize, reason: &'static str) {
         self.marked.entry(number).or_default().get_or_insert(reason);
     }
@@ -212,19 +234,21 @@ impl Session {
         Self { tool, config, is_confirmed: false, returns_status: true, commands: Vec::new(), call: None }
     }
 
+    /// Returns whether the last command ends the tool.
     fn has_ended(&self) -> bool {
         let last = self.commands.last().and_then(|command| self.tool.command(&command.line));
         last == Some(if self.tool == Tool::Keys { "exit" } else { "quit" })
     }
 
-    /// Consumes the next line of input as the tool would.
+    /// Consumes the next line of input as the tool would: as the answer to a prompt of the last command, or else as a
+    /// new command.
     fn type_line(&mut self, number: usize, line: &str) {
         if self.commands.len() > MAX_COMMANDS {
             return;
         }
         let tool = self.tool;
         match self.commands.iter_mut().rfind(|command| !command.is_comment()) {
-            // A password prompt is repeated after an empty line.
+            // An empty line is not an input, because the tool would repeat its password prompt.
             Some(last) if last.inputs.len() < last.prompts(tool) => {
                 last.inputs.extend((!line.is_empty()).then(|| line.to_owned()));
             }
@@ -241,6 +265,7 @@ impl Session {
 }
 
 impl Command {
+    /// Returns whether the line is a comment or is empty.
     pub(super) fn is_comment(&self) -> bool {
         self.line.is_empty() || self.line.starts_with('#')
     }
@@ -249,6 +274,7 @@ impl Command {
     pub(super) fn prompts(&self, tool: Tool) -> usize {
         let is_prompted = self.line.split_ascii_whitespace().any(|word| word == PROMPTED);
         match tool.command(&self.line) {
+            // `key_mgmt_util` prompts for the attribute's value.
             Some("setAttribute") if tool == Tool::Keys => 1,
             Some("loginHSM") if is_prompted => 1,
             // A new password is typed twice.

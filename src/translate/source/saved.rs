@@ -1,4 +1,5 @@
-//! Parses saved sessions and command logs. The text after each prompt is a command, and the output shows what it did.
+//! Parses saved sessions, which are copies of a terminal's text, and the command logs that the old tools write in the
+//! same form. The text after each prompt is a command, and the output below it shows what the command did.
 
 use super::{Command, RECONFIGURED, Session, Source, numbered};
 use crate::command_log::{OVERLAP, PARTIAL, handles};
@@ -13,7 +14,9 @@ struct Evidence {
     failure: bool,
 }
 
+/// Adds the sessions in `text` to `source`, and flags the lines that prevent a translation.
 pub(super) fn read(text: &str, source: &mut Source) {
+    // The session that a shell line has started, until the tool's first prompt appears.
     let mut started = None;
     let mut evidence = Evidence::default();
 
@@ -35,9 +38,10 @@ pub(super) fn read(text: &str, source: &mut Source) {
             source.mark(number, "a saved singlecmd: translate the command line itself, as a shell script");
         } else if is_reconfiguration(line) {
             source.mark(number, RECONFIGURED);
-        } else if let Some(session) = start(line) {
+        } else if let Some(session) = session_started_by(line) {
             started = Some(session);
         } else if let Some(session) = source.sessions.last_mut().filter(|_| started.is_none()) {
+            // Any other line is output of the last command.
             let tool = session.tool;
             let Some(last) = session.commands.last_mut() else { continue };
             let number = last.number;
@@ -54,6 +58,8 @@ pub(super) fn read(text: &str, source: &mut Source) {
     }
 }
 
+/// Records the command that was `typed` at a prompt of `tool`, on line `number`. The command begins a new session if a
+/// shell line has just `started` one, or if the last session has ended or belongs to another tool.
 fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (number, typed): (usize, &str)) {
     if tool == Tool::Cli {
         return source.mark(number, "a command of cloudhsm-cli, which needs no translation");
@@ -64,16 +70,19 @@ fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (numb
             .sessions
             .push(started.filter(|session| session.tool == tool).unwrap_or_else(|| Session::new(tool, None)));
     }
+    // Ctrl-D and Ctrl-C run no command.
     let line = if typed == "^D" || typed.ends_with("^C") { "" } else { typed };
     let mut command = Command { number, line: line.to_owned(), ..Command::default() };
-    // A terminal does not echo passwords, so they are unknown unless a transcript spells them out.
+    // A terminal does not echo passwords, so a star stands for each input. If the text does show an input,
+    // `Evidence::read` fills it in.
     command.inputs = vec!["*".to_owned(); command.prompts(tool)];
     if let Some(session) = source.sessions.last_mut() {
         session.commands.push(command);
     }
 }
 
-/// Returns whether a shell line runs one of the configure programs.
+/// Returns whether a shell line runs one of AWS's programs that rewrite a configuration file, as `configure -a` and
+/// `configure-cli` do.
 fn is_reconfiguration(line: &str) -> bool {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
     let is_call = |pair: &[&str]| {
@@ -85,7 +94,7 @@ fn is_reconfiguration(line: &str) -> bool {
 }
 
 /// Returns the session that a shell line starts, if any.
-fn start(line: &str) -> Option<Session> {
+fn session_started_by(line: &str) -> Option<Session> {
     let mut words = line
         .split_ascii_whitespace()
         .filter(|_| !line.starts_with("# "))
@@ -98,6 +107,8 @@ fn start(line: &str) -> Option<Session> {
 }
 
 impl Evidence {
+    /// Reads one line of the output of `command`. Records the answers, users and handles that the line shows, and
+    /// whether it reports success or failure.
     fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
         if let Some((prompt, typed)) = answer(line).or_else(|| answer(line.trim_start())) {
             let typed = typed.strip_prefix(' ').unwrap_or(typed);
@@ -113,12 +124,12 @@ impl Evidence {
             return;
         }
         let name = tool.command(&command.line).unwrap_or_default();
-        let new = handles(line);
-        self.success |= !new.is_empty() || line.trim_start().starts_with(&format!("{name} success"));
+        let new_handles = handles(line);
+        self.success |= !new_handles.is_empty() || line.trim_start().starts_with(&format!("{name} success"));
         self.failure |= line.contains("HSM Error:")
             || line.trim_start().starts_with("Error")
             || line.trim_start().starts_with(&format!("{name} failed"));
-        command.observed.handles.extend(new);
+        command.observed.handles.extend(new_handles);
         command.observed.has_failed = self.failure;
     }
 }
@@ -126,6 +137,7 @@ impl Evidence {
 /// Parses a row of `listUsers`, or a log line such as `# user 4 is CU bob`.
 fn user(line: &str) -> Option<(UserId, (UserType, String))> {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
+    // A row ends with three more columns. In `key_mgmt_util`, it also begins with an index.
     let (["#", "user", id, "is", user_type, name]
     | [id, user_type, name, _, _, _]
     | [_, id, user_type, name, _, _, _]) = words.as_slice()

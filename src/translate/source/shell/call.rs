@@ -1,4 +1,7 @@
 //! Parses one call of an old tool: its configuration file and its input lines.
+//!
+//! A call is a shell command that runs `cloudhsm_mgmt_util` or `key_mgmt_util`. Each error here is the reason, for the
+//! user, why the call cannot be translated.
 
 use tree_sitter::Node;
 
@@ -20,11 +23,14 @@ impl<'t> ShellScript<'t> {
     pub(super) fn call(&self, command: Node<'t>, tool: Tool) -> Result<Session, &'static str> {
         let nodes = words(command);
         let redirections = own_redirections(command);
-        let is_plain = |node: &Node<'_>| {
+        // The grammar puts an argument that follows a redirection inside that redirection, as in `tool >log argument`.
+        let hides_no_argument = |node: &Node<'_>| {
             node.child_by_field_name("argument").is_none()
                 && node.children_by_field_name("destination", &mut node.walk()).count() < 2
         };
-        if command.named_child_count() != nodes.len() || !redirections.iter().all(is_plain) {
+        // Any other child is, for example, the assignment in `NAME=value tool`.
+        let has_only_words = command.named_child_count() == nodes.len();
+        if !has_only_words || !redirections.iter().all(hides_no_argument) {
             return Err(UNSUPPORTED_ARGUMENTS);
         }
 
@@ -38,20 +44,21 @@ impl<'t> ShellScript<'t> {
         program.ok_or("the path of the program varies")?;
 
         let arguments = values.get(if has_sudo { 2.. } else { 1.. }).unwrap_or_default();
-        let single = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Keys);
-        let (options, single) = arguments.split_at(single.unwrap_or(arguments.len()));
+        // `key_mgmt_util singlecmd …` takes its commands from the remaining arguments.
+        let singlecmd_at = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Keys);
+        let (options, singlecmd) = arguments.split_at(singlecmd_at.unwrap_or(arguments.len()));
         let mut session = self.session(tool, options)?;
 
         let mut call = ToolCall { words: command.byte_range(), has_sudo, document: None };
-        let inputs: Vec<_> = redirections
+        let stdin_redirections: Vec<_> = redirections
             .into_iter()
             .filter(|node| self.text(*node).trim_start_matches('0').starts_with('<'))
             .collect();
-        match (single.split_first(), inputs.as_slice(), pipe_before(command)) {
+        match (singlecmd.split_first(), stdin_redirections.as_slice(), pipe_before(command)) {
             (Some((_, words)), [], None) => {
                 for line in SingleCommand::parse(words).map_err(|_| UNSUPPORTED_ARGUMENTS)?.lines() {
                     session.type_line(*lines(command).start(), &line);
-                    // `singlecmd` reads the answers to its prompts from the terminal.
+                    // `singlecmd` reads the answers to its prompts from the terminal. A star stands for each.
                     session
                         .commands
                         .iter_mut()
@@ -65,8 +72,10 @@ impl<'t> ShellScript<'t> {
         Ok(Session { call: Some(call), ..session })
     }
 
+    /// Returns a session without commands, for a call with these arguments.
     fn session(&self, tool: Tool, options: &[String]) -> Result<Session, &'static str> {
         let is_yes = |word: &String| tool == Tool::Console && ["-y", "--yes"].contains(&word.as_str());
+        // `key_mgmt_util` ignores the words `Cfm3Util` and `Cfm2Util`.
         let is_config = |word: &&String| !is_yes(word) && !["Cfm3Util", "Cfm2Util"].contains(&word.as_str());
         let config = match options.iter().filter(is_config).collect::<Vec<_>>().as_slice() {
             [] => None,
@@ -80,9 +89,11 @@ impl<'t> ShellScript<'t> {
 
     /// Parses the input of `cat <<END | tool`, `echo … | tool` or `printf … | tool`.
     fn piped(&self, pipe: Node<'t>, session: &mut Session, call: &mut ToolCall) -> Result<(), &'static str> {
+        // In `cat <<END | tool`, the `|` begins a pipeline that the grammar nests in the here-document's node.
         let document = ancestors(pipe)
             .nth(2)
             .filter(|node| node.kind() == "heredoc_redirect" && pipe.prev_sibling().is_none());
+        // The producer is the command whose output goes into the pipe.
         let end = document.unwrap_or(pipe).prev_sibling().ok_or(UNSUPPORTED_INPUT)?.end_byte();
         let producer = self.by_end.get(&end).ok_or(UNSUPPORTED_INPUT)?;
 
@@ -92,11 +103,13 @@ impl<'t> ShellScript<'t> {
             .collect::<Option<_>>()
             .ok_or(UNSUPPORTED_EXPANSION)?;
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
-        let is_plain = pipe_before(*producer).is_none()
+        let has_no_other_input_or_output = pipe_before(*producer).is_none()
             && own_redirections(*producer).len() == usize::from(document.is_some());
 
+        // `echo -e` and a `printf` format also interpret the backslashes in a variable's value. `through_printf`
+        // records that for each variable, as the `printf` call that has the same effect.
         let typed = match (values.as_slice(), document) {
-            _ if !is_plain => return Err(UNSUPPORTED_INPUT),
+            _ if !has_no_other_input_or_output => return Err(UNSUPPORTED_INPUT),
             (["cat"], Some(document)) => {
                 call.document = Some(self.here_document(document, session)?);
                 return Ok(());
@@ -106,7 +119,7 @@ impl<'t> ShellScript<'t> {
                 words.join(" ")
             }
             (["printf", "%s\\n", lines @ ..], None) => {
-                return Self::typed(&lines.join("\n"), *producer, session, call);
+                return Self::type_lines(&lines.join("\n"), *producer, session, call);
             }
             (["printf", format], None) if !format.contains('%') => {
                 through_printf(format, "--").replace("\\n", "\n")
@@ -117,10 +130,12 @@ impl<'t> ShellScript<'t> {
         if typed.contains('\\') {
             return Err("a backslash that echo or printf may interpret");
         }
-        Self::typed(&typed, *producer, session, call)
+        Self::type_lines(&typed, *producer, session, call)
     }
 
-    fn typed(
+    /// Types the `text` that `producer` prints into the session. The translation replaces the producer too, so the
+    /// call is extended to begin there.
+    fn type_lines(
         text: &str,
         producer: Node<'_>,
         session: &mut Session,
@@ -131,14 +146,18 @@ impl<'t> ShellScript<'t> {
         Ok(())
     }
 
+    /// Types the lines of a here-document into the session, and returns where the document is.
     fn here_document(&self, node: Node<'t>, session: &mut Session) -> Result<HereDocument, &'static str> {
-        let (document, first) = self.extent(node).ok_or(UNSUPPORTED_INPUT)?;
+        let (document, first_line) = self.here_document_extent(node).ok_or(UNSUPPORTED_INPUT)?;
+        // The translation writes the delimiter without quotes, so that the shell expands the password variables.
         if !document.delimiter.chars().all(|character| is_name_character(character) || character == '!') {
             return Err("the delimiter of this here-document needs quotes");
         }
+        // The shell expands variables only if the delimiter has no quotes.
         let is_expanded = self.text.get(document.start.clone()) == Some(&document.delimiter);
         let strips_tabs = self.text(node).starts_with("<<-");
-        for (number, line) in (first..).zip(self.text.get(document.body.clone()).unwrap_or_default().lines())
+        for (number, line) in
+            (first_line..).zip(self.text.get(document.body.clone()).unwrap_or_default().lines())
         {
             let line = if strips_tabs { line.trim_start_matches('\t') } else { line };
             let value = if is_expanded {
@@ -146,6 +165,7 @@ impl<'t> ShellScript<'t> {
             } else {
                 line.to_owned()
             };
+            // A comment is kept as it is written, with its variables unexpanded.
             let is_comment = line.trim_start().starts_with('#') && has_variable(&value);
             session.type_line(number, if is_comment { line } else { &value });
         }
@@ -154,19 +174,23 @@ impl<'t> ShellScript<'t> {
 
     /// Returns a here-document as a shell would delimit it, and the number of its first line. Returns `None` if
     /// tree-sitter disagrees, which happens because it ends a here-document at any line that starts with the delimiter.
-    pub(super) fn extent(&self, node: Node<'t>) -> Option<(HereDocument, usize)> {
+    pub(super) fn here_document_extent(&self, node: Node<'t>) -> Option<(HereDocument, usize)> {
         let part = |kind: &str| children(node).into_iter().find(|child| child.kind() == kind);
         let start = part("heredoc_start")?;
         let body = part("heredoc_body")?;
         let end = part("heredoc_end")?;
         let delimiter = self.text(start).replace(['\'', '"', '\\'], "");
-        let before = body.prev_sibling()?;
-        let [first, last] = [*lines(before).end(), end.start_position().row];
-        let line = |row: usize| self.text.get(*self.starts.get(row)?..)?.lines().next();
+        // Rows count from 0 and lines from 1, so the number of the line before the body is the body's first row.
+        let first_row = *lines(body.prev_sibling()?).end();
+        let end_row = end.start_position().row;
+        let line = |row: usize| self.text.get(*self.line_starts.get(row)?..)?.lines().next();
         let tabs: &[char] = if self.text(node).starts_with("<<-") { &['\t'] } else { &[] };
-        let closing = (first..=last)
+        let end_row_for_shell = (first_row..=end_row)
             .find(|row| line(*row).is_some_and(|line| line.trim_start_matches(tabs) == delimiter));
-        let body = *self.starts.get(first)?..*self.starts.get(closing.filter(|row| *row == last)?)?;
-        Some((HereDocument { start: start.byte_range(), delimiter, body }, first.saturating_add(1)))
+        if end_row_for_shell != Some(end_row) {
+            return None;
+        }
+        let body = *self.line_starts.get(first_row)?..*self.line_starts.get(end_row)?;
+        Some((HereDocument { start: start.byte_range(), delimiter, body }, first_row.saturating_add(1)))
     }
 }

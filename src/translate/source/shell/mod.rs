@@ -1,5 +1,9 @@
 //! Parses shell scripts. The calls of the old tools are located in the syntax tree, and everything else is kept
 //! unchanged.
+//!
+//! A *call* is a shell command that runs `cloudhsm_mgmt_util` or `key_mgmt_util`. Its translation runs `cloudhsm-cli`,
+//! which has other output, exit codes and configuration files. So the lines that depend on any of these are flagged,
+//! which means that they must be translated by hand.
 
 mod call;
 mod output;
@@ -30,15 +34,18 @@ const TOOL_WORDS: [&str; 3] = ["cloudhsm_mgmt_util", "key_mgmt_util", "singlecmd
 struct ShellScript<'t> {
     text: &'t str,
     /// The byte offset of each line.
-    starts: Vec<usize>,
+    line_starts: Vec<usize>,
+    /// All nodes, each before its children.
     nodes: Vec<Node<'t>>,
     /// All commands, ordered by their start offsets.
     commands: Vec<Node<'t>>,
+    /// The commands, by their first word.
     by_name: BTreeMap<&'t str, Vec<Node<'t>>>,
     /// The outermost command that ends at each offset.
     by_end: BTreeMap<usize, Node<'t>>,
+    /// The names of the functions that the script defines.
     functions: BTreeSet<&'t str>,
-    /// Whether `exec` redirects all output to a process.
+    /// Whether `exec` redirects all output to a process, as in `exec > >(tee log)`.
     is_all_piped: bool,
     /// The variables that the script sets, each with its value if it is set once and unconditionally.
     assigned: BTreeMap<&'t str, Option<String>>,
@@ -49,6 +56,7 @@ pub(super) fn suggests_shell(line: &str) -> bool {
     line.contains("<<") || TOOL_WORDS.iter().any(|word| mentions(line, word))
 }
 
+/// Adds the calls of a shell script to `source` as sessions, and flags the lines that prevent a translation.
 pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     let mut parser = Parser::new();
     let tree =
@@ -66,7 +74,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     let is_misread = |node: &&Node<'_>| {
         node.is_error()
             || node.is_missing()
-            || (node.kind() == "heredoc_redirect" && script.extent(**node).is_none())
+            || (node.kind() == "heredoc_redirect" && script.here_document_extent(**node).is_none())
     };
     if let Some(node) = script.nodes.iter().find(is_misread) {
         // A closing token that is missing at the end of the text is positioned after the last line.
@@ -82,14 +90,14 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
             "command" | "pipeline" | "redirected_statement" | "heredoc_redirect" | "program"
         )
     };
-    let is_straight = |command: Node<'_>| {
+    let runs_exactly_once = |command: Node<'_>| {
         ancestors(command).all(|node| {
             is_unconditional(node)
                 && node.prev_sibling().is_none_or(|item| !matches!(item.kind(), "&&" | "||"))
         })
     };
 
-    shell.has_branches = !calls.iter().all(|(command, _)| is_straight(*command));
+    shell.has_branches = !calls.iter().all(|(command, _)| runs_exactly_once(*command));
     shell.constants = script
         .assigned
         .iter()
@@ -114,27 +122,33 @@ fn understood_calls<'t>(
 ) -> Vec<(Node<'t>, Session)> {
     let mut calls = script.calls(source);
     for (nodes, reason) in [
-        (script.leftovers(&calls), "this line uses an old tool in a way that is not understood"),
-        (script.retargetings(&calls, position), RECONFIGURED),
+        (script.other_uses_of_tools(&calls), "this line uses an old tool in a way that is not understood"),
+        (script.changes_of_target(&calls, position), RECONFIGURED),
         (script.uses_of_status_values(), "cloudhsm-cli has other exit codes: compare a status only with 0"),
     ] {
-        nodes.into_iter().for_each(|node| mark(source, statement(node), reason));
+        nodes.into_iter().for_each(|node| mark(source, statement_lines(node), reason));
     }
-    // A line is copied whole or not at all, and dropping one call can flag the lines of another.
+    // A flagged line is left out of the translation as a whole, so a call that touches such a line must be dropped.
+    // That flags all lines of the call, which another call may share. Repeat until no more calls are dropped.
     loop {
         let is_marked = |(call, _): &mut (Node<'_>, Session)| {
-            statement(*call).any(|line| source.marked.contains_key(&line))
+            statement_lines(*call).any(|line| source.marked.contains_key(&line))
         };
         let dropped: Vec<_> = calls.extract_if(.., is_marked).collect();
         if dropped.is_empty() {
             return calls;
         }
         for (call, _) in dropped {
-            mark(source, statement(call), "this call shares a line with something that is not understood");
+            mark(
+                source,
+                statement_lines(call),
+                "this call shares a line with something that is not understood",
+            );
         }
     }
 }
 
+/// Flags all `lines` of a statement. The first line gets the reason, unless one of the lines is flagged already.
 fn mark(source: &mut Source, lines: RangeInclusive<usize>, reason: &'static str) {
     if !lines.clone().any(|line| source.marked.contains_key(&line)) {
         source.mark(*lines.start(), reason);
@@ -145,15 +159,15 @@ fn mark(source: &mut Source, lines: RangeInclusive<usize>, reason: &'static str)
 }
 
 /// Returns the lines of the simple statement around a node, with its here-document and the pipeline that feeds it.
-fn statement(node: Node<'_>) -> RangeInclusive<usize> {
+fn statement_lines(node: Node<'_>) -> RangeInclusive<usize> {
     lines(ancestors(node).take_while(|node| !is_block(*node)).last().unwrap_or(node))
 }
 
 impl<'t> ShellScript<'t> {
     fn new(text: &'t str, nodes: Vec<Node<'t>>) -> Self {
-        let starts =
+        let line_starts =
             [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at.saturating_add(1))).collect();
-        let mut script = Self { text, starts, ..Self::default() };
+        let mut script = Self { text, line_starts, ..Self::default() };
         for node in nodes.iter().copied() {
             match (node.kind(), script.field(node, "name")) {
                 ("command", name) => {
@@ -180,7 +194,7 @@ impl<'t> ShellScript<'t> {
         node.child_by_field_name(name).map(|child| self.text(child))
     }
 
-    /// Returns the commands whose first word is this.
+    /// Returns the commands whose first word is `name`.
     fn named(&self, name: &str) -> impl Iterator<Item = Node<'t>> {
         self.by_name.get(name).into_iter().flatten().copied()
     }
@@ -196,43 +210,52 @@ impl<'t> ShellScript<'t> {
         Tool::named(&self.program(command)?).filter(|tool| *tool != Tool::Cli)
     }
 
-    /// Returns the calls that are understood. Flags the others, and any line that reads a call's output.
+    /// Returns the calls that are understood. Flags the other calls, and any line that reads a call's output.
     fn calls(&self, source: &mut Source) -> Vec<(Node<'t>, Session)> {
         let mut calls = Vec::new();
         let mut outputs = Outputs::default();
         for (command, tool) in
             self.commands.iter().filter_map(|command| Some((*command, self.tool(*command)?)))
         {
-            let output = self
+            let unread_output = self
                 .follow_output(command, &mut outputs, 0)
                 .ok_or("the script reads this output, which will be JSON");
-            match output.and_then(|()| self.call(command, tool)) {
+            match unread_output.and_then(|()| self.call(command, tool)) {
                 Ok(session) => calls.push((command, session)),
-                Err(reason) => mark(source, statement(command), reason),
+                Err(reason) => mark(source, statement_lines(command), reason),
             }
         }
         outputs.files.extend(self.common_outputs());
         for reader in self.readers(&outputs.files, &calls.iter().map(|(call, _)| call.id()).collect()) {
-            mark(source, statement(reader), "this line reads the output of an old tool, which will be JSON");
+            mark(
+                source,
+                statement_lines(reader),
+                "this line reads the output of an old tool, which will be JSON",
+            );
         }
         calls
     }
 
-    /// Returns the nodes that a translation of these calls keeps.
+    /// Returns the nodes that a translation keeps: those that start outside the words and here-documents of `calls`.
     fn outside(&self, calls: &[(Node<'t>, Session)]) -> impl Iterator<Item = Node<'t>> {
         let replaced = |call: &ToolCall| {
             [Some(call.words.clone()), call.document.as_ref().map(|item| item.body.clone())]
         };
         let calls = calls.iter().filter_map(|(_, session)| session.call.as_ref());
-        let ends: BTreeMap<usize, usize> =
+        let ends_by_start: BTreeMap<usize, usize> =
             calls.flat_map(replaced).flatten().map(|item| (item.start, item.end)).collect();
         self.nodes.iter().copied().filter(move |node| {
-            ends.range(..=node.start_byte()).next_back().is_none_or(|(_, end)| *end <= node.start_byte())
+            let nearest_replaced = ends_by_start.range(..=node.start_byte()).next_back();
+            nearest_replaced.is_none_or(|(_, end)| *end <= node.start_byte())
         })
     }
 
-    /// Returns the words outside these calls that name an old tool or contain one of its commands.
-    fn leftovers(&self, calls: &[(Node<'t>, Session)]) -> Vec<Node<'t>> {
+    /// Returns the words outside `calls` that name an old tool or contain one of its commands. The script may use them
+    /// to run the tool in a way that is not understood.
+    ///
+    /// A tool's name is harmless in the definition of an alias, and in a message that `echo` only prints. An alias is a
+    /// constant with the tool's path, as in `TOOL=/opt/cloudhsm/bin/key_mgmt_util`.
+    fn other_uses_of_tools(&self, calls: &[(Node<'t>, Session)]) -> Vec<Node<'t>> {
         let is_alias =
             |name: &str| self.value_of(name).and_then(Tool::named).is_some_and(|tool| tool != Tool::Cli);
         let is_alias_definition = |node: Node<'_>| {
@@ -247,7 +270,7 @@ impl<'t> ShellScript<'t> {
                 && self.follow_output(node, &mut outputs, 0).is_some()
         };
 
-        let is_leftover = |node: &Node<'t>| {
+        let is_use_of_tool = |node: &Node<'t>| {
             let text = self.text(*node);
             let names_tool = match node.kind() {
                 "variable_name" => is_alias(text),
@@ -261,11 +284,12 @@ impl<'t> ShellScript<'t> {
                     && !ancestors(*node).any(is_alias_definition)
                     && !ancestors(*node).find(|item| item.kind() == "command").is_some_and(&mut is_message))
         };
-        self.outside(calls).filter(is_leftover).collect()
+        self.outside(calls).filter(is_use_of_tool).collect()
     }
 }
 
-/// Returns whether a text contains a login, or a line that is an old command and not just an English word.
+/// Returns whether a text contains `loginHSM`, or a line that is a valid command of an old tool. Only a name with a
+/// capital letter counts, such as `listUsers`, because `help` or `info` may be just an English word.
 fn contains_command(text: &str) -> bool {
     let is_command = |line: &str| {
         let tool = [Tool::Console, Tool::Keys].into_iter().find(|tool| tool.accepts(line));

@@ -1,4 +1,5 @@
-//! Finds the lines that read an old tool's output. `cloudhsm-cli` prints JSON, so they would break silently.
+//! Finds the lines of a shell script that read an old tool's output. After the translation, that output is the JSON of
+//! `cloudhsm-cli`, so those lines would break silently.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,29 +25,37 @@ pub(super) struct Outputs<'t> {
 impl<'t> ShellScript<'t> {
     /// Returns the files to which `exec` redirects the output of all commands.
     pub(super) fn common_outputs(&self) -> Vec<Node<'t>> {
-        self.named("exec").flat_map(|exec| self.written(exec.parent().unwrap_or(exec))).collect()
+        self.named("exec").flat_map(|exec| self.written_files(exec.parent().unwrap_or(exec))).collect()
     }
 
-    /// Records the files that receive a command's output. Returns `None` if the output is captured or piped.
+    /// Follows a command's output through redirections, `tee` and the callers of a function, and records the files that
+    /// receive it. `depth` is the number of `tee` commands and functions that were followed so far.
+    ///
+    /// Returns `None` if the script may read the output directly: if the output is captured, as by `$(…)`, or piped to
+    /// anything but `tee`, or if the chain is too long to follow.
     pub(super) fn follow_output(
         &self,
         command: Node<'t>,
         outputs: &mut Outputs<'t>,
         depth: usize,
     ) -> Option<()> {
-        let depth = Some(depth.saturating_add(1)).filter(|depth| *depth < MAX_DEPTH && !self.is_all_piped)?;
+        let depth = depth.saturating_add(1);
+        if depth >= MAX_DEPTH || self.is_all_piped {
+            return None;
+        }
         for node in ancestors(command) {
-            // The grammar nests the rest of a here-document's line inside the preceding statement.
-            let is_later =
+            // In `cat <<END | tool`, the grammar nests `tool` in the redirection of the `cat` statement. The
+            // redirections and the pipe of that statement do not apply to the output of `tool`.
+            let is_inside_redirection =
                 redirections(node).iter().any(|item| item.byte_range().contains(&command.start_byte()));
-            if is_later || node.kind() == "heredoc_redirect" {
+            if is_inside_redirection || node.kind() == "heredoc_redirect" {
                 continue;
             }
 
-            outputs.add(self.written(node))?;
+            outputs.add(self.written_files(node))?;
             if let Some(pipe) = pipe_after(node) {
-                let before = self.commands.partition_point(|next| next.start_byte() < pipe.end_byte());
-                let next = *self.commands.get(before)?;
+                let next_index = self.commands.partition_point(|next| next.start_byte() < pipe.end_byte());
+                let next = *self.commands.get(next_index)?;
                 let words = words(next);
                 let (_, names) = words.split_first().filter(|(name, _)| self.text(**name) == "tee")?;
                 outputs.add(names.iter().copied().filter(|name| !self.text(*name).starts_with('-')))?;
@@ -62,18 +71,20 @@ impl<'t> ShellScript<'t> {
         Some(())
     }
 
+    /// Follows the output of every command that calls `function`, as `follow_output` does.
     fn follow_callers(&self, function: &'t str, outputs: &mut Outputs<'t>, depth: usize) -> Option<()> {
         if let Some(is_unread) = outputs.functions.get(function) {
             return is_unread.then_some(());
         }
-        // Assume the worst until all callers are known, so that recursion terminates.
+        // The output counts as read until all callers are followed, so that a recursive function ends the search.
         outputs.functions.insert(function, false);
         self.named(function).try_for_each(|caller| self.follow_output(caller, outputs, depth))?;
         outputs.functions.insert(function, true);
         Some(())
     }
 
-    fn written(&self, node: Node<'t>) -> impl Iterator<Item = Node<'t>> {
+    /// Returns the destinations of a node's output redirections, except file descriptors, as in `2>&1`.
+    fn written_files(&self, node: Node<'t>) -> impl Iterator<Item = Node<'t>> {
         let outputs = redirections(node)
             .into_iter()
             .filter(|item| item.kind() == "file_redirect" && self.text(*item).contains('>'));
@@ -82,10 +93,11 @@ impl<'t> ShellScript<'t> {
             .filter(|item| item.kind() != "number")
     }
 
-    /// Returns the commands, other than `calls`, that may read one of these files or that search for the old tools'
-    /// messages.
+    /// Returns the commands that may read one of `files`, or that search for the old tools' messages. `calls` has the
+    /// node IDs of the commands that run the tools, which do not count.
     pub(super) fn readers(&self, files: &[Node<'t>], calls: &BTreeSet<usize>) -> Vec<Node<'t>> {
-        let key = |file: &Node<'_>| {
+        // A file is recognized by the end of its path: `$DIR/out.txt` by `out.txt`, and `$LOG` by `LOG`.
+        let short_name = |file: &Node<'_>| {
             let value = super::word::word(self.text(*file)).unwrap_or_else(|| self.text(*file).to_owned());
             match pieces(&value).last()? {
                 Piece::Literal(path) => {
@@ -94,13 +106,14 @@ impl<'t> ShellScript<'t> {
                 Piece::Variable(expansion) => Some(expansion.name.to_owned()),
             }
         };
-        let keys: BTreeSet<String> = files.iter().filter_map(key).collect();
+        let short_names: BTreeSet<String> = files.iter().filter_map(short_name).collect();
 
         let is_harmless = |node: Node<'_>| {
             let name = words(node).first().map(|name| self.text(*name));
             matches!(name, Some("tee" | "rm" | "touch" | "chmod" | "echo" | "printf"))
         };
-        let searches = |text: &str| {
+        // The `ey` matches both `Key` and `key`.
+        let searches_for_messages = |text: &str| {
             ["grep", "awk", "sed"].iter().any(|program| mentions(text, program))
                 && ["success on server", "HSM Return", "HSM Error", "ey Handle", "ey handle"]
                     .iter()
@@ -113,7 +126,8 @@ impl<'t> ShellScript<'t> {
             .filter(|node| node.kind() == "file_redirect" && !self.text(**node).contains('>'));
         let reads = |node: &&Node<'t>| {
             let text = self.text(**node);
-            searches(text) || (!is_harmless(**node) && keys.iter().any(|key| mentions(text, key)))
+            searches_for_messages(text)
+                || (!is_harmless(**node) && short_names.iter().any(|name| mentions(text, name)))
         };
         let substitutions = self
             .nodes
@@ -125,7 +139,7 @@ impl<'t> ShellScript<'t> {
 }
 
 impl<'t> Outputs<'t> {
-    /// Records output files. Returns `None` if one of them is a process substitution.
+    /// Records output files. Returns `None` if one of them is a process substitution, such as `>(grep x)`.
     fn add(&mut self, files: impl IntoIterator<Item = Node<'t>>) -> Option<()> {
         files
             .into_iter()
@@ -133,18 +147,20 @@ impl<'t> Outputs<'t> {
     }
 }
 
-/// Returns whether the text contains `word` as a whole word.
+/// Returns whether the text contains `word` as a whole word. The name of a configuration file does not count, so
+/// `cloudhsm_mgmt_util.cfg` does not mention `cloudhsm_mgmt_util`.
 pub(super) fn mentions(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(at, _)| {
         let before = text.get(..at).unwrap_or_default();
         let after = text.get(at.saturating_add(word.len())..).unwrap_or_default();
-        let is_joined = is_name_character_at_edge(word.chars().next(), before.chars().next_back());
+        let is_joined = continues_name(word.chars().next(), before.chars().next_back());
         !is_joined
-            && !is_name_character_at_edge(word.chars().next_back(), after.chars().next())
+            && !continues_name(word.chars().next_back(), after.chars().next())
             && !after.starts_with(".cfg")
     })
 }
 
-fn is_name_character_at_edge(own: Option<char>, neighbour: Option<char>) -> bool {
+/// Returns whether a word's `own` first or last character and its `neighbour` in the text belong to one name.
+fn continues_name(own: Option<char>, neighbour: Option<char>) -> bool {
     own.is_some_and(is_name_character) && neighbour.is_some_and(is_name_character)
 }

@@ -1,5 +1,5 @@
-//! Finds the lines that depend on the value of an exit status. The tools agree that 0 means success, but on no other
-//! code.
+//! Finds the lines of a shell script that depend on the value of an exit status. The old tools and `cloudhsm-cli` all
+//! exit with 0 on success, but their other codes differ.
 
 use std::collections::BTreeSet;
 
@@ -13,30 +13,33 @@ impl<'t> ShellScript<'t> {
     pub(super) fn uses_of_status_values(&self) -> Vec<Node<'t>> {
         let expansions =
             self.nodes.iter().filter(|node| matches!(node.kind(), "special_variable_name" | "variable_name"));
-        let mut names = BTreeSet::from(["?", "PIPESTATUS"]);
+        // An assignment such as `status=$?` adds its variable to this set.
+        let mut status_variables = BTreeSet::from(["?", "PIPESTATUS"]);
         let mut found = Vec::new();
         for node in expansions.copied() {
-            let is_target = node
+            let is_being_set = node
                 .parent()
                 .is_some_and(|item| matches!(item.kind(), "variable_assignment" | "declaration_command"));
-            if is_target || !names.contains(self.text(node)) {
+            if is_being_set || !status_variables.contains(self.text(node)) {
                 continue;
             }
+            // The consumer is the nearest ancestor that is more than the value itself, such as the test around `"$?"`.
             let is_value = |item: &Node<'_>| {
                 item.id() == node.id()
                     || matches!(item.kind(), "simple_expansion" | "expansion" | "subscript" | "string")
             };
             let Some(consumer) = ancestors(node).find(|item| !is_value(item)) else { continue };
             match consumer.kind() {
-                "variable_assignment" => names.extend(self.field(consumer, "name")),
-                _ if self.ignores_value(consumer) => {}
+                "variable_assignment" => status_variables.extend(self.field(consumer, "name")),
+                _ if self.is_harmless_use(consumer) => {}
                 _ => found.push(node),
             }
         }
         found
     }
 
-    fn ignores_value(&self, consumer: Node<'t>) -> bool {
+    /// Returns whether a command or a test only passes the status on, prints it, or compares it with 0.
+    fn is_harmless_use(&self, consumer: Node<'t>) -> bool {
         let parts = if consumer.kind() == "command" { words(consumer) } else { children(consumer) };
         let parts: Vec<&str> =
             parts.into_iter().map(|item| self.text(item).trim_matches(['"', '\''])).collect();

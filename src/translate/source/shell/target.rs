@@ -1,5 +1,8 @@
-//! Finds the lines that may change which cluster or program a call reaches. The old and the new tools have different
-//! configuration files, so such a change would affect only one of them.
+//! Finds the lines of a shell script that may change the *target* of a call to an old tool: the cluster or the program
+//! that the call reaches.
+//!
+//! For example, a script may edit `cloudhsm_mgmt_util.cfg` between two calls. `cloudhsm-cli` has its own configuration
+//! file, so the translated calls would not follow that change.
 
 use std::collections::BTreeSet;
 
@@ -34,22 +37,29 @@ const DEFAULT_NAMES: [&str; 5] = [
 const SYSTEM_DIRECTORIES: [&str; 7] =
     ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", "/opt/cloudhsm/bin"];
 
-/// The commands, other than the tools, that a call or its translation runs.
+/// The commands, other than the tools, that a call or its translation runs. A function with such a name would replace
+/// the command.
 const HELPER_COMMANDS: [&str; 7] = ["cat", "cli_guard", "cli_quote", "echo", "printf", "sed", "sudo"];
 
 /// The things that determine what a script's calls reach.
 struct Dependencies<'c> {
     /// The names of the configuration files, and of the variables in their paths.
     names: BTreeSet<&'c str>,
+    /// Whether the path of a configuration file or of a tool is relative, so that `cd` changes its meaning.
     has_relative_path: bool,
 }
 
 impl<'t> ShellScript<'t> {
     /// Returns the nodes outside these calls that may change what one of them reaches.
-    pub(super) fn retargetings(&self, calls: &[(Node<'t>, Session)], position: Position) -> Vec<Node<'t>> {
+    pub(super) fn changes_of_target(
+        &self,
+        calls: &[(Node<'t>, Session)],
+        position: Position,
+    ) -> Vec<Node<'t>> {
         let Some((last, _)) = calls.last() else { return Vec::new() };
         let repeats =
             |node: Node<'_>| matches!(node.kind(), "do_group" | "while_statement" | "function_definition");
+        // A node after the last call matters only if a call may still follow: in a loop, a function or a later script.
         let may_run_again =
             position == Position::Followed || calls.iter().any(|(call, _)| ancestors(*call).any(repeats));
         let configs = || calls.iter().filter_map(|(_, session)| session.config.as_deref());
@@ -59,19 +69,20 @@ impl<'t> ShellScript<'t> {
             has_relative_path: configs().any(|config| !config.starts_with('/'))
                 || calls.iter().filter_map(|(call, _)| self.program(*call)).any(is_relative),
         };
-        let earlier = self.outside(calls).filter(|node| may_run_again || node.start_byte() < last.end_byte());
-        earlier.filter(|node| self.may_retarget(*node, &dependencies)).collect()
+        let before_a_call =
+            self.outside(calls).filter(|node| may_run_again || node.start_byte() < last.end_byte());
+        before_a_call.filter(|node| self.may_change_target(*node, &dependencies)).collect()
     }
 
-    fn may_retarget(&self, node: Node<'t>, dependencies: &Dependencies<'_>) -> bool {
-        let changes = |name: &str| match name {
+    fn may_change_target(&self, node: Node<'t>, dependencies: &Dependencies<'_>) -> bool {
+        let variable_changes_target = |name: &str| match name {
             "PATH" => !self.field(node, "value").and_then(word).is_some_and(|path| is_usual_path(&path)),
             name => ["CLOUDHSM_CONFIG_FILENAME", "LD_PRELOAD"].contains(&name),
         };
         let text = self.text(node);
-        self.targets(node).into_iter().any(changes)
+        self.variables_set_by(node).into_iter().any(variable_changes_target)
             || match node.kind() {
-                "command" => !self.is_known(node, dependencies),
+                "command" => !self.has_known_effect(node, dependencies),
                 "function_definition" => self
                     .field(node, "name")
                     .is_none_or(|name| HELPER_COMMANDS.contains(&name) || Tool::named(name).is_some()),
@@ -80,6 +91,7 @@ impl<'t> ShellScript<'t> {
                     !child.kind().starts_with("variable_")
                         && !["-a", "-i", "-r", "-x"].contains(&self.text(child))
                 }),
+                // A word that names a configuration file, directly or through a constant, may be used to write it.
                 "variable_name" | "word" | "string_content" | "raw_string" | "ansi_c_string" => {
                     let value = self.value_of(text).filter(|_| node.kind() == "variable_name");
                     [text].into_iter().chain(value).any(|text| dependencies.occur_in(text))
@@ -90,26 +102,28 @@ impl<'t> ShellScript<'t> {
     }
 
     /// Returns whether a command can change nothing but the files that it names.
-    fn is_known(&self, command: Node<'t>, dependencies: &Dependencies<'_>) -> bool {
+    fn has_known_effect(&self, command: Node<'t>, dependencies: &Dependencies<'_>) -> bool {
         let Some(program) = self.program(command) else { return false };
-        let first = words(command).get(1).map(|item| self.text(*item));
+        let first_argument = words(command).get(1).map(|item| self.text(*item));
         match system_name(&program) {
             "cd" | "pushd" | "popd" => !dependencies.has_relative_path,
-            "exec" => first.is_none(),
-            "command" => first == Some("-v"),
+            // `exec >log` only redirects, and `command -v` only looks a name up. Other forms run a program.
+            "exec" => first_argument.is_none(),
+            "command" => first_argument == Some("-v"),
             name => self.functions.contains(name) || is_among(READERS, name) || is_among(WRITERS, name),
         }
     }
 
     /// Returns whether the file that a word names is only read.
     fn is_only_read(&self, word: Node<'t>) -> bool {
+        // The nearest ancestor that has a verdict decides.
         let verdict = |node: Node<'t>| match node.kind() {
             "command" => Some(self.program(node).is_some_and(|program| {
                 let name = system_name(&program);
                 is_among(READERS, name) || ["cd", "pushd", "command"].contains(&name)
             })),
             "file_redirect" => Some(!self.text(node).contains('>')),
-            // For a constant, its uses are checked instead.
+            // Assigning the name to a constant is harmless, because each use of the constant is checked.
             "variable_assignment" => {
                 Some(self.field(node, "name").and_then(|item| self.value_of(item)).is_some())
             }
@@ -121,15 +135,17 @@ impl<'t> ShellScript<'t> {
 }
 
 impl Dependencies<'_> {
+    /// Returns whether a text names a default configuration, or a file or variable in `names`.
     fn occur_in(&self, text: &str) -> bool {
         let mut names = text.split(|character| !is_name_character(character) && !".-".contains(character));
         DEFAULT_NAMES.iter().any(|name| text.contains(name)) || names.any(|name| self.names.contains(name))
     }
 }
 
-/// Returns the file name of a path, and the names of its variables.
+/// Returns the file name of a path, and the names of its variables. For `$DIR/a.cfg`, these are `DIR` and `a.cfg`.
 fn names_in(path: &str) -> impl Iterator<Item = &str> {
     let file = path.rsplit(|character| !is_name_character(character) && !".-".contains(character)).next();
+    // The name of each variable stands between two `MARKS`, so every second piece is such a name.
     path.split(MARKS).skip(1).step_by(2).chain(file).filter(|name| !name.is_empty())
 }
 
@@ -141,6 +157,7 @@ fn system_name(program: &str) -> &str {
         .map_or(program, |(_, name)| name)
 }
 
+/// Returns whether a new value of `PATH` has only system directories and the earlier `$PATH`.
 fn is_usual_path(path: &str) -> bool {
     path.split(':').all(|directory| directory == marker("PATH") || SYSTEM_DIRECTORIES.contains(&directory))
 }

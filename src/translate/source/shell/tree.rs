@@ -1,7 +1,9 @@
 //! Queries on the syntax tree of a shell script.
 //!
-//! The grammar attaches a redirection to the whole list or pipeline before it, and nests the rest of the line inside a
-//! here-document's node. These functions hide both quirks.
+//! These functions hide two quirks of tree-sitter's Bash grammar:
+//!
+//! * A redirection is attached to the whole list or pipeline before it. In `a | b >log`, that is `a | b`, not `b`.
+//! * The rest of a line is nested inside a here-document's node. In `cat <<END | b`, the node of `<<END` holds `| b`.
 
 use std::iter::successors;
 
@@ -47,7 +49,7 @@ pub(super) fn words(command: Node<'_>) -> Vec<Node<'_>> {
     command.child_by_field_name("name").into_iter().chain(arguments).collect()
 }
 
-/// Returns the redirections that are attached directly to a node.
+/// Returns the redirections that are attached directly to a node, and those that are nested in them.
 pub(super) fn redirections(node: Node<'_>) -> Vec<Node<'_>> {
     // A block has none, and may have thousands of children.
     if is_block(node) {
@@ -57,20 +59,22 @@ pub(super) fn redirections(node: Node<'_>) -> Vec<Node<'_>> {
     own.flat_map(|redirection| [vec![redirection], redirections(redirection)].concat()).collect()
 }
 
-/// Returns the redirections of one command.
+/// Returns the redirections of one command, including those of a list or pipeline that ends with the command.
 pub(super) fn own_redirections(command: Node<'_>) -> Vec<Node<'_>> {
-    let chains = |node: &Node<'_>| matches!(node.kind(), "command" | "list" | "pipeline" | "negated_command");
-    let last =
-        ancestors(command).take_while(|node| chains(node) && node.end_byte() == command.end_byte()).last();
+    let is_command_or_chain =
+        |node: &Node<'_>| matches!(node.kind(), "command" | "list" | "pipeline" | "negated_command");
+    let outermost = ancestors(command)
+        .take_while(|node| is_command_or_chain(node) && node.end_byte() == command.end_byte())
+        .last();
     let statement =
-        last.and_then(|node| node.parent()).filter(|parent| parent.kind() == "redirected_statement");
+        outermost.and_then(|node| node.parent()).filter(|parent| parent.kind() == "redirected_statement");
     statement.into_iter().chain([command]).flat_map(redirections).collect()
 }
 
 /// Returns the `|` before a command.
 pub(super) fn pipe_before(command: Node<'_>) -> Option<Node<'_>> {
-    let first = ancestors(command).take_while(|node| node.start_byte() == command.start_byte()).last()?;
-    first.prev_sibling().filter(is_pipe)
+    let outermost = ancestors(command).take_while(|node| node.start_byte() == command.start_byte()).last()?;
+    outermost.prev_sibling().filter(is_pipe)
 }
 
 /// Returns the `|` after a node, or after its here-document's delimiter.
@@ -87,6 +91,7 @@ fn is_pipe(node: &Node<'_>) -> bool {
 pub(super) fn lines(node: Node<'_>) -> std::ops::RangeInclusive<usize> {
     let start = node.start_position();
     let end = node.end_position();
+    // Rows count from 0. A node that ends in column 0 has only taken the line break of the row before.
     let last = if end.column == 0 { end.row } else { end.row.saturating_add(1) };
     start.row.saturating_add(1)..=last.max(start.row.saturating_add(1))
 }
