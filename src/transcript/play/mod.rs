@@ -1,7 +1,9 @@
-//! The second stage: the steps of a file go in, and a [`Journal`](super::Journal) of the sessions comes out.
+//! The second stage of `check`, which runs the lines of a file and records the sessions in a
+//! [`Journal`](super::Journal).
 //!
-//! `sessions` is the loop, and the `player` is the console of its sessions. For a script, the `recorder` takes the
-//! player's place. `library` and `on_cluster` have the public functions.
+//! `sessions` has the loop that starts the tools. They read their input from the `player`, which takes it from the
+//! file. When a script is recorded, the `recorder` takes the player's place. `library` and `on_cluster` have the public
+//! functions.
 
 pub(super) mod library;
 pub(super) mod on_cluster;

@@ -1,4 +1,5 @@
-//! Unresolved merge conflicts, of which both sides would run.
+//! Finds unresolved merge conflicts in a file before it is played. Otherwise the commands on both sides of a conflict
+//! would run.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -17,7 +18,11 @@ const SEPARATORS: [char; 5] = ['=', '|', '+', '-', '%'];
 /// jj shows one side of a conflict as a diff. Each of its lines begins with one of these: added, removed or unchanged.
 const DIFF_SIGNS: [char; 3] = ['+', '-', ' '];
 
-/// Reports the conflicts that an update cannot resolve, which are all but those within a command's output.
+/// Reports the conflicts in a transcript or, if `page` is given, in a Markdown page.
+///
+/// A conflict that lies within a command's output is not reported, because `--update` resolves it by rewriting that
+/// output. An update cannot resolve a conflict that has a marker in a page's prose, or that contains a step: a line of
+/// input or a directive.
 pub(crate) fn in_runbook(layout: &Layout, page: Option<&Page>) -> Vec<Finding> {
     let is_step = |index: usize| {
         let Some(line) = layout.lines.get(index) else { return false };
@@ -28,7 +33,8 @@ pub(crate) fn in_runbook(layout: &Layout, page: Option<&Page>) -> Vec<Finding> {
     };
     let is_prose = |index: usize| page.is_some_and(|page| !page.code_lines.contains(&index));
 
-    // Search the text as it was saved: Markdown takes a step above `=======` for a heading.
+    // Search the lines as the file has them, and not the parsed steps: Markdown takes the line above `=======` for a
+    // heading, and so for prose.
     let lines: Vec<&str> = layout.lines.iter().map(|line| line.saved.as_str()).collect();
     let mut conflicts = find(&lines);
     conflicts.retain(|it| is_prose(it.opening) || is_prose(it.closing) || it.sides().any(is_step));
@@ -41,7 +47,7 @@ fn is_step_in_diff(line: &str) -> bool {
     LineKind::of(without_margin(text)).is_step()
 }
 
-/// Fails if a script has a conflict. It has no output, so even the markers would be typed.
+/// Fails if a script has any conflict. All lines of a script are input, so even the markers would be typed.
 pub(crate) fn refuse_conflicts(script: &str) -> Result<(), Vec<Finding>> {
     let lines: Vec<&str> = script.lines().collect();
     let conflicts = find(&lines);
@@ -70,8 +76,8 @@ fn find(lines: &[&str]) -> Vec<Conflict> {
     found.extend(with_separator(lines));
     found.sort_by_key(|conflict| conflict.closing);
 
-    // A conflict that was committed may lie within a later one, which then stands for both. This also drops the first
-    // copy of a conflict that both searches have found.
+    // A conflict that was committed unresolved may lie within a later conflict. Keep only the outer conflict. This also
+    // drops the first copy of a conflict that both searches have found.
     let mut conflicts: Vec<Conflict> = Vec::new();
     for conflict in found {
         conflicts.truncate(conflicts.partition_point(|earlier| earlier.opening < conflict.opening));

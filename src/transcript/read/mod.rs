@@ -1,5 +1,5 @@
-//! The first stage: a transcript's text goes in, and its lines and turns come out. [`markdown`](super::markdown) does the
-//! same for a page.
+//! The first stage of `check`, which classifies the lines of a transcript, and divides them into sessions.
+//! [`markdown`](super::markdown) does the same for a Markdown page.
 
 pub(super) mod conflict;
 pub(super) mod layout;

@@ -1,5 +1,5 @@
-//! The last stage: the changes go in, and a [`Playback`](super::Playback) comes out, with the updated text and a diff
-//! without passwords.
+//! The last stage of `check`, which turns the differences between expected and printed output into a
+//! [`Playback`](super::Playback). A playback has the updated text of the file, and a diff without passwords.
 
 pub(super) mod diff;
 mod mask;

@@ -1,4 +1,7 @@
-//! Printed lines that look like comments or input, such as a key's label `#1`.
+//! Tells output from comments and input, where their text alone cannot.
+//!
+//! A tool may print a line that looks like a comment or like input, such as a key's label `#1`. If the command has
+//! really printed such a *lookalike*, the same line in the transcript is expected output.
 
 use std::collections::HashMap;
 
@@ -6,7 +9,7 @@ use crate::transcript::compare::part::words;
 use crate::transcript::compare::pattern::ESCAPE;
 use crate::transcript::line::LineKind;
 
-/// The lookalikes of a command's output, and how often each was printed.
+/// The lookalikes in a command's output, each with the number of its copies that no line of the transcript has matched.
 pub(super) struct Lookalikes(HashMap<String, usize>);
 
 impl Lookalikes {
@@ -20,7 +23,8 @@ impl Lookalikes {
         Self(counts)
     }
 
-    /// Returns the kind of the next line of a transcript: output if it was printed, and otherwise what it looks like.
+    /// Returns the kind of the transcript's next line. If the line matches a lookalike, it is output, and uses up one
+    /// copy of that lookalike. Otherwise its kind is `looks_like`.
     pub(super) fn kind(&mut self, line: &str, looks_like: LineKind) -> LineKind {
         if self.0.is_empty() {
             return looks_like;
