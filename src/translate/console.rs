@@ -1,8 +1,12 @@
-//! Translation rules for the commands of `cloudhsm_mgmt_util`.
+//! Translation rules for the commands of `cloudhsm_mgmt_util`, which this crate calls the console.
+//!
+//! Each rule returns the `cloudhsm-cli` lines that replace an old command. If there is no exact replacement, the rule
+//! records a *gap*: the reason, which becomes a TODO in the new script. A session that uses `syncUser` or `syncKey` is
+//! taken to span clusters, so its new lines name their cluster.
 
 use super::line::Line;
 use super::source::Command;
-use super::state::{Origin, State, User, identity, is_same_user};
+use super::state::{Origin, PasswordUse, State, User, identity, is_same_user};
 use super::words::{Words, attribute, role};
 use super::{Rewrite, no_translation_reason};
 use crate::command_log::is_masked;
@@ -33,13 +37,15 @@ const BOOLEAN_ATTRIBUTES: [&str; 10] = [
 /// Translates one command of the console.
 pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Rewrite {
     let is_cross_cluster = !state.servers.is_empty();
-    let reason = match name {
+    let why_needless = match name {
         "server" | "exit" => {
             state.selected_server = words.value("server-number").and_then(|number| number.parse().ok());
             "cloudhsm-cli has no server mode"
         }
         "enable_e2e" => "connections are always encrypted",
         "help" | "listAttributes" => "it only explained the old tool",
+        // The PRECO is the admin of a cluster that is not activated. Its login and its later `changePswd` together
+        // become `cluster activate`.
         "loginHSM" if UserType::parse(words.required("user-type")) == UserType::PreCo => {
             let password = command.inputs.first().map_or(words.required("password"), String::as_str);
             if !words.required("user-name").eq_ignore_ascii_case("admin")
@@ -50,9 +56,7 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
             state.login = Some((UserType::PreCo, "admin".to_owned()));
             "cluster activate logs in by itself"
         }
-        "logoutHSM"
-            if is_cross_cluster || state.login.as_ref().is_some_and(|login| login.0 == UserType::PreCo) =>
-        {
+        "logoutHSM" if is_cross_cluster || matches!(state.login, Some((UserType::PreCo, _))) => {
             state.login = None;
             "no login outlasts the session"
         }
@@ -62,14 +66,17 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
     };
 
     words.ignore_rest();
-    Rewrite::Needless(reason)
+    Rewrite::Needless(why_needless)
 }
 
-/// Translates a command for each cluster that the session addresses. A read on one server can be widened to its
-/// cluster, but a change must not be.
+/// Translates a command for each cluster that the session addresses.
+///
+/// In server mode, an old command goes to one server, whereas a new command always goes to a whole cluster. That is
+/// harmless for a command that only reads. A change is translated only if it was meant for one whole cluster.
 fn on_clusters(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
-    let (lines, is_change) = match read(name, words, state) {
+    let (lines, is_change) = match read_only(name, words, state) {
         Some(lines) => (lines, false),
+        // A session that spans clusters must log in to them, so there a login does not count as a change.
         None => (change(name, words, command, state), name != "loginHSM" || state.servers.is_empty()),
     };
     if is_change && !lines.is_empty() && (state.selected_server.is_some() || !state.servers.is_empty()) {
@@ -88,13 +95,14 @@ fn on_clusters(name: &str, words: &Words<'_>, command: &Command, state: &mut Sta
 }
 
 /// Translates a read-only command. Returns `None` for any other command.
-fn read(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Line>> {
+fn read_only(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Line>> {
     let line = match name {
         "listUsers" => Line::new("user list"),
         "getHSMInfo" => Line::new("cluster hsm-info"),
         "getMValue" => Line::new("quorum token-sign list-quorum-values"),
         "listTokens" => Line::new("quorum token-sign list"),
         "findAllKeys" => {
+            // The user ID 0 stands for all users.
             if words.required("user-id") != "0" {
                 state.record_gap("an admin cannot list the keys of one user");
             }
@@ -109,6 +117,7 @@ fn read(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Line>> {
     Some(vec![line])
 }
 
+/// Translates a command that is not read-only: a change, a login or a logout.
 fn change(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
     match name {
         "loginHSM" | "createUser" | "changePswd" | "deleteUser" => user_command(name, words, command, state),
@@ -132,13 +141,16 @@ fn change(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -
 
 /// Translates a command that logs in or manages a user.
 fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
-    let user: User = (UserType::parse(words.required("user-type")), words.text("user-name").to_owned());
+    let user_type = UserType::parse(words.required("user-type"));
+    let user_name = words.text("user-name");
+    let user: User = (user_type, user_name.to_owned());
+    // When the PRECO changes its own password, that activates the cluster, and the PRECO becomes a CO.
     if name == "changePswd"
-        && user.0 == UserType::PreCo
-        && state.login.as_ref().is_some_and(|item| is_same_user(item, &user))
+        && user_type == UserType::PreCo
+        && state.login.as_ref().is_some_and(|login| is_same_user(login, &user))
     {
-        let admin = (UserType::Co, user.1);
-        let password = state.password(&admin, true, words, command);
+        let admin = (UserType::Co, user_name.to_owned());
+        let password = state.password(&admin, PasswordUse::Set, words, command);
         state.known_users.insert(identity(&admin));
         // The old tool stays logged in after activation, so log in again.
         return [
@@ -148,24 +160,25 @@ fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut St
         .concat();
     }
 
-    let Some(role) = role(user.0) else {
+    let Some(role) = role(user_type) else {
         return state.record_gap("cloudhsm-cli has no role for this type of user");
     };
-    let line = |command| Line::new(command).with("--username", &user.1).with("--role", role);
+    let line = |command| Line::new(command).with("--username", user_name).with("--role", role);
     if name == "deleteUser" {
-        state.assume(&user, None);
+        state.assume_exists(&user, None);
         state.users.retain(|_, known| !is_same_user(known, &user));
         return vec![line("user delete")];
     }
 
-    let password = state.password(&user, name != "loginHSM", words, command);
+    let usage = if name == "loginHSM" { PasswordUse::Login } else { PasswordUse::Set };
+    let password = state.password(&user, usage, words, command);
     match name {
         "createUser" => {
             state.known_users.insert(identity(&user));
             vec![line("user create").with("--password", &password)]
         }
         "changePswd" => {
-            state.assume(&user, None);
+            state.assume_exists(&user, None);
             vec![line("user change-password").with("--password", &password).and(["--deregister-mfa"])]
         }
         _ => log_in(user, &password, state),
@@ -174,9 +187,10 @@ fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut St
 
 /// Translates `loginHSM` of either tool.
 pub(super) fn log_in(user: User, password: &str, state: &mut State) -> Vec<Line> {
+    let (user_type, user_name) = &user;
     let line =
-        Line::new("login").with("--username", &user.1).with("--role", role(user.0).unwrap_or_default());
-    state.assume(&user, Some(password));
+        Line::new("login").with("--username", user_name).with("--role", role(*user_type).unwrap_or_default());
+    state.assume_exists(&user, Some(password));
     state.login = Some(user);
     vec![line.with("--password", password)]
 }
@@ -188,7 +202,9 @@ fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let handle = words.text("key-handle");
     let line = state.with_key(Line::new("key set-attribute"), "--filter", handle).with("--name", &name);
     if name == "label" {
-        if let Some(key) = state.own_key(handle).and_then(|at| state.keys.get_mut(at)) {
+        // Keys that the script creates are selected by label, so keep track of the labels. If an existing key gets the
+        // label, add it to the setup text, which is searched for labels that are already in use.
+        if let Some(key) = state.created_key(handle).and_then(|at| state.keys.get_mut(at)) {
             words.text("value").clone_into(&mut key.label);
         } else {
             state.setup.extend([" ", words.text("value"), " "]);
@@ -220,7 +236,7 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
     };
     if state.login.is_none()
         || source == destination
-        || command.answers.iter().any(|item| item.starts_with(['n', 'N']))
+        || command.answers.iter().any(|answer| answer.starts_with(['n', 'N']))
     {
         return state
             .record_gap("it needs a login and a second server, and replicate replaces without asking");
@@ -228,11 +244,11 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
     let line = if name == "syncKey" {
         state.with_key(Line::new("key replicate"), "--filter", words.text("key-handle"))
     } else {
-        let Some(user) = state.user(words.required("user-id")) else { return Vec::new() };
-        let Some(role) = role(user.0) else {
+        let Some((user_type, user_name)) = state.user(words.required("user-id")) else { return Vec::new() };
+        let Some(role) = role(user_type) else {
             return state.record_gap("cloudhsm-cli has no role for this type of user");
         };
-        Line::new("user replicate").with("--username", &user.1).with("--role", role)
+        Line::new("user replicate").with("--username", &user_name).with("--role", role)
     };
     let line = line.with("--source-cluster-id", &state.setting(Origin::Cluster(source)));
     vec![line.with("--destination-cluster-id", &state.setting(Origin::Cluster(destination)))]
@@ -249,16 +265,22 @@ fn service(number: &str) -> Option<&'static str> {
     }
 }
 
-/// Translates `getToken` of either tool, given that tool's names for the three arguments.
+/// Translates `getToken` of either tool, given that tool's names for the three arguments. The result is only a
+/// suggestion, so it always has a gap.
 pub(super) fn get_token(
     words: &Words<'_>,
-    [service_name, file, key]: [&'static str; 3],
+    [service_argument, file_argument, key_argument]: [&'static str; 3],
     state: &mut State,
 ) -> Vec<Line> {
     state.record_gap("the token file has a different format, and holds the approvals");
-    let Some(service) = service(words.required(service_name)) else { return Vec::new() };
-    let line =
-        Line::new("quorum token-sign generate").with("--service", service).with("--token", words.text(file));
+    let Some(service) = service(words.required(service_argument)) else { return Vec::new() };
+    let line = Line::new("quorum token-sign generate")
+        .with("--service", service)
+        .with("--token", words.text(file_argument));
     words.ignore_rest();
-    vec![if words.has(key) { state.with_key(line, "--filter", words.text(key)) } else { line }]
+    vec![if words.has(key_argument) {
+        state.with_key(line, "--filter", words.text(key_argument))
+    } else {
+        line
+    }]
 }

@@ -1,9 +1,16 @@
 //! Translation rules for the commands of `key_mgmt_util`.
+//!
+//! Each rule returns the `cloudhsm-cli` lines that replace an old command. If there is no exact replacement, the rule
+//! records a *gap*: the reason, which becomes a TODO in the new script. An argument that a rule does not read from its
+//! [`Words`] becomes a gap, too.
+//!
+//! `key_mgmt_util` takes key types, classes, curves and mechanisms as numbers, whereas `cloudhsm-cli` takes their
+//! names.
 
 use super::console::{ALL_KEYS, get_token, log_in};
 use super::line::Line;
 use super::source::Command;
-use super::state::State;
+use super::state::{PasswordUse, State};
 use super::words::Words;
 use super::{Rewrite, no_translation_reason};
 use key_file::{public_key, type_of_public};
@@ -11,6 +18,7 @@ use protocol::key::KeyType;
 use protocol::key_id;
 use protocol::user::UserType;
 
+// The names that `cloudhsm-cli` has for the classes of keys.
 const SECRET: &str = "secret-key";
 const PUBLIC: &str = "public-key";
 const PRIVATE: &str = "private-key";
@@ -21,7 +29,8 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
         words.ignore_rest();
         vec![Line::new(line)]
     };
-    let mut for_key = |line: Line, key| vec![state.with_key(line, "--filter", words.text(key))];
+    let mut for_key =
+        |line: Line, handle_flag| vec![state.with_key(line, "--filter", words.text(handle_flag))];
 
     Rewrite::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
@@ -47,26 +56,27 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
                 "-k",
             )
         }
+        // Attribute 1 is `OBJ_ATTR_TOKEN`, and its new value is typed at a prompt.
         "setAttribute" if words.required("-a") == "1" && command.inputs == ["1"] => {
             for_key(Line::new("key set-attribute --name token --value true"), "-o")
         }
         "deleteKey" => {
             let lines = for_key(Line::new("key delete"), "-k");
-            if let Some(key) = state.own_key(words.text("-k")).and_then(|at| state.keys.get_mut(at)) {
+            if let Some(key) = state.created_key(words.text("-k")).and_then(|at| state.keys.get_mut(at)) {
                 key.is_deleted = true;
             }
             lines
         }
-        _ => with_state(name, words, command, state),
+        _ => other_command(name, words, command, state),
     })
 }
 
-/// Translates the commands that need the whole state, and records the keys that they create.
-fn with_state(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
-    let (classes, lines): (&[_], _) = match name {
+/// Translates the commands that `rule` does not handle itself, and records the keys that they create.
+fn other_command(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
+    let (created_classes, lines): (&[_], _) = match name {
         "loginHSM" if UserType::parse(words.required("-u")) == UserType::Cu => {
             let user = (UserType::Cu, words.text("-s").to_owned());
-            let password = state.password(&user, false, words, command);
+            let password = state.password(&user, PasswordUse::Login, words, command);
             return log_in(user, &password, state);
         }
         "getToken" => return get_token(words, ["-s", "-f", "-k"], state),
@@ -92,38 +102,49 @@ fn with_state(name: &str, words: &Words<'_>, command: &Command, state: &mut Stat
         },
         "importPubKey" => (&[PUBLIC], import(words, state)),
         "unWrapKey" => {
-            (if words.value("-kc") == Some("3") { &[PRIVATE] } else { &[SECRET] }, unwrap(words, state))
+            let is_private_key = words.value("-kc") == Some("3");
+            (if is_private_key { &[PRIVATE] } else { &[SECRET] }, unwrap(words, state))
         }
         _ => return state.record_gap(no_translation_reason(name)),
     };
 
-    state.create(classes, words.text("-l"), command);
+    state.record_new_keys(created_classes, words.text("-l"), command);
     lines
 }
 
 /// Appends the options for session keys, sharing and quorum to a line that creates a key.
-fn with_key_options(mut line: Line, words: &Words<'_>, state: &mut State, quorum: [&str; 2]) -> Vec<Line> {
+fn with_key_options(
+    mut line: Line,
+    words: &Words<'_>,
+    state: &mut State,
+    quorum_options: [&str; 2],
+) -> Vec<Line> {
     if words.has("-sess") {
         line = line.and(["--session"]);
     }
     if let Some(ids) = words.value("-u") {
         line = line.and(["--share-crypto-users"]).and(state.shared_user_names(ids));
     }
+    // The M value is the number of approvals that the key needs. Values below 2 mean that it needs none.
     if let Some(m) = words.value("-m_value").filter(|m| !matches!(*m, "0" | "1")) {
-        line = quorum.into_iter().fold(line, |line, option| line.with(option, m));
+        for option in quorum_options {
+            line = line.with(option, m);
+        }
     }
     vec![line]
 }
 
+/// The options that together replace `-m_value`. `cloudhsm-cli` has one value for managing a key, and one for using it.
 const QUORUM: [&str; 2] = ["--manage-key-quorum-value", "--use-key-quorum-value"];
 
+/// The options that replace `-m_value` for the private key of a new pair.
 const PRIVATE_QUORUM: [&str; 2] = ["--manage-private-key-quorum-value", "--use-private-key-quorum-value"];
 
-/// Returns the attributes of a new key. They are spelled out because the old tool's defaults allow more than the new
-/// one's.
+/// Returns the attributes of a new key, with each of the `uses` set to true. The uses are spelled out because the old
+/// tool allows them by default, and `cloudhsm-cli` does not.
 fn attributes(uses: &[&str], class: &str, words: &Words<'_>) -> Vec<String> {
     let mut attributes: Vec<String> = uses.iter().map(|name| format!("{name}=true")).collect();
-    attributes.extend(words.value("-id").map(id));
+    attributes.extend(words.value("-id").map(id_attribute));
     if class != PUBLIC && words.has("-nex") {
         attributes.push("extractable=false".to_owned());
     }
@@ -133,7 +154,7 @@ fn attributes(uses: &[&str], class: &str, words: &Words<'_>) -> Vec<String> {
     attributes
 }
 
-fn id(word: &str) -> String {
+fn id_attribute(word: &str) -> String {
     format!("id=0x{}", data_encoding::HEXLOWER.encode(&key_id::bytes(word)))
 }
 
@@ -148,11 +169,17 @@ fn symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     with_key_options(line.and(attributes(uses, SECRET, words)), words, state, QUORUM)
 }
 
-fn pair(line: Line, [public, private]: [&[&str]; 2], words: &Words<'_>, state: &mut State) -> Vec<Line> {
+/// Completes a line that generates a key pair, with the labels, attributes and options of both keys.
+fn pair(
+    line: Line,
+    [public_uses, private_uses]: [&[&str]; 2],
+    words: &Words<'_>,
+    state: &mut State,
+) -> Vec<Line> {
     let line = line.with("--public-label", words.text("-l")).with("--private-label", words.text("-l"));
-    let line = line.and(["--public-attributes"]).and(attributes(public, PUBLIC, words));
+    let line = line.and(["--public-attributes"]).and(attributes(public_uses, PUBLIC, words));
     with_key_options(
-        line.and(["--private-attributes"]).and(attributes(private, PRIVATE, words)),
+        line.and(["--private-attributes"]).and(attributes(private_uses, PRIVATE, words)),
         words,
         state,
         PRIVATE_QUORUM,
@@ -175,15 +202,17 @@ fn find(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     for (flag, attribute, names) in [
         ("-c", "class", &classes[..]),
         ("-t", "key-type", &types),
+        // `-sess 0` finds token keys, and `-sess 1` finds session keys.
         ("-sess", "token", &[("0", "true"), ("1", "false")]),
     ] {
-        match words.value(flag).map(|number| lookup(number, names)) {
-            Some(None) => return state.record_gap(format!("no filter has this value of {flag}")),
-            name => conditions.extend(name.flatten().map(|name| format!("attr.{attribute}={name}"))),
-        }
+        let Some(number) = words.value(flag) else { continue };
+        let Some(name) = lookup(number, names) else {
+            return state.record_gap(format!("no filter has this value of {flag}"));
+        };
+        conditions.push(format!("attr.{attribute}={name}"));
     }
     conditions.extend(words.has("-l").then(|| format!("attr.label={}", words.text("-l"))));
-    conditions.extend(words.value("-id").map(|word| format!("attr.{}", id(word))));
+    conditions.extend(words.value("-id").map(|word| format!("attr.{}", id_attribute(word))));
     conditions.extend(
         words.value("-kcv").map(|kcv| format!("attr.check-value=0x{}", kcv.trim_start_matches("0x"))),
     );
@@ -197,6 +226,7 @@ fn import(words: &Words<'_>, state: &mut State) -> Vec<Line> {
         Some(KeyType::Rsa) => ("rsa-public", &["encrypt", "verify", "wrap"]),
         Some(KeyType::Ec) => ("ec-public", &["verify"]),
         _ => {
+            // An earlier command of the script may write the file. A trial run of the old script would then create it.
             state.needs_trial_run = true;
             return state.record_gap(
                 "the file is not an RSA or EC public key here, and --key-type-class must say which it is",
@@ -224,8 +254,10 @@ fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option
         ("11", "cloudhsm-aes-gcm"),
         ("12", "rsa-pkcs"),
     ];
+    // Here and below, a missing option gets the old tool's default.
     let Some(name) = lookup(words.value("-m").unwrap_or("4"), &names) else {
-        return state.record_gap("this mechanism has no equivalent with the same files").pop();
+        state.record_gap("this mechanism has no equivalent with the same files");
+        return None;
     };
 
     let line = Line::new(command).and([name]);
@@ -251,6 +283,7 @@ fn wrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
 
 fn unwrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let Some(line) = with_mechanism("key unwrap", words, state) else { return Vec::new() };
+    // `-kt` is the key's type, and `-kc` is its class: 3 for a private key, and 4 for a secret key.
     let (kind, class, uses): (_, _, &[_]) = match (words.value("-kt"), words.value("-kc")) {
         (Some("0"), Some("3")) => ("rsa-private", PRIVATE, &["decrypt", "sign", "unwrap"]),
         (Some("3"), Some("3")) => ("ec-private", PRIVATE, &["sign"]),
@@ -264,22 +297,28 @@ fn unwrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     with_key_options(line.and(attributes(uses, class, words)), words, state, QUORUM)
 }
 
+/// Translates `sign` or `verify`, whose `-m` selects both the scheme and the hash function.
 fn signature(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let hashes = [("sha1", "20"), ("sha256", "32"), ("sha384", "48"), ("sha512", "64"), ("sha224", "28")];
-    let number: usize = words.required("-m").parse().unwrap_or(usize::MAX);
-    let (kind, hash) = match number {
-        0..5 => ("rsa-pkcs", hashes.get(number)),
-        5..10 => ("rsa-pkcs-pss", hashes.get(number.saturating_sub(5))),
-        _ => ("ecdsa", [0, 4, 1, 2, 3].get(number.saturating_sub(15)).and_then(|at| hashes.get(*at))),
+    // Each hash function with the length of its digest in bytes, which is also the length of the salt for PSS.
+    let rsa_hashes = [("sha1", "20"), ("sha256", "32"), ("sha384", "48"), ("sha512", "64"), ("sha224", "28")];
+    // The mechanisms for ECDSA, which begin at 15, have the hash functions in a different order.
+    let [sha1, sha256, sha384, sha512, sha224] = rsa_hashes;
+    let ecdsa_hashes = [sha1, sha224, sha256, sha384, sha512];
+
+    let mechanism: usize = words.required("-m").parse().unwrap_or(usize::MAX);
+    let (kind, hash) = match mechanism {
+        0..5 => ("rsa-pkcs", rsa_hashes.get(mechanism)),
+        5..10 => ("rsa-pkcs-pss", rsa_hashes.get(mechanism.saturating_sub(5))),
+        _ => ("ecdsa", ecdsa_hashes.get(mechanism.saturating_sub(15))),
     };
-    let Some((hash, salt)) = hash else { return state.record_gap(no_translation_reason(name)) };
+    let Some((hash, salt_length)) = hash else { return state.record_gap(no_translation_reason(name)) };
     let line = state.with_key(Line::new("crypto").and([name, kind]), "--key-filter", words.text("-k"));
     let mut line = line.with("--hash-function", hash).with("--data-path", words.text("-f"));
     if kind == "rsa-pkcs-pss" {
-        line = line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt);
+        line = line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt_length);
     }
     match (name, kind) {
-        // `crypto sign` prints the signature, so `-out` stays unread and flags the line.
+        // `crypto sign` prints the signature instead of writing a file. So `-out` is left unread, and becomes a gap.
         ("sign", _) => vec![line],
         (_, "ecdsa") => {
             state.record_gap("the old tool's ECDSA signatures are in DER, which cloudhsm-cli does not read")

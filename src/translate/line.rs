@@ -7,8 +7,9 @@ use super::variable::{MARKS, Piece, pieces};
 pub(super) const QUOTE: &str =
     r#"cli_quote() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }"#;
 
-/// The shell function that makes a line invalid unless each argument is exactly one word. The old tools reject such a
-/// line, whereas a quoted empty password would reach the HSMs and count as a failed login.
+/// The shell function that prints an unknown option, and so makes its line invalid, unless each of its arguments is
+/// exactly one word. The old tools reject a line with an empty variable. Without the guard, a quoted empty password
+/// would reach the HSMs and count as a failed login.
 pub(super) const GUARD: &str = concat!(
     "cli_guard() { for word; do case $word in '' | *[[:space:]]*) ",
     "echo --a-variable-is-empty-or-has-a-space; break;; esac; done; }"
@@ -34,10 +35,12 @@ impl Line {
         Self { words: words.split(' ').map(str::to_owned).collect(), guards: Vec::new() }
     }
 
-    /// Appends an option and its value. A value that may start with `-` is attached with `=`.
+    /// Appends an option and its value. If the value starts with `-`, or with a variable that might, it is attached
+    /// with `=`, so that it is not taken for an option.
     #[must_use]
     pub(super) fn with(self, option: &str, value: &str) -> Self {
-        if value.starts_with(['-', MARKS[0]]) {
+        let [variable_start, _] = MARKS;
+        if value.starts_with(['-', variable_start]) {
             self.and([format!("{option}={value}")])
         } else {
             self.and([option, value])
@@ -56,6 +59,7 @@ impl Line {
         self.guards.extend_from_slice(guards);
     }
 
+    /// Returns whether `command` is the first word of the line.
     pub(super) fn is(&self, command: &str) -> bool {
         self.words.first().is_some_and(|first| first == command)
     }
@@ -85,6 +89,7 @@ pub(super) fn quoted(text: &str) -> String {
     if text.bytes().all(is_plain) { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
+/// Puts a backslash before each of the `special` characters.
 pub(super) fn escaped(text: &str, special: &str) -> String {
     text.chars()
         .flat_map(|character| special.contains(character).then_some('\\').into_iter().chain([character]))

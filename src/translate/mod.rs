@@ -1,8 +1,10 @@
-//! Translates scripts for the old tools to `cloudhsm-cli`, either exactly or not at all.
+//! Translates scripts for the old tools, `cloudhsm_mgmt_util` and `key_mgmt_util`, to `cloudhsm-cli`. A line is
+//! translated either exactly or not at all.
 //!
-//! `source` parses a script into sessions. For each command, a rule in `console` or `keys` produces the new lines or
-//! reports what cannot be translated. `output` writes the new script, which exits before its first command if anything
-//! is unresolved. [`proof`] runs both scripts on development clusters and compares the results.
+//! `source` parses a script into sessions, and replaces each shell variable with a *marker* (see `variable`). For each
+//! command, a rule in `console` or `keys` produces the new lines, or records a *gap*: a reason why the command cannot
+//! be translated. `output` writes the new script, which exits before its first command if any gap remains. [`proof`]
+//! runs both scripts on development clusters and compares the results.
 
 mod console;
 mod keys;
@@ -57,7 +59,7 @@ pub struct Translation {
 struct Translated {
     /// The marker of the variable that names the session's configuration file.
     config: Option<String>,
-    /// Whether the session copies between servers.
+    /// Whether the session copies users or keys between servers, with `syncUser` or `syncKey`.
     is_cross_cluster: bool,
     /// One step for each command.
     steps: Vec<Step>,
@@ -96,6 +98,7 @@ impl Rewrite {
         }
     }
 
+    /// Makes each new line run only if each of the `guards` expands to exactly one word.
     fn guarded(mut self, guards: &[String]) -> Self {
         if let Self::Same(lines) | Self::Lost(lines, _) = &mut self {
             lines.iter_mut().for_each(|line| line.guard(guards));
@@ -112,15 +115,15 @@ impl Translation {
     ///
     /// Fails if that cluster does not start, or if its setup fails.
     pub fn new(scripts: &[&str], options: &Options) -> Result<Self, proof::ProofError> {
+        // Scripts are numbered from 1.
         let position = |number| if number < scripts.len() { Position::Followed } else { Position::Last };
         let mut sources: Vec<Source> =
             (1..).zip(scripts).map(|(number, script)| Source::read(script, position(number))).collect();
-        sources
-            .iter_mut()
-            .flat_map(|source| &mut source.sessions)
-            .for_each(|item| item.is_confirmed |= options.is_confirmed);
-        let first = Self::of_sources(sources, options);
-        if first.state.needs_trial_run { proof::retranslate(first, options) } else { Ok(first) }
+        for session in sources.iter_mut().flat_map(|source| &mut source.sessions) {
+            session.is_confirmed |= options.is_confirmed;
+        }
+        let draft = Self::of_sources(sources, options);
+        if draft.state.needs_trial_run { proof::retranslate(draft, options) } else { Ok(draft) }
     }
 
     fn of_sources(sources: Vec<Source>, options: &Options) -> Self {
@@ -128,6 +131,7 @@ impl Translation {
         let setup = setups.flat_map(|item| [item, "\n"]).collect();
         let words =
             sources.iter().flat_map(|source| source.text.split(|character| !is_name_character(character)));
+        // The new script's variables must not collide with the old scripts' variables, so they avoid every word.
         let names = words.map(str::to_owned).collect();
         let mut state = State { names, setup, users: options.users.clone(), ..State::default() };
         let mut translated =
@@ -140,6 +144,7 @@ impl Translation {
     pub fn unresolved(&self) -> Vec<(usize, usize, &str)> {
         let mut found = Vec::new();
         for (script, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
+            // The parser has marked the lines that it did not understand. Their continuation lines have no reason.
             found.extend(
                 source.marked.iter().filter_map(|(number, reason)| Some((script, *number, (*reason)?))),
             );
@@ -171,21 +176,21 @@ fn translate(session: &Session, state: &mut State) -> Translated {
     let mut has_quit = false;
     let step = |command: &Command| {
         let name = session.tool.command(&command.line);
-        let passwords = state.passwords.len();
+        let earlier_passwords = state.passwords.len();
         state.users.extend(command.observed.users.clone());
         let new = match session.tool {
             _ if command.is_comment() => Rewrite::Same(Vec::new()),
             _ if has_quit => Rewrite::Needless("the session has ended before it"),
             _ if command.observed.has_failed => Rewrite::Needless("it failed in the saved session"),
-            Tool::Keys => rule(kmu::COMMANDS, keys::rule, session, command, state),
-            Tool::Console | Tool::Cli => rule(cmu::COMMANDS, console::rule, session, command, state),
+            Tool::Keys => apply_rule(kmu::COMMANDS, keys::rule, session, command, state),
+            Tool::Console | Tool::Cli => apply_rule(cmu::COMMANDS, console::rule, session, command, state),
         };
         has_quit |= new.lines().iter().any(|line| line.is("quit"));
         Step {
             number: command.number,
             name,
             new,
-            password: state.passwords.get(passwords).map(|(_, item)| item.clone()),
+            password: state.passwords.get(earlier_passwords).map(|(_, marker)| marker.clone()),
         }
     };
     let steps = session.commands.iter().map(step).collect();
@@ -213,10 +218,11 @@ fn servers(session: &Session) -> Vec<usize> {
     servers
 }
 
+/// A function that translates one command, given its name and its arguments.
 type Rule = fn(&str, &Words<'_>, &Command, &mut State) -> Rewrite;
 
 /// Translates a command with `rule`, after the checks that apply to all commands.
-fn rule<A: ?Sized>(
+fn apply_rule<A: ?Sized>(
     table: &Table<A>,
     rule: Rule,
     session: &Session,
@@ -230,7 +236,8 @@ fn rule<A: ?Sized>(
         return lost("the arguments are not valid");
     };
 
-    // Validation can substitute any word for a text and 1 for a handle. A variable of another kind flags the line.
+    // The values of variables are not known, so the line is validated with `1` in place of each variable. That is a
+    // valid handle and a valid text. A variable in any other kind of argument prevents the translation.
     let accepts_variable =
         |kind| matches!(kind, Kind::Handle | Kind::Text | Kind::File | Kind::Password | Kind::UserName);
     if let Some((argument, _)) =
@@ -255,27 +262,34 @@ fn rule<A: ?Sized>(
     }
 
     let words = Words::new(given.all());
-    // Use a separate `Words`, because reading an argument here does not mean that it was translated.
-    let hidden_case = status::hidden_failure(old.name, &Words::new(given.all()), (session, command), state);
+    // A `Words` records which arguments were read, and takes those as translated. So this check gets its own `Words`.
+    let hidden_failure =
+        status::hidden_failure(old.name, &Words::new(given.all()), (session, command), state);
     let new = rule(old.name, &words, command, state).guarded(&guards(command));
 
     let mut gaps = std::mem::take(&mut state.gaps);
-    if let Some(case) = hidden_case.filter(|_| session.returns_status && gaps.is_empty()) {
+    if let Some(case) = hidden_failure
+        && session.returns_status
+        && gaps.is_empty()
+    {
         gaps.push(format!(
             "it fails if {case}, and its translation does not, so the exit status would differ"
         ));
     }
+    // If the rule has given up, with a gap and no lines, it is pointless to list the arguments that it did not read.
     if gaps.is_empty() || !new.lines().is_empty() {
         gaps.extend(words.untranslated());
     }
     if gaps.is_empty() { new } else { Rewrite::Lost(new.lines().to_vec(), gaps.join("; ")) }
 }
 
-/// Returns the shell words that must each expand to one word for the old tool to run a command.
+/// The old tool rejects a command if a variable in it is empty or contains a space, and the new line must fail then,
+/// too. Returns the shell words that the new line checks for this, each of which must expand to exactly one word.
 fn guards(command: &Command) -> Vec<String> {
     let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
     let in_line = words.iter().filter(|word| has_variable(word)).map(|word| variable::outline(word));
-    // A password from a prompt or the environment may contain spaces, so it only has to be non-empty.
+    // A password from a prompt or the environment may contain spaces, so it only has to be non-empty. For such a
+    // variable, `${NAME:+set}` expands to the one word `set`.
     let from_environment = words.iter().skip_while(|word| **word != "-env").nth(1).copied();
     let prompted = command.inputs.iter().take(1).flat_map(|input| expansions(input)).map(|item| item.name);
     let passwords = from_environment.filter(|name| is_identifier(name)).into_iter().chain(prompted);

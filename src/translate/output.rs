@@ -1,10 +1,13 @@
-//! Renders the translated script.
+//! Renders a translation as a shell script.
+//!
+//! Each session of an old tool becomes one call of `cloudhsm-cli interactive`. If the old script was a shell script,
+//! the new calls replace the old calls in its text. Otherwise the new script consists only of the calls.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::line::{GUARD, IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT, QUOTE, escaped};
-use super::source::{Session, Shell, Source, may_hold_password};
+use super::source::{Session, Shell, Source, ToolCall, may_hold_password};
 use super::state::{Origin, Variable};
 use super::variable::{Expansion, is_name_character, substitute};
 use super::{Rewrite, Step, Translated, Translation};
@@ -24,74 +27,78 @@ impl Translation {
             None => plain(source, sessions),
         });
         let body: String = bodies.collect();
-        let (first, body) = match body.split_once('\n') {
+        let (shebang, body) = match body.split_once('\n') {
             Some((first, rest)) if first.starts_with("#!") => (first, rest),
             _ => ("#!/bin/sh", body.as_str()),
         };
         let stop = if self.unresolved().is_empty() { "" } else { STOP };
-        format!("{first}\n{stop}{}{body}", self.prelude(body))
+        format!("{shebang}\n{stop}{}{body}", self.prelude(body))
     }
 
     /// Returns the lines that check the required variables and define the functions that `body` uses.
     pub(super) fn prelude(&self, body: &str) -> String {
+        // The body refers to a variable as `"$NAME"`, so the name lies between a dollar sign and the next quote.
         let used: BTreeSet<&str> = body.split('$').filter_map(|rest| Some(rest.split_once('"')?.0)).collect();
         let required = self.state.variables.iter().filter(|variable| used.contains(variable.name.as_str()));
         let functions = [("$(cli_quote ", QUOTE), ("$(cli_guard ", GUARD)].into_iter();
         let functions =
             functions.filter(|(call, _)| body.contains(call)).map(|(_, text)| format!("{text}\n"));
-        required.map(Variable::required).chain(functions).collect()
+        required.map(Variable::presence_check).chain(functions).collect()
     }
 }
 
 impl Variable {
-    fn required(&self) -> String {
+    /// Returns the shell line that ends the script with a message if this variable is unset or empty.
+    fn presence_check(&self) -> String {
         let meaning = match &self.origin {
             Origin::Password((user_type, name), _) => format!("the password of {user_type} {name}"),
             Origin::File(path) => format!("the password in {path}"),
             Origin::Config(path) => format!("the cloudhsm-cli configuration for the HSMs in {path}"),
             Origin::Cluster(server) => format!("the ID of the cluster with server {server}"),
         };
+        // The message quotes the old script, so replace each character that the shell might interpret.
         let is_special = |character: char| !is_name_character(character) && !" ./-".contains(character);
-        let meaning = substitute(&meaning, |item| item.name.to_owned()).replace(is_special, "_");
+        let meaning = substitute(&meaning, |variable| variable.name.to_owned()).replace(is_special, "_");
         format!(": \"${{{}:?must be {meaning}}}\"\n", self.name)
     }
 }
 
 /// Renders a script that consists only of the sessions.
 fn plain(source: &Source, sessions: &[Translated]) -> String {
-    let marks = source.marked.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
+    let todos = source.marked.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
     let calls = source.sessions.iter().zip(sessions).map(|(old, new)| {
-        match new.steps.iter().all(|item| item.new == Rewrite::Same(Vec::new())) {
-            true => body(old, new, ""),
-            false => call(old, new, ""),
-        }
+        let has_only_comments = new.steps.iter().all(|step| step.new == Rewrite::Same(Vec::new()));
+        if has_only_comments { body(old, new, "") } else { call(old, new, "") }
     });
-    marks.chain(calls).collect()
+    todos.chain(calls).collect()
 }
 
-/// Renders the statement that runs a session, without the surrounding shell code.
+/// Renders the statement that runs a session, without the surrounding shell code. `sudo` is `"sudo "` or empty.
 pub(super) fn call(old: &Session, new: &Translated, sudo: &str) -> String {
-    match old.call.as_ref().map(|call| call.document.as_ref()) {
-        Some(None) => format!("{}\n", pipeline(new, sudo)),
-        document => {
-            let end = document.flatten().map_or("END", |document| &document.delimiter);
-            format!("{} <<{end}\n{}{end}\n", program(new, sudo), body(old, new, IN_HERE_DOCUMENT))
-        }
-    }
+    let end = match &old.call {
+        Some(ToolCall { document: None, .. }) => return format!("{}\n", pipeline(new, sudo)),
+        Some(ToolCall { document: Some(document), .. }) => document.delimiter.as_str(),
+        // The session does not come from a shell script.
+        None => "END",
+    };
+    format!("{} <<{end}\n{}{end}\n", program(new, sudo), body(old, new, IN_HERE_DOCUMENT))
 }
 
 /// Renders the old shell script with each call replaced in place.
 fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
+    // Each edit is a range of bytes in the old script, with the text that replaces it.
     let mut edits: Vec<(Range<usize>, String)> =
-        shell.redacted_comments.iter().map(|item| (item.clone(), REDACTED_COMMENT.to_owned())).collect();
-    let mut starts = vec![0];
+        shell.redacted_comments.iter().map(|range| (range.clone(), REDACTED_COMMENT.to_owned())).collect();
+    let mut start = 0_usize;
     for (number, line) in (1..).zip(source.text.split_inclusive('\n')) {
-        let start = starts.last().copied().unwrap_or(0_usize);
-        starts.push(start.saturating_add(line.len()));
+        let end = start.saturating_add(line.len());
+        // A line that the parser did not understand becomes a TODO. Its continuation lines have no reason, and are
+        // removed.
         if let Some(reason) = source.marked.get(&number) {
-            let mark = reason.map(|reason| todo(number, reason) + "\n").unwrap_or_default();
-            edits.push((start..start.saturating_add(line.len()), mark));
+            let replacement = reason.map(|reason| todo(number, reason) + "\n").unwrap_or_default();
+            edits.push((start..end, replacement));
         }
+        start = end;
     }
 
     for (old, new) in source.sessions.iter().zip(sessions) {
@@ -111,34 +118,38 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
 
     edits.sort_by_key(|(range, _)| range.start);
     let mut text = String::new();
-    let mut copied = 0;
+    let mut copied_until = 0;
     for (range, replacement) in edits {
-        text.extend([source.text.get(copied..range.start).unwrap_or_default(), &replacement]);
-        copied = range.end.max(copied);
+        text.extend([source.text.get(copied_until..range.start).unwrap_or_default(), &replacement]);
+        copied_until = range.end.max(copied_until);
     }
-    text + source.text.get(copied..).unwrap_or_default()
+    text + source.text.get(copied_until..).unwrap_or_default()
 }
 
 fn program(new: &Translated, sudo: &str) -> String {
     let config =
-        new.config.as_ref().map(|item| format!("--config {} ", substitute(item, Expansion::in_shell)));
+        new.config.as_ref().map(|marker| format!("--config {} ", substitute(marker, Expansion::in_shell)));
     format!("{sudo}cloudhsm-cli {}interactive", config.unwrap_or_default())
 }
 
-/// Renders the lines of a here-document.
+/// Renders the lines of a session with its comments, and with a backslash before each of the `special` characters.
 fn body(old: &Session, new: &Translated, special: &str) -> String {
     let lines = old.commands.iter().zip(&new.steps).flat_map(|(command, step)| {
-        let old_comment = Some(command.line.as_str()).filter(|_| command.is_comment());
-        let old_comment = old_comment
-            .map(|item| if may_hold_password(item) { REDACTED_COMMENT } else { item })
-            .map(str::to_owned);
-        let comment = old_comment.or_else(|| comment(step)).map(|item| escaped(&item, special));
+        let comment = if !command.is_comment() {
+            comment(step)
+        } else if may_hold_password(&command.line) {
+            Some(REDACTED_COMMENT.to_owned())
+        } else {
+            Some(command.line.clone())
+        };
+        let comment = comment.map(|text| escaped(&text, special));
         comment.into_iter().chain(step.new.lines().iter().map(|line| line.escaping(special)))
     });
     lines.map(|line| line + "\n").collect()
 }
 
-/// Renders a session as a `printf` pipeline, for places where the line may continue and a here-document would not fit.
+/// Renders a session as `printf` piped into `cloudhsm-cli`. This replaces a call that had no here-document. More shell
+/// code may follow such a call on its line, so a here-document would not fit there.
 fn pipeline(new: &Translated, sudo: &str) -> String {
     let lines = new.steps.iter().flat_map(|step| {
         let comment = comment(step).map(|item| escaped(&item, IN_DOUBLE_QUOTES));

@@ -1,5 +1,8 @@
-//! The state that the rules carry from line to line: the login, the known users and keys, and the new script's
-//! variables.
+//! The state that the translation rules carry from line to line: the login, the known users and keys, and the new
+//! script's variables.
+//!
+//! A *marker* stands for a shell variable inside a text, as the module `variable` explains. A *gap* is a reason why a
+//! command cannot be translated exactly.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,8 +39,17 @@ pub(super) enum Origin {
 /// A user's type and name. The name may contain variables.
 pub(super) type User = (UserType, String);
 
+/// What a command does with its password.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PasswordUse {
+    Login,
+    /// The command gives the user a new password.
+    Set,
+}
+
 /// A key that the script creates.
 pub(super) struct CreatedKey {
+    /// The key's handle in the old script, if a saved session or a trial run has shown it.
     pub(super) handle: Option<u32>,
     pub(super) label: String,
     pub(super) class: &'static str,
@@ -52,15 +64,16 @@ pub(super) struct State {
     pub(super) names: BTreeSet<String>,
     /// The last numeric suffix that was tried for each base name.
     pub(super) suffix: BTreeMap<String, u32>,
-    /// The setup text, which contains any labels that may already exist.
+    /// The text of the setup scripts, plus the labels that the scripts give to existing keys. If a label is a word of
+    /// this text, an existing key may have that label.
     pub(super) setup: String,
     pub(super) users: BTreeMap<UserId, User>,
     pub(super) variables: Vec<Variable>,
     /// The names of reusable variables, by the [identity](Origin::identity) of their origins.
     pub(super) by_origin: BTreeMap<String, String>,
-    /// The latest entry of `passwords` for each [`identity`].
+    /// The marker of each user's latest password, by the user's [`identity`].
     pub(super) latest_passwords: BTreeMap<String, String>,
-    /// Each password that a user is given or logs in with, in order.
+    /// The marker of each password that a user is given or logs in with, in order.
     pub(super) passwords: Vec<(User, String)>,
     pub(super) keys: Vec<CreatedKey>,
     /// The users that must exist beforehand, with the password if the script logs in with it.
@@ -70,13 +83,13 @@ pub(super) struct State {
     /// The [`identity`] of each user who has already been created or assumed.
     pub(super) known_users: BTreeSet<String>,
     pub(super) login: Option<User>,
-    /// The selected server, in server mode.
+    /// The server that the old script has selected with `server N`, to which its commands then go.
     pub(super) selected_server: Option<usize>,
     /// The servers that the session copies from or to. If there are any, each line names its cluster.
     pub(super) servers: Vec<usize>,
     /// The reasons why the current command's translation is incomplete.
     pub(super) gaps: Vec<String>,
-    /// Whether running the old script could resolve a gap.
+    /// Whether a trial run of the old script on a development cluster could resolve a gap.
     pub(super) needs_trial_run: bool,
 }
 
@@ -91,14 +104,17 @@ impl State {
         Vec::new()
     }
 
-    /// Returns the marker of a variable that holds the line's password.
+    /// Returns the marker of a variable that holds the command's password, so that the new script does not contain the
+    /// password itself.
     pub(super) fn password(
         &mut self,
         user: &User,
-        is_new: bool,
+        usage: PasswordUse,
         words: &Words<'_>,
         command: &Command,
     ) -> String {
+        let is_new = usage == PasswordUse::Set;
+        // With `-hpswd`, the password is typed at a prompt, and a new password is typed twice.
         let prompted = command.inputs.first().filter(|_| words.has("-hpswd")).map(String::as_str);
         if command.inputs.windows(2).any(|pair| pair.first() != pair.last()) {
             self.record_gap("the two passwords differ");
@@ -112,11 +128,13 @@ impl State {
             (_, Some(path), _) if !path.starts_with("/dev/") => {
                 self.variable(Origin::File(path.to_owned()), user)
             }
+            // The password is missing, or joins a variable with other text.
             _ if typed.is_empty() || (has_variable(typed) && pieces(typed).count() > 1) => {
                 self.record_gap("the password must be a literal, one variable, -env NAME or -file PATH");
                 String::new()
             }
             _ if has_variable(typed) => typed.to_owned(),
+            // A saved session shows only stars. Assume that a login uses the user's latest password.
             (_, _, Some(latest)) if is_masked(typed) && !is_new => latest,
             _ if is_masked(typed) => self.variable(Origin::Password(user.clone(), None), user),
             _ => {
@@ -140,16 +158,20 @@ impl State {
             return marker(known);
         }
 
-        let plain = |text: &str| {
-            substitute(text, |item| item.name.to_owned())
-                .replace(|item| !is_name_character(item), "_")
+        let (user_type, user_name) = user;
+        // For example, `web-1` becomes `WEB_1`.
+        let as_name_part = |text: &str| {
+            substitute(text, |variable| variable.name.to_owned())
+                .replace(|character| !is_name_character(character), "_")
                 .to_uppercase()
         };
         let base = match &origin {
-            Origin::Password(..) | Origin::File(_) => format!("{}_{}_PASSWORD", user.0, plain(&user.1)),
+            Origin::Password(..) | Origin::File(_) => {
+                format!("{user_type}_{}_PASSWORD", as_name_part(user_name))
+            }
             Origin::Config(path) => format!(
                 "CLI_CONFIG_{}",
-                plain(path.rsplit('/').next().unwrap_or_default().trim_end_matches(".cfg"))
+                as_name_part(path.rsplit('/').next().unwrap_or_default().trim_end_matches(".cfg"))
             ),
             Origin::Cluster(server) => format!("SERVER_{server}_CLUSTER_ID"),
         };
@@ -173,8 +195,8 @@ impl State {
         self.variable(origin, &(UserType::Unknown, String::new()))
     }
 
-    /// Records that this user must exist, unless the script has created it.
-    pub(super) fn assume(&mut self, user: &User, password: Option<&str>) {
+    /// Records that this user must exist before the script runs, unless the script has created the user.
+    pub(super) fn assume_exists(&mut self, user: &User, password: Option<&str>) {
         if self.known_users.insert(identity(user)) {
             self.assumed_users.push((user.clone(), password.map(str::to_owned)));
         }
@@ -201,17 +223,17 @@ impl State {
         let users: Vec<User> = ids.split(',').filter_map(|id| self.user(id)).collect();
         let is_owner = |user: &User| self.login.as_ref().is_some_and(|login| is_same_user(login, user));
         let is_repeated = |(at, user): (usize, &User)| users.iter().take(at).any(|other| other == user);
-        if users.iter().any(|user| user.0 != UserType::Cu || is_owner(user))
+        if users.iter().any(|user| !matches!(user, (UserType::Cu, _)) || is_owner(user))
             || users.iter().enumerate().any(is_repeated)
         {
             self.record_gap("a key can be shared only with other CUs, each named once");
         }
-        users.iter().for_each(|user| self.assume(user, None));
+        users.iter().for_each(|user| self.assume_exists(user, None));
         users.into_iter().map(|(_, name)| name).collect()
     }
 
-    /// Records the keys that a command creates.
-    pub(super) fn create(&mut self, classes: &[&'static str], label: &str, command: &Command) {
+    /// Records the keys that a command creates, one for each of the `classes`.
+    pub(super) fn record_new_keys(&mut self, classes: &[&'static str], label: &str, command: &Command) {
         let handles = command.observed.handles.iter().copied().map(Some).chain(std::iter::repeat(None));
         self.keys.extend(classes.iter().zip(handles).map(|(class, handle)| CreatedKey {
             handle,
@@ -223,27 +245,29 @@ impl State {
     }
 
     /// Returns the index of the key that the script has created with this handle.
-    pub(super) fn own_key(&self, handle: &str) -> Option<usize> {
+    pub(super) fn created_key(&self, handle: &str) -> Option<usize> {
         let handle = handle.parse().ok()?;
         self.keys.iter().rposition(|key| key.handle == Some(handle))
     }
 
-    /// Appends the filter that selects a key. `cloudhsm-cli` assigns different references to new keys, so the script's
-    /// own keys are selected by label.
+    /// Appends `option` and a filter that selects the key with this handle.
+    ///
+    /// An existing key is selected by its handle, which `cloudhsm-cli` calls a reference. A key that the script creates
+    /// gets a different handle in the new script, so it is selected by its label and class.
     pub(super) fn with_key(&mut self, line: Line, option: &str, handle: &str) -> Line {
         if let Some(CreatedKey { label, class, is_deleted, .. }) =
-            self.own_key(handle).and_then(|at| self.keys.get(at))
+            self.created_key(handle).and_then(|at| self.keys.get(at))
         {
             let line =
                 line.and([option.to_owned(), format!("attr.label={label}"), format!("attr.class={class}")]);
-            let same_label = self
+            let keys_with_label = self
                 .keys
                 .iter()
                 .filter(|key| !key.is_deleted && key.label == *label && key.class == *class)
                 .count();
             if *is_deleted {
                 self.record_gap(format!("key {handle} was deleted before"));
-            } else if same_label > 1 || self.setup.split([' ', '=', '\n']).any(|word| word == label) {
+            } else if keys_with_label > 1 || self.setup.split([' ', '=', '\n']).any(|word| word == label) {
                 self.record_gap(format!(
                     "key {handle} is one of several with its label, so no filter selects it"
                 ));
@@ -252,7 +276,10 @@ impl State {
         }
 
         if self.assumed_keys.iter().all(|(assumed, _)| assumed != handle) {
-            if expansions(handle).next().is_none() && self.keys.iter().any(|key| key.handle.is_none()) {
+            // If the script has created a key whose handle is unknown, a literal handle may mean that key. A handle in
+            // a variable is taken to mean an existing key.
+            let is_literal = expansions(handle).next().is_none();
+            if is_literal && self.keys.iter().any(|key| key.handle.is_none()) {
                 self.needs_trial_run = true;
                 self.record_gap(format!(
                     "key {handle} may be one that this script creates: {HOW_TO_RESOLVE}"
@@ -272,13 +299,15 @@ pub(super) fn is_same_user(one: &User, other: &User) -> bool {
     identity(one) == identity(other)
 }
 
-/// Returns a comparison key for a user. Letter case matters only if the name contains a variable.
+/// Returns a text that is equal for two mentions of the same user. Names are compared without letter case, unless they
+/// contain a variable.
 pub(super) fn identity((user_type, name): &User) -> String {
     format!("{user_type} {}", if has_variable(name) { name.clone() } else { name.to_ascii_lowercase() })
 }
 
 impl Origin {
-    /// Returns a comparison key for the origin's value, or `None` for a password that the script masks.
+    /// Returns a text that is equal for origins with the same value, so that they can share a variable. Returns `None`
+    /// for a password that the script shows only as stars.
     fn identity(&self) -> Option<String> {
         Some(match self {
             Self::Password(user, password) => {

@@ -1,36 +1,43 @@
-//! Checks that a new command fails whenever the old one does, because a script may branch on the exit status of a call.
+//! Checks that a new command fails whenever the old command does, because a script may branch on the exit status.
+//!
+//! For example, `findSingleKey` fails for a missing key, whereas its translation `key list` succeeds.
 
 use super::source::{Command, Session};
 use super::state::{State, is_same_user};
 use super::words::Words;
 use protocol::user::UserType;
 
-/// The commands that never fail, or fail for the same reasons as their translations. Any other command needs a rule
-/// below.
+/// The commands that never fail, or fail for the same reasons as their translations. Any other command needs an arm in
+/// [`hidden_failure`].
 const SAME_FAILURES: &str = "changePswd createUser deleteKey deleteUser enable_e2e exportPubKey findKey genECCKeyPair \
     genRSAKeyPair genSymKey getCaviumPrivKey getHSMInfo importPubKey listAttributes listECCCurveIds listTokens listUsers \
     loginStatus logoutHSM quit setAttribute setMValue shareKey syncKey syncUser unWrapKey verify wrapKey";
 
-/// Returns the case in which an old command fails but its translation succeeds, or `None` if the earlier lines rule
-/// that out.
+/// Describes the case in which an old command fails but its translation succeeds, such as "the key is missing". Returns
+/// `None` if there is no such case, or if the rest of the script rules it out.
 pub(super) fn hidden_failure(
     name: &str,
     words: &Words<'_>,
     (session, command): (&Session, &Command),
     state: &State,
 ) -> Option<&'static str> {
+    // The two old tools have different names for an argument. A command has at most one of the names, so joining the
+    // values gives the value that is present.
     let given = |names: &[&'static str]| names.iter().map(|name| words.text(name)).collect::<String>();
     let login = state.login.as_ref();
 
     let (is_ruled_out, case) = match name {
         _ if SAME_FAILURES.split_ascii_whitespace().any(|listed| listed == name) => return None,
         "findSingleKey" | "getKeyInfo" | "getAttribute" => {
-            let key = state.own_key(&given(&["key-handle", "-k", "-o"])).and_then(|at| state.keys.get(at));
+            let key =
+                state.created_key(&given(&["key-handle", "-k", "-o"])).and_then(|at| state.keys.get(at));
             let owner = key.and_then(|key| key.owner.as_ref());
-            if !owner.zip(login).is_some_and(|(owner, login)| is_same_user(owner, login)) {
+            // Only a key that the current user has created in this script is known to exist.
+            let is_own_key = owner.zip(login).is_some_and(|(owner, login)| is_same_user(owner, login));
+            if !is_own_key {
                 return Some("the key is missing");
             }
-            // Every key has a label, and 512 stands for all attributes.
+            // Attribute 3 is the label, which every key has, and 512 stands for all attributes.
             (
                 matches!(given(&["attribute-id", "-a"]).as_str(), "" | "3" | "512"),
                 "the key lacks the attribute",
@@ -41,8 +48,10 @@ pub(super) fn hidden_failure(
             (login.is_some_and(|login| is_same_user(login, &user)), "the user is missing")
         }
         "getMValue" => (login.is_some(), "nobody is logged in"),
-        "findAllKeys" => (login.is_some_and(|login| login.0 == UserType::Co), "no CO is logged in"),
+        "findAllKeys" => (matches!(login, Some((UserType::Co, _))), "no CO is logged in"),
         "loginHSM" if UserType::parse(words.text("user-type")) == UserType::PreCo => {
+            // The PRECO can log in only before activation, but its login has no new line that could fail. A later
+            // `changePswd` becomes `cluster activate`, which does fail on an activated cluster.
             let later = session.commands.iter().skip_while(|other| !std::ptr::eq(*other, command));
             let mut later = later.filter_map(|other| session.tool.command(&other.line));
             (later.any(|name| name == "changePswd"), "the cluster is activated")

@@ -1,11 +1,14 @@
-//! Variables inside the text of a command.
+//! Shell variables inside the text of a command.
 //!
-//! The script parsers replace each variable with a marker. The old tools' own parsers can then split the line, and no
-//! character of the user's text is ever mistaken for shell syntax.
+//! The script parsers replace each variable, such as `$PIN`, with a *marker*: the variable's name between the two
+//! [`MARKS`]. The old tools' own parsers can then split the line, and no character of the user's text is ever mistaken
+//! for shell syntax.
 
 /// The characters that open and close a marker, from Unicode's private use area. A script that contains them is not
 /// translated.
-pub(super) const MARKS: [char; 2] = ['\u{e000}', '\u{e001}'];
+pub(super) const MARKS: [char; 2] = [OPENING_MARK, CLOSING_MARK];
+const OPENING_MARK: char = '\u{e000}';
+const CLOSING_MARK: char = '\u{e001}';
 
 /// A part of a text that contains markers.
 #[derive(Clone, Copy)]
@@ -19,21 +22,25 @@ pub(super) enum Piece<'a> {
 pub(super) struct Expansion<'a> {
     /// The variable's name, such as `PIN` or `1`.
     pub(super) name: &'a str,
-    /// The format of the `printf` call that the value has passed through, if any.
+    /// If the old script passes the value through `printf` or `echo -e`, which interpret backslashes, the first
+    /// argument of a `printf` call that does the same: `--` or `%b`.
     pub(super) format: Option<&'a str>,
 }
 
 /// Returns the marker for a variable.
 pub(super) fn marker(name: &str) -> String {
-    format!("{}{name}{}", MARKS[0], MARKS[1])
+    format!("{OPENING_MARK}{name}{CLOSING_MARK}")
 }
 
-/// Records in each marker that its value passes through `printf FORMAT`.
+/// Records in each marker that its value passes through `printf FORMAT`. With the format `%b`, a marker that contains
+/// `PIN` then contains `%b:PIN`.
 pub(super) fn through_printf(text: &str, format: &str) -> String {
-    text.replace(MARKS[0], &format!("{}{format}:", MARKS[0]))
+    text.replace(OPENING_MARK, &format!("{OPENING_MARK}{format}:"))
 }
 
+/// Splits a text into its literal parts and its variables.
 pub(super) fn pieces(text: &str) -> impl Iterator<Item = Piece<'_>> {
+    // Splitting at the marks gives literal text at the even positions, and the content of a marker at the odd ones.
     let piece = |(at, part): (usize, _)| match (at % 2, str::split_once(part, ':')) {
         (0, _) => Piece::Literal(part),
         (_, Some((format, name))) => Piece::Variable(Expansion { name, format: Some(format) }),
@@ -62,7 +69,8 @@ pub(super) fn substitute<'a>(text: &'a str, mut value: impl FnMut(Expansion<'a>)
     pieces(text).map(piece).collect()
 }
 
-/// Returns a shell word with the text's variables, and an `x` in place of each literal part, which may be a secret.
+/// Returns a shell word that has the variables of the text, but an `x` in place of each literal part, which may be a
+/// secret. For example, `secret$N` becomes `x"$N"`.
 pub(super) fn outline(text: &str) -> String {
     let piece = |piece| match piece {
         Piece::Literal(_) => "x".to_owned(),
@@ -83,8 +91,13 @@ pub(super) fn is_name_character(character: char) -> bool {
 impl Expansion<'_> {
     /// Renders the expansion as one quoted shell word.
     pub(super) fn in_shell(self) -> String {
-        let braces = if self.name.len() > 1 && !is_identifier(self.name) { ["{", "}"] } else { [""; 2] };
-        let word = format!("\"${}{}{}\"", braces[0], self.name, braces[1]);
-        self.format.map_or_else(|| word.clone(), |format| format!("\"$(printf {format} {word})\""))
+        let Self { name, format } = self;
+        // A positional parameter with several digits needs braces, as in `${10}`.
+        let needs_braces = name.len() > 1 && !is_identifier(name);
+        let word = if needs_braces { format!("\"${{{name}}}\"") } else { format!("\"${name}\"") };
+        match format {
+            Some(format) => format!("\"$(printf {format} {word})\""),
+            None => word,
+        }
     }
 }

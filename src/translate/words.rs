@@ -1,5 +1,7 @@
-//! The arguments of an old command. The line is flagged unless its rule reads every argument, and accepts any variable
-//! in it.
+//! The arguments of an old command, as the rule that translates the command reads them.
+//!
+//! [`Words`] records each read, so that no argument is dropped unnoticed. The line gets a TODO if the rule has not read
+//! an argument, or if the rule needed the value of an argument that contains a shell variable.
 
 use std::cell::RefCell;
 
@@ -10,10 +12,11 @@ use protocol::user::UserType;
 
 /// A command's arguments by their declared names, with a record of which ones the rule has read.
 pub(super) struct Words<'a> {
+    /// Each argument on the line, with its value if it takes one.
     given: &'a [(&'static Argument, Option<&'a str>)],
     /// The names that have been read.
     read: RefCell<Vec<&'static str>>,
-    /// The names that have been read as literals.
+    /// The names whose values the rule has inspected, and which therefore must not contain a variable.
     literal: RefCell<Vec<&'static str>>,
 }
 
@@ -43,11 +46,11 @@ impl<'a> Words<'a> {
         self.find(name).flatten().unwrap_or_default()
     }
 
-    /// Marks all arguments except files as read. The remaining arguments of a read-only command only select what is
-    /// shown.
+    /// Marks all arguments except files as read. This suits a read-only command, whose remaining arguments only select
+    /// what is shown. A file stays unread, because the new command would not write it.
     pub(super) fn ignore_rest(&self) {
-        let shown = self.given.iter().filter(|(argument, _)| argument.kind != Kind::File);
-        self.read.borrow_mut().extend(shown.map(|(argument, _)| name(argument)));
+        let ignored = self.given.iter().filter(|(argument, _)| argument.kind != Kind::File);
+        self.read.borrow_mut().extend(ignored.map(|(argument, _)| name(argument)));
     }
 
     /// Returns a reason for each argument that the rule has not translated.
@@ -62,6 +65,7 @@ impl<'a> Words<'a> {
         self.given.iter().filter_map(reason).collect()
     }
 
+    /// Marks an argument as read. Returns `None` if it is not given, and `Some(None)` for a flag without a value.
     fn find(&self, wanted: &'static str) -> Option<Option<&'a str>> {
         self.read.borrow_mut().push(wanted);
         self.given.iter().find(|(argument, _)| name(argument) == wanted).map(|(_, value)| *value)
@@ -81,7 +85,8 @@ pub(super) fn role(user_type: UserType) -> Option<&'static str> {
     }
 }
 
-/// Returns the `cloudhsm-cli` name of an attribute, given its old number or name.
+/// Returns the `cloudhsm-cli` name of an attribute, given its old number or name: `wrap-with-trusted` for
+/// `OBJ_ATTR_WRAP_WITH_TRUSTED`.
 pub(super) fn attribute(word: &str) -> Option<String> {
     let by_number = word.parse().ok().and_then(Attribute::numbered);
     let attribute = by_number.or_else(|| Attribute::named(word))?;

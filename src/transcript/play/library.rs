@@ -1,4 +1,7 @@
-//! The library's functions that replay a transcript or record a script on a testbed.
+//! The public functions that replay a transcript or record a script on a testbed.
+//!
+//! A script has only input, whereas a transcript also has the prompts and the expected output. Both may have
+//! directives, such as `#! clone 1`, which a [`Stage`] runs.
 
 use std::cell::RefCell;
 
@@ -67,7 +70,7 @@ pub fn replay_with<S: Stage>(
     played.map_err(Finding::message)
 }
 
-/// Runs a script as a pipe does, and returns its transcript.
+/// Runs a script as if it were piped into the tool, and returns its transcript.
 ///
 /// # Errors
 ///
@@ -83,18 +86,20 @@ pub(crate) fn record_sessions(
     options: SessionOptions,
 ) -> Result<Playback, Finding> {
     record_with(script, testbed, testbed, |console, journal, section, head| {
-        let mark = journal.mark();
+        let banner_start = journal.mark();
         let (tool, _) = section.target;
         let pin = pin_use(tool, &Step::of_script(tool, &section.body()));
         let options = testbed.options(options);
         let work = |shell: Option<&mut dyn Shell>| {
-            run_session(shell, journal, head.map(|head| (mark, head)), options.on_error, testbed);
+            let banner = head.map(|head| (banner_start, head));
+            run_session(shell, journal, banner, options.on_error, testbed);
         };
         testbed.session_with_pin(section.target, console, options, pin, work).map_err(Finding::unusable)
     })
 }
 
-/// Records a script. `session` receives the banner lines to keep, or `None` to keep all.
+/// Records a script, and calls `session` to run each of its sessions. The last argument of `session` is the head, which
+/// selects how much of the tool's startup banner is recorded: all of it for `None`, and nothing for an empty list.
 pub(super) fn record_with(
     script: &str,
     testbed: &Testbed,
@@ -122,8 +127,10 @@ pub(super) fn record_with(
         let mut recorder =
             Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
         if !body.is_empty() && !journal.log().has_stopped {
-            // The banner stays above a fault: that tells `replay` to connect first.
-            let head = directive(&body).is_none().then_some([].as_slice());
+            // The banner is left out, unless the body begins with a directive that injects a fault. There, the banner
+            // above the directive tells `replay` to connect first, and only then to inject the fault.
+            let begins_with_fault = directive(&body).is_some();
+            let head = if begins_with_fault { None } else { Some([].as_slice()) };
             session(&mut recorder, &journal, &section, head)?;
         }
         recorder.finish();
@@ -133,6 +140,7 @@ pub(super) fn record_with(
         check_directives()?;
     }
 
+    // A script gets fewer prompts than AWS's tool shows. This comment makes a replay skip those prompts, too.
     if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
@@ -145,8 +153,10 @@ pub(super) fn record_with(
     Ok(played)
 }
 
-/// Runs the commands of a tool that has started. `banner` is where its banner begins in the pending output, with the lines
-/// that the transcript has of it.
+/// Trims a tool's startup banner, and runs its commands. `shell` is `None` if the tool failed at startup.
+///
+/// `banner` has the place in the journal where the banner begins, and the lines that the transcript has above its first
+/// prompt. If `banner` is `None`, the whole banner is kept.
 pub(super) fn run_session(
     shell: Option<&mut dyn Shell>,
     journal: &Journal,

@@ -1,5 +1,6 @@
-//! One session of the console on connections that the caller has made. [`replay`](crate::transcript::replay) and
-//! [`record_script`](crate::transcript::record_script) do the same on a testbed, with all tools.
+//! Plays or records one session of `cloudhsm_mgmt_util` on connections that the caller has made. In contrast,
+//! [`replay`](crate::transcript::replay) and [`record_script`](crate::transcript::record_script) connect to a testbed,
+//! and support all tools.
 
 use std::rc::Rc;
 
@@ -14,6 +15,7 @@ use crate::transcript::{Journal, Playback, Stage, Strictness};
 use client::cluster::Cluster;
 use client::interrupt::Interrupt;
 
+/// The error for a file with a second session. The first session has consumed the caller's connections.
 const ONE_SESSION: &str = "these connections serve one session";
 
 /// Plays a transcript on a cluster.
@@ -38,8 +40,8 @@ pub fn play(
     })
 }
 
-/// Runs a script as a pipe does, and returns its transcript. Directives are ignored. The transcript is empty if the
-/// script has more than one session.
+/// Runs a script as if it were piped into the tool, and returns its transcript. Directives are ignored. The transcript
+/// is empty if the script has more than one session.
 #[must_use]
 pub fn record(script: &str, cluster: Cluster, interrupt: Interrupt, runtime: Rc<Runtime>) -> Playback {
     record_on(script, NoStage, Caution::Asked, cluster, interrupt, runtime).unwrap_or_default()
@@ -78,14 +80,16 @@ pub fn record_on(
     recorded.map_err(Finding::message)
 }
 
+/// Starts the session and runs its commands. `head` has the transcript's lines above its first prompt, which select how
+/// much of the startup banner is kept. `None` keeps the whole banner.
 fn run(mut session: Session<'_>, journal: &Journal, head: Option<&[String]>) {
-    let mark = journal.mark();
+    let banner_start = journal.mark();
     let has_started = shell::start_up(&mut session, false, Unreachable::GiveUp);
     let shell = has_started.then_some(&mut session as &mut dyn Shell);
     run_session(
         shell,
         journal,
-        head.map(|head| (mark, head)),
+        head.map(|head| (banner_start, head)),
         OnError::Continue,
         &Testbed::existing(Vec::new()),
     );

@@ -1,4 +1,7 @@
 //! A console that runs a script and records its session as a transcript.
+//!
+//! A [`Script`] decides which line each prompt gets, and silently skips some lines. The recorder counts the lines that
+//! the script has read, so that it can account for the skipped lines, too.
 
 use std::cell::{Cell, RefCell};
 use std::io::{self, Read, Sink};
@@ -14,32 +17,33 @@ use crate::transcript::journal::{Command, Journal, Mark};
 use crate::transcript::line::{LineKind, is_command_input, redacted};
 use protocol::Secret;
 
-/// Wraps a [`Script`], which reads its lines as from a pipe, and records them after their prompts.
+/// Wraps a [`Script`], and records each line of input behind the prompt that took it.
 pub(crate) struct Recorder<'a> {
     tool: Tool,
+    /// Runs the script's directives.
     stage: &'a mut dyn Stage,
-    /// Whether a command has skipped a prompt because its input is a script.
+    /// Whether a command has left out a prompt that AWS's tool shows, because the input is a script.
     pub(super) has_skipped_prompts: Cell<bool>,
     script: Script<LineReader, Sink>,
     lines: Vec<String>,
-    /// The number of the file's lines before these.
+    /// The number of lines in the file above `lines`.
     offset: usize,
     /// The number of lines that the script has read.
-    read: Rc<RefCell<usize>>,
+    lines_read: Rc<RefCell<usize>>,
     /// The number of lines that have been recorded or reported as unplayed.
-    recorded: usize,
-    /// The end of the pending output when no line was left for a prompt.
+    lines_recorded: usize,
+    /// The place in the output at which a command prompt found no more lines. `finish` drops the output from there on.
     exhausted_at: Option<Mark>,
-    /// Whether the session has ended, so that only files can still be compared.
+    /// Whether the session has ended. After that, the only directive that runs is `#! file`, which shows a file.
     has_ended: bool,
     journal: Journal,
 }
 
-/// A reader that returns one line at a time, which shows the lines that each prompt consumed.
+/// A reader that returns at most one line for each call, so that `lines_read` tells how far the script has got.
 struct LineReader {
     lines: Vec<String>,
-    read: Rc<RefCell<usize>>,
-    /// The bytes that did not fit into the reader's buffer.
+    lines_read: Rc<RefCell<usize>>,
+    /// The end of the current line, which did not fit into the caller's buffer.
     rest: Vec<u8>,
 }
 
@@ -52,8 +56,9 @@ impl<'a> Recorder<'a> {
         journal: Journal,
     ) -> Self {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
-        let read = Rc::default();
-        let reader = LineReader { lines: lines.clone(), read: Rc::clone(&read), rest: Vec::new() };
+        let lines_read = Rc::default();
+        let reader =
+            LineReader { lines: lines.clone(), lines_read: Rc::clone(&lines_read), rest: Vec::new() };
         let mut script = Script::new(reader, io::sink(), tool.redact(), EchoedBy::Console)
             .skipping_answers(tool.is_answer());
         script.expect_commands(Rc::new(tool), MissingPassword::Fails);
@@ -64,8 +69,8 @@ impl<'a> Recorder<'a> {
             script,
             lines,
             offset,
-            read,
-            recorded: 0,
+            lines_read,
+            lines_recorded: 0,
             exhausted_at: None,
             has_ended: false,
             journal,
@@ -80,11 +85,11 @@ impl<'a> Recorder<'a> {
         self.journal.log().close(String::new(), 0);
     }
 
-    /// Accounts for the lines before this index: comments are kept, directives are run, and others are reported as
-    /// unplayed.
+    /// Accounts for the lines before the index `until` that no prompt has taken. Comments are kept, and directives are
+    /// run. Blank lines and unneeded answers such as `y` are dropped. Any other line is reported as not played.
     fn record_until(&mut self, until: usize) {
-        let lines = self.lines.get(self.recorded..until).unwrap_or_default();
-        for (number, line) in (self.offset + self.recorded + 1..).zip(lines) {
+        let lines = self.lines.get(self.lines_recorded..until).unwrap_or_default();
+        for (number, line) in (self.offset + self.lines_recorded + 1..).zip(lines) {
             let line = line.trim_start();
             let kind = LineKind::of(line);
             if self.has_ended && kind == LineKind::Directive && !Directive::is_file(line) {
@@ -96,24 +101,25 @@ impl<'a> Recorder<'a> {
                 self.journal.log().not_played(number, without_secrets(self.tool, line));
             }
         }
-        self.recorded = self.recorded.max(until);
+        self.lines_recorded = self.lines_recorded.max(until);
     }
 
-    /// Records a prompt with the script's input.
+    /// Records a prompt with the input that the script gave it, after the lines that the script has skipped on the way.
     fn record_input(&mut self, prompt: &str, given: Input<&str>) {
-        let read = *self.read.borrow();
-        let (taken, typed) = match given {
+        let read = *self.lines_read.borrow();
+        let (lines_taken, typed) = match given {
             Input::Given(line) => (1, line),
             Input::Interrupted => (1, "^C"),
             Input::Ended => (0, "^D"),
         };
-        self.record_until(read.saturating_sub(taken));
-        self.recorded = read;
+        self.record_until(read.saturating_sub(lines_taken));
+        self.lines_recorded = read;
         self.journal.log().keep(&format!("{prompt}{typed}"));
     }
 }
 
-/// Redacts an unplayed line, which may be a password unless it names a command.
+/// Returns the text by which a report quotes a line that was not played. A command is quoted without its password. Any
+/// other line may itself be a password, and so is only described.
 fn without_secrets(tool: Tool, line: &str) -> String {
     if tool.command(line).is_some() || tool.accepts(line) {
         redact_complete_line(tool.redact(), line)
@@ -133,7 +139,7 @@ fn by_ref(input: &Input<String>) -> Input<&str> {
 impl Read for LineReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.rest.is_empty() {
-            let mut read = self.read.borrow_mut();
+            let mut read = self.lines_read.borrow_mut();
             let Some(line) = self.lines.get(*read) else { return Ok(0) };
             self.rest = format!("{line}\n").into_bytes();
             *read = read.saturating_add(1);
@@ -152,14 +158,18 @@ impl Console for Recorder<'_> {
             return input;
         }
         self.record_input(prompt, by_ref(&input));
-        // The directives above the line have run only now.
+        // `record_input` has just run the directives above this line. If a directive has failed, the line must not run.
         if self.journal.log().has_error() {
             return Input::Ended;
         }
         if let Input::Given(line) = &input
             && is_command_input(prompt, line)
         {
-            self.journal.log().begin_command(Command::typed(self.offset + self.recorded, self.tool, line));
+            self.journal.log().begin_command(Command::typed(
+                self.offset + self.lines_recorded,
+                self.tool,
+                line,
+            ));
         }
         input
     }
@@ -196,8 +206,9 @@ impl Console for Recorder<'_> {
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         let input = self.script.secret(prompt);
         if self.script.has_pushed_back() {
-            // The line stays for the next prompt, and so do the directives above it.
-            report(&format!("line {}: {NOT_A_PASSWORD}", self.offset + *self.read.borrow() - 1));
+            // The script's next line is not a password, so the prompt is cancelled. That line, and the directives above
+            // it, are recorded when a later prompt takes the line.
+            report(&format!("line {}: {NOT_A_PASSWORD}", self.offset + *self.lines_read.borrow() - 1));
             self.journal.log().keep(&format!("{prompt}^C"));
             return input;
         }

@@ -1,4 +1,5 @@
-//! The one loop that plays transcripts and pages, turn by turn.
+//! The loop that plays transcripts and pages (Markdown files), turn by turn. A turn is a run of consecutive lines that
+//! one session reads, with the directives above them.
 //!
 //! In a transcript, each turn has a session of its own. In a page, a tool's session stays open during the turns of the
 //! other tools, as in terminals side by side.
@@ -25,11 +26,11 @@ struct Sessions<'s, S> {
     player: &'s RefCell<Player<S>>,
     journal: Journal,
     testbed: &'s Testbed,
-    /// When to stop, if the cluster is no test cluster.
+    /// What ends the run early, so that later commands cannot do harm. The rule does not apply on a test cluster.
     stop_rule: StopRule,
 }
 
-/// Plays all turns in sessions of the three tools.
+/// Plays all turns, each in a session of the tool that the turn names.
 pub(crate) fn play<S: Stage>(
     player: Player<S>,
     turns: &[Turn],
@@ -38,6 +39,8 @@ pub(crate) fn play<S: Stage>(
 ) -> Result<Playback, Finding> {
     let journal = player.journal();
     let player = RefCell::new(player);
+    // A session borrows its console for as long as it is open, and any turn may start a session. So each turn gets a
+    // console of its own, and all consoles read from the one player.
     let mut consoles: Vec<SharedPlayer<'_, S>> = turns.iter().map(|_| SharedPlayer(&player)).collect();
     let mut unused_consoles = consoles.iter_mut();
     let mut sessions = Sessions { open: Vec::new(), player: &player, journal, testbed, stop_rule };
@@ -74,12 +77,15 @@ pub(super) fn run_turns<S: Stage>(
         player.borrow_mut().evaluation.check_directives(&journal)?;
     }
     let mut player = player.borrow_mut();
-    // A divergence at the last command still concerns the files that would run next.
+    // This call records whether the stop rule applies to the last command. Nothing is left to stop in this file, but
+    // `check` must then not run the next files.
     player.has_diverged();
     Ok(Playback::of_run(&journal, &mut player.evaluation, testbed))
 }
 
 impl<'s, S: Stage> Sessions<'s, S> {
+    /// Runs a turn in the open session of its tool, or in a new session. Then closes the sessions that end before the
+    /// `next` turn.
     fn take_turn(
         &mut self,
         turn: &Turn,
@@ -89,12 +95,13 @@ impl<'s, S: Stage> Sessions<'s, S> {
         let (tool, _) = turn.target;
         let options = self.options();
         let variables = self.player.borrow().login_variables();
-        // A single command is a program of its own, beside the tool's session.
-        let is_single = !variables.is_empty();
+        // Only a single command, such as `cloudhsm-cli user list` in a shell, has login variables. It runs as a
+        // separate program, so it neither uses the tool's open session nor stays open itself.
+        let is_single_command = !variables.is_empty();
 
-        let mut session = match self.open.iter().position(|(open, _)| *open == tool && !is_single) {
+        let mut session = match self.open.iter().position(|(open, _)| *open == tool && !is_single_command) {
             Some(at) => Some(self.open.remove(at).1),
-            None => self.start(turn, console, options, is_single)?,
+            None => self.start(turn, console, options, is_single_command)?,
         };
         if let Some(ToolSession::Cli(session)) = &mut session {
             session.variables = variables;
@@ -103,13 +110,13 @@ impl<'s, S: Stage> Sessions<'s, S> {
         if let Some(mut session) = session {
             self.testbed.resume_session(tool);
             self.journal.run_commands(session.shell(), options.on_error, self.testbed);
-            if self.player.borrow().is_waiting() && !is_single {
+            if self.player.borrow().is_waiting() && !is_single_command {
                 self.open.push((tool, session));
             } else {
-                let mark = self.journal.mark();
+                let goodbye_start = self.journal.mark();
                 session.shell().say_goodbye();
                 if self.player.borrow().omits_goodbye() {
-                    self.journal.discard_since(mark);
+                    self.journal.discard_since(goodbye_start);
                 }
             }
         }
@@ -119,27 +126,29 @@ impl<'s, S: Stage> Sessions<'s, S> {
         Ok(())
     }
 
-    /// Returns the options of a turn, and tells the player those that concern it.
+    /// Returns the options for a turn's session. Also gives the player its stop rule, and the options that answer
+    /// prompts.
     fn options(&self) -> SessionOptions {
         let mut player = self.player.borrow_mut();
         let is_test = self.testbed.supports_directives();
-        // Nothing can go wrong on a test cluster, so there a page need not show its confirmations.
+        // A test cluster has nothing to lose, so a page that omits a confirmation runs there as if with `--yes`.
         let caution = if is_test && player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
         let mut options = self.testbed.options(SessionOptions { caution, ..SessionOptions::default() });
+        // The `--on-error` of the file's `#! options`, or else of the command line, or else `stop`.
         let stated = self.testbed.options(SessionOptions { on_error: OnError::Stop, ..options }).on_error;
-        // Where changes last, the operator's word counts for more than the file's.
-        let given = self.testbed.environment.arguments.on_error;
-        player.stop_rule = match (given, stated) {
+        // Unless this is a test cluster, changes are permanent. The command line then overrides the file.
+        let on_command_line = self.testbed.environment.arguments.on_error;
+        player.stop_rule = match (on_command_line, stated) {
             _ if is_test => StopRule::Never,
             (Some(OnError::Continue), _) => StopRule::Never,
             (None, OnError::Continue) => self.stop_rule.despite_failures(),
             (Some(OnError::Stop), _) | (None, OnError::Stop) => self.stop_rule,
         };
-        if !is_test && let Some(given) = given {
-            options.on_error = given;
+        if !is_test && let Some(on_error) = on_command_line {
+            options.on_error = on_error;
         }
         player.evaluation.is_on_test_cluster = is_test;
-        player.take_answers(options)
+        player.take_over_answering(options)
     }
 
     /// Starts a tool, and keeps as much of its banner as the file expects. Returns `None` if the tool fails at startup.
@@ -148,34 +157,36 @@ impl<'s, S: Stage> Sessions<'s, S> {
         turn: &Turn,
         console: &'s mut dyn Console,
         options: SessionOptions,
-        is_single: bool,
+        is_single_command: bool,
     ) -> Result<Option<ToolSession<'s>>, Finding> {
         let form = self.player.borrow().form;
         let head = self.player.borrow().head();
         let pin = match pin_use(turn.target.0, self.player.borrow().remaining_steps()) {
-            _ if is_single => PinUse::Ignored,
-            // A page may show the prompt, so the player answers it.
+            _ if is_single_command => PinUse::Ignored,
+            // A page may show the password prompt of `login`, which `CLOUDHSM_PIN` would suppress. So the tool ignores
+            // the variable, and the player answers the prompt.
             PinUse::ForLogin if form.may_omit_answers() => PinUse::Ignored,
             pin => pin,
         };
 
-        // A clone may have been added since the last session.
+        // List the HSMs again, because a directive may have added a clone of the cluster since the last session.
         let dials = self.testbed.dials(Tool::Console, None).map_err(Finding::unusable)?;
         self.player.borrow_mut().evaluation.hsms =
             dials.into_iter().flat_map(|it| [it.name, it.hostname]).collect();
 
-        let mark = self.journal.mark();
+        let banner_start = self.journal.mark();
         let mut session = self.testbed.open(turn.target, console, options).map_err(Finding::unusable)?;
         let has_started = self.testbed.start_up(&mut session, options, pin);
 
-        // A session that was copied from a terminal begins with key_mgmt_util's list of commands.
+        // At a terminal, `key_mgmt_util` begins with its list of commands. If the file was copied from a terminal and
+        // has that list above its first prompt, print the list here, too.
         if head.iter().any(|line| line.contains(banner::COMMAND_LIST)) {
             self.journal.print(&kmu::list());
         }
         if !form.may_omit_banner() {
-            self.journal.trim_banner(mark, &head, has_started);
+            self.journal.trim_banner(banner_start, &head, has_started);
         } else if has_started && !turn.shows_banner {
-            self.journal.discard_since(mark);
+            self.journal.discard_since(banner_start);
         }
         if !has_started {
             self.journal.log().checks_startup = true;
@@ -183,13 +194,14 @@ impl<'s, S: Stage> Sessions<'s, S> {
         Ok(has_started.then_some(session))
     }
 
-    /// Ends some sessions, as the end of their input does. The file does not show that.
+    /// Ends the sessions of the tools for which `is_over` holds, as if their input had ended. What they print on exit
+    /// is discarded, because the file does not show it.
     fn close(&mut self, is_over: impl Fn(Tool) -> bool) {
-        let mark = self.journal.mark();
+        let goodbye_start = self.journal.mark();
         for (_, mut session) in self.open.extract_if(.., |(tool, _)| is_over(*tool)) {
             session.shell().say_goodbye();
         }
-        self.journal.discard_since(mark);
+        self.journal.discard_since(goodbye_start);
         if self.open.is_empty() {
             self.testbed.end_session();
         }

@@ -1,7 +1,7 @@
-//! The place of the sessions in a file that has other text, too.
+//! Tells the lines of a file's sessions from the prose around them, which is the author's own text.
 //!
-//! The player sees a transcript with as many lines as the file, so that line numbers agree. Its lines lack their margins,
-//! and the author's text is blank.
+//! The player sees a transcript with as many lines as the file, so that line numbers agree. In that transcript, prose
+//! is blank, and the other lines lack their *margin*: the indentation that the whole session has in the file.
 
 use std::mem;
 
@@ -22,26 +22,30 @@ pub(crate) struct Line {
     pub(crate) saved: String,
     pub(crate) ending: &'static str,
 
+    /// The line as the player sees it.
     pub(crate) step: Step,
     pub(crate) role: Role,
-    /// Whether the line may be prose although it is played, so that no update may remove it.
+    /// Whether the line is played, but may really be prose, as in a Markdown block whose fence is not closed. An update
+    /// must not remove such a line.
     pub(crate) is_doubtful: bool,
 }
 
+/// What a line is to an update, which writes new output into the file.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum Role {
     /// The author's text, which is neither compared nor changed.
     Prose,
-    /// A directive or a command in a place where no output can stand.
+    /// A directive or a command below which no output can be written, such as a directive in a Markdown comment.
     Hidden,
     /// A line of a session. New lines below it get this margin.
     Session(String),
-    /// The first line of a block that continues a command's output. New lines above it get this margin.
+    /// The first line of a Markdown block that continues the output of a command in an earlier block. New lines above
+    /// it get this margin.
     Sequel(String),
 }
 
 impl Layout {
-    /// Returns the layout of a file that is all prose.
+    /// Returns a layout in which every line is prose. The caller then assigns the roles of the other lines.
     pub(crate) fn of_prose(text: &str) -> Self {
         let separator = if text.contains('\n') { '\n' } else { '\r' };
         let line = |line: &str| {
@@ -59,30 +63,33 @@ impl Layout {
 
     /// Returns the layout of a transcript, whose sessions may be indented, and have text above and below them.
     ///
-    /// A session begins with its banner or its first input, and ends with its last `quit` or at the next `#! tool`. All
-    /// lines between are played, and so are comments and directives, wherever they stand.
+    /// A session begins with its banner or its first input. It ends with its last `quit`, or at a directive that begins
+    /// the next session, such as `#! tool`. All lines in between are played. Comments and directives are played even
+    /// outside a session.
     pub(crate) fn of_transcript(text: &str) -> Self {
         let mut layout = Self::of_prose(text);
+        // The margin is the indentation of the least indented command.
         let prompts = text.lines().filter(|line| command(line.trim_start()).is_some());
         let margin = prompts.map(indentation).min_by_key(|margin| margin.len()).unwrap_or_default();
         let steps = Step::of_lines(layout.lines.iter().map(|line| dedented(&line.saved, margin)));
         let ends = session_ends(&steps);
 
-        let mut is_inside = false;
+        let mut is_in_session = false;
         for ((line, step), is_end) in layout.lines.iter_mut().zip(steps).zip(ends) {
             let text = dedented(&line.saved, margin);
             let kind = step.kind;
             if kind.is_typed() || banner::tool(text).is_some() || step.compares_file() {
-                is_inside = true;
+                is_in_session = true;
             }
 
-            // Beside an indented session, text at the left edge is the author's, also between two commands.
+            // If the session is indented, a line at the left edge is prose, even between two commands.
             let is_outdented = !margin.is_empty() && indentation(&line.saved).is_empty() && !text.is_empty();
             let is_played = match kind {
-                LineKind::Blank | LineKind::Shell => is_inside && !is_outdented,
-                // A command without its prompt must not pass for prose.
+                LineKind::Blank | LineKind::Shell => is_in_session && !is_outdented,
+                // Outside a session, two kinds of lines are still played: the tool's last line, which follows `quit`,
+                // and a command that lacks its prompt, which must be reported instead of passing for prose.
                 LineKind::Output => {
-                    (is_inside && !is_outdented) || banner::is_goodbye(text) || lacks_prompt(text)
+                    (is_in_session && !is_outdented) || banner::is_goodbye(text) || lacks_prompt(text)
                 }
                 LineKind::Comment
                 | LineKind::Directive
@@ -99,7 +106,7 @@ impl Layout {
                 line.role = Role::Session(margin.to_owned());
             }
             if is_end {
-                is_inside = false;
+                is_in_session = false;
             }
         }
 
@@ -118,7 +125,7 @@ impl Layout {
     }
 }
 
-/// Makes the blank lines that follow prose part of it.
+/// Makes prose of the blank lines that follow prose. With the lines in reverse order, it does so for those above prose.
 fn extend_prose<'l>(lines: impl Iterator<Item = &'l mut Line>) {
     let mut is_prose = false;
     for line in lines {
@@ -129,18 +136,21 @@ fn extend_prose<'l>(lines: impl Iterator<Item = &'l mut Line>) {
     }
 }
 
-/// Returns for each line whether no output follows it until the next session: a session's last command if that quits, or
-/// the directive that begins the next one.
+/// Returns for each line whether it ends a session. That is true of a session's last command if the command quits, and
+/// of the directive that begins the next session.
 fn session_ends(steps: &[Step]) -> Vec<bool> {
-    // A key's label may look like `quit` after a prompt, but more commands follow that.
-    let mut is_last = true;
+    // A key's label may look like a prompt with `quit`. More commands follow such a label, so only the last command of
+    // a session counts. The search runs backward, and so meets that command first.
+    let mut is_last_command = true;
     let is_end = |step: &Step| match step.command() {
-        Some((tool, typed)) if !typed.trim().is_empty() => mem::take(&mut is_last) && is_quit(tool, typed),
+        Some((tool, typed)) if !typed.trim().is_empty() => {
+            mem::take(&mut is_last_command) && is_quit(tool, typed)
+        }
         Some(_) => false,
         None => {
             let is_start = step.kind == LineKind::Directive && Directive::is_session_start(&step.text);
             if is_start {
-                is_last = true;
+                is_last_command = true;
             }
             is_start
         }

@@ -1,4 +1,4 @@
-//! Transcripts as editors save them.
+//! Reads a transcript or a script with any line endings, so that an updated text can be written with the same endings.
 
 use crate::shell::Tool;
 use crate::transcript::line::{LineKind, command};
@@ -9,10 +9,10 @@ pub struct SavedText {
     pub text: String,
     line_end: &'static str,
     /// The whitespace after the last line, including its line ending.
-    end: String,
+    trailing_whitespace: String,
 }
 
-/// The kind of a text.
+/// Whether a text is a transcript, a script, or neither.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// A session with prompts, or one that failed at startup.
@@ -24,22 +24,22 @@ pub enum Kind {
 }
 
 impl SavedText {
-    /// Reads the content of a file, without its byte order mark.
+    /// Reads the content of a file. The caller must already have removed any byte order mark.
     #[must_use]
     pub fn read(content: &str) -> Self {
         let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| content.contains(end)).unwrap_or("\n");
         let text = content.replace(line_end, "\n");
         let (lines, end) = text.split_at(text.trim_end().len());
         // Trailing spaces of the last line are kept with its ending, and are not compared.
-        let end = end.to_owned();
+        let trailing_whitespace = end.to_owned();
         let text = if lines.is_empty() { String::new() } else { format!("{lines}\n") };
-        Self { text, line_end, end }
+        Self { text, line_end, trailing_whitespace }
     }
 
     /// Returns the file content for a new text, with the original's line endings.
     #[must_use]
     pub fn with(&self, text: &str) -> String {
-        let end = if self.end.is_empty() { "\n" } else { &self.end };
+        let end = if self.trailing_whitespace.is_empty() { "\n" } else { &self.trailing_whitespace };
         format!("{}{end}", text.trim_end()).replace('\n', self.line_end)
     }
 
@@ -56,11 +56,11 @@ impl SavedText {
         let has_content = |line: &&str| !LineKind::of(line).is_lead();
         let mut lines = self.text.lines().filter(has_content).peekable();
         let first = lines.peek().copied().unwrap_or_default();
-        let is_command = Tool::of(first).command(first).is_some() || Tool::Cli.accepts(first);
+        let begins_with_command = Tool::of(first).command(first).is_some() || Tool::Cli.accepts(first);
         if lines.any(|line| command(line.trim_start()).is_some() || line.trim_start().starts_with(CONNECTING))
         {
             Kind::Transcript
-        } else if is_command {
+        } else if begins_with_command {
             Kind::Script
         } else {
             Kind::Other
@@ -68,7 +68,8 @@ impl SavedText {
     }
 }
 
-/// The first line of the console's banner. A session that fails at startup has no prompt.
+/// The first line of the banner of `cloudhsm_mgmt_util`. It identifies a session that fails at startup, and so has no
+/// prompt.
 const CONNECTING: &str = "Connecting to the server(s)";
 
 #[cfg(test)]

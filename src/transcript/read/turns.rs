@@ -1,4 +1,7 @@
-//! The sessions of a file: each `#! tool` directive begins a new one.
+//! Divides a transcript or a script into sessions. Each `#! tool`, `#! clone` or `#! options` begins a new session.
+//!
+//! The lines of a session consist of a *lead* and a *body*. The lead has the comments, directives and blank lines
+//! before the tool starts, and the body has the rest.
 
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
@@ -10,13 +13,18 @@ pub(crate) struct Section<'a> {
     /// The number of the file's lines before this section.
     pub(crate) offset: usize,
     lines: &'a [&'a str],
-    lead: usize,
+    /// The number of lines in the lead.
+    lead_length: usize,
+    /// The tool, and the cluster that it connects to if `#! tool` names one.
     pub(crate) target: (Tool, Option<Site>),
 }
 
-/// Splits a transcript or a script into sessions. Without a directive, the prompts or the commands identify the tool.
+/// Splits a transcript or a script into sessions. If no directive names a session's tool, its prompts or its commands
+/// identify the tool.
 pub(crate) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
     let is_lead = |line: &&str| LineKind::of(line).is_lead();
+    // A section does not start at its directive, such as `#! tool`, but at the first of the comments, directives and
+    // blank lines around that directive.
     let mut starts = vec![0];
     let mut lead_start = 0;
     for (at, line) in lines.iter().enumerate() {
@@ -28,17 +36,19 @@ pub(crate) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
     }
     let ends = starts.iter().copied().skip(1).chain([lines.len()]);
     let section = |(&offset, end): (&usize, usize)| {
-        let own = lines.get(offset..end)?;
-        let (lead, body) = own.split_at(own.iter().take_while(|line| is_lead(line)).count());
+        let section_lines = lines.get(offset..end)?;
+        let (lead, body) =
+            section_lines.split_at(section_lines.iter().take_while(|line| is_lead(line)).count());
         let by_prompt = || body.iter().find_map(|line| command(line)).map(|(prompt, _)| tool_of(prompt));
         let inferred = || (by_prompt().unwrap_or_else(|| Tool::of(&body.join("\n"))), None);
         let target = lead.iter().rev().find_map(|line| target(line)).unwrap_or_else(inferred);
-        Some(Section { offset, lines: own, lead: lead.len(), target })
+        Some(Section { offset, lines: section_lines, lead_length: lead.len(), target })
     };
     starts.iter().zip(ends).filter_map(section).collect()
 }
 
-/// Returns the turns of a transcript, in which each has a session of its own.
+/// Returns the turns of a transcript. A turn is a run of lines that one session reads, and in a transcript each session
+/// is a single turn.
 pub(crate) fn turns(transcript: &str) -> Vec<Turn> {
     let lines: Vec<&str> = transcript.lines().collect();
     let turn = |section: &Section<'_>| Turn {
@@ -51,30 +61,37 @@ pub(crate) fn turns(transcript: &str) -> Vec<Turn> {
 }
 
 impl Section<'_> {
-    /// Starts a script's body at its first fault, because a tool on a pipe connects before it reads that line.
+    /// If the lead of a script injects a fault into the HSMs, moves that directive and the lines below it into the
+    /// body. The fault then comes after the tool has connected, as it does when the script is piped into the tool. A
+    /// fault above a directive that begins the session, such as `#! tool`, stays in the lead.
     pub(crate) fn start_at_first_fault(&mut self) {
         let directives = || self.lead().iter().map(|line| Directive::in_line(line));
         let start = directives().rposition(|it| it.is_some_and(|directive| directive.begins_session()));
-        let mut later = directives().enumerate().skip(start.unwrap_or_default());
-        self.lead =
-            later.find(|(_, it)| matches!(it, Some(Directive::Fault(_)))).map_or(self.lead, |(at, _)| at);
+        let first_fault = directives()
+            .enumerate()
+            .skip(start.unwrap_or_default())
+            .find(|(_, directive)| matches!(directive, Some(Directive::Fault(_))));
+        if let Some((index, _)) = first_fault {
+            self.lead_length = index;
+        }
     }
 
     /// Returns the comments, directives and blank lines before the tool starts.
     pub(crate) fn lead(&self) -> &[&str] {
-        self.lines.get(..self.lead).unwrap_or_default()
+        self.lines.get(..self.lead_length).unwrap_or_default()
     }
 
     pub(crate) fn body(&self) -> String {
-        self.lines.iter().skip(self.lead).map(|line| format!("{line}\n")).collect()
+        self.lines.iter().skip(self.lead_length).map(|line| format!("{line}\n")).collect()
     }
 
     /// Returns the number of the file's lines before the body.
     pub(crate) fn body_offset(&self) -> usize {
-        self.offset.saturating_add(self.lead)
+        self.offset.saturating_add(self.lead_length)
     }
 }
 
+/// Returns the tool and the cluster that a `#! tool` line names, or `None` for any other line.
 fn target(line: &str) -> Option<(Tool, Option<Site>)> {
     let Directive::Tool(tool, site) = Directive::in_line(line)? else { return None };
     Some((tool, site))

@@ -1,4 +1,5 @@
-//! Unified diffs.
+//! Renders the differences between a transcript and its replay as a unified diff. The header of a hunk also names the
+//! command whose output differs.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -19,9 +20,11 @@ const CONTEXT: usize = 3;
 struct DiffLine<'a> {
     tag: ChangeTag,
     text: &'a str,
-    /// The numbers of preceding lines in the old and the new text.
-    before: (usize, usize),
-    /// The number and the text of the last command at or above this line.
+    /// The number of lines above this line in the old text.
+    old_offset: usize,
+    /// The number of lines above this line in the new text.
+    new_offset: usize,
+    /// The line number and the text of the last command at or above this line.
     command: Option<(usize, &'a str)>,
 }
 
@@ -38,10 +41,11 @@ pub fn diff(expected: &str, printed: &str, name: &str) -> String {
     unified(&diff.iter_all_changes().map(change).collect::<Vec<_>>(), name, str::to_owned)
 }
 
-/// Returns the unified diff of known changes, in linear time. `mask` hides what nobody may see of a line.
+/// Returns the unified diff of known changes, in linear time. Each line is passed through `mask`, which hides
+/// passwords.
 pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> String) -> String {
     let lines = lines(changes);
-    let mut masked = HashMap::new();
+    let mut masked_lines = HashMap::new();
     let mut text = String::new();
 
     for hunk in hunks(&lines).into_iter().filter_map(|hunk| lines.get(hunk)) {
@@ -59,8 +63,10 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
         text.extend([header(hunk), heading.unwrap_or_default(), legend, "\n".to_owned()]);
 
         for line in hunk {
-            let shown =
-                masked.entry(line.text).or_insert_with(|| mask(line.text.trim_end_matches('\n'))).clone();
+            let shown = masked_lines
+                .entry(line.text)
+                .or_insert_with(|| mask(line.text.trim_end_matches('\n')))
+                .clone();
             let shown = if whitespace_changes.contains(&words(line.text)) {
                 with_visible_whitespace(&shown)
             } else {
@@ -75,15 +81,17 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
     text
 }
 
-/// Returns the number and the text of the command above the first change, or else of the changed line.
+/// Returns the line number and the text of the command above the first change. If no command is above it, returns those
+/// of the changed line.
 pub(crate) fn first_difference(changes: &[Change]) -> Option<(usize, &str)> {
     let line = lines(changes).into_iter().find(|line| line.tag != ChangeTag::Equal)?;
-    Some(line.command.unwrap_or((line.before.0 + 1, line.text.trim_end())))
+    Some(line.command.unwrap_or((line.old_offset + 1, line.text.trim_end())))
 }
 
 fn lines(changes: &[Change]) -> Vec<DiffLine<'_>> {
     let mut lines = Vec::new();
-    let mut before = (0, 0);
+    let mut old_offset = 0;
+    let mut new_offset = 0;
     let mut command = None;
     for change in changes {
         let (tag, text) = match change {
@@ -94,11 +102,11 @@ fn lines(changes: &[Change]) -> Vec<DiffLine<'_>> {
         };
         for text in text.split_inclusive('\n') {
             if begins_output(text) {
-                command = Some((before.0 + 1, text.trim_end()));
+                command = Some((old_offset + 1, text.trim_end()));
             }
-            lines.push(DiffLine { tag, text, before, command });
-            before.0 += usize::from(tag != ChangeTag::Insert);
-            before.1 += usize::from(tag != ChangeTag::Delete);
+            lines.push(DiffLine { tag, text, old_offset, new_offset, command });
+            old_offset += usize::from(tag != ChangeTag::Insert);
+            new_offset += usize::from(tag != ChangeTag::Delete);
         }
     }
     lines
@@ -118,17 +126,20 @@ fn hunks(lines: &[DiffLine<'_>]) -> Vec<Range<usize>> {
     hunks
 }
 
+/// Returns the line ranges of a hunk, as in `@@ -3,7 +3,6 @@`.
 fn header(hunk: &[DiffLine<'_>]) -> String {
-    let (old, new) = hunk.first().map(|line| line.before).unwrap_or_default();
-    let range = |before: usize, other| match hunk.iter().filter(|line| line.tag != other).count() {
-        0 => format!("{before},0"),
-        1 => format!("{}", before + 1),
-        count => format!("{},{count}", before + 1),
+    let (old, new) = hunk.first().map(|line| (line.old_offset, line.new_offset)).unwrap_or_default();
+    // `absent` is the tag of the lines that this side of the diff does not have.
+    let range = |offset: usize, absent| match hunk.iter().filter(|line| line.tag != absent).count() {
+        0 => format!("{offset},0"),
+        1 => format!("{}", offset + 1),
+        count => format!("{},{count}", offset + 1),
     };
     format!("@@ -{} +{} @@", range(old, ChangeTag::Insert), range(new, ChangeTag::Delete))
 }
 
-/// Returns the words of the lines that look the same before and after, and are not.
+/// Finds the lines of a hunk in which only whitespace has changed. Each is returned as its [`words`], which are the
+/// same in the old and the new line.
 fn whitespace_changes(hunk: &[DiffLine<'_>]) -> HashSet<String> {
     let with = |tag| hunk.iter().filter(move |line| line.tag == tag).map(|line| line.text);
     let before: HashMap<String, &str> = with(ChangeTag::Delete).map(|line| (words(line), line)).collect();

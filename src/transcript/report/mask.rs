@@ -1,4 +1,7 @@
-//! Password masking for reports, which may quote any line of a file, including one that cannot be parsed.
+//! Hides passwords in reports, which may quote any line of a file, including a line that cannot be parsed.
+//!
+//! Two methods are combined. [`mask_by_position`] hides whatever stands where a command or a prompt takes a password.
+//! In addition, a [`Mask`] collects the passwords of a file, and hides those words wherever else they appear.
 
 use std::collections::{HashMap, HashSet};
 
@@ -12,25 +15,30 @@ use crate::transcript::line::{
 use crate::transcript::markdown::{PageDirective, before_comment_end, opens_comment};
 use crate::transcript::password::may_prompt;
 
-/// The mask has a fixed length, so that it does not reveal the password's.
+/// What replaces a password. Its length is fixed, so that it does not reveal the length of the password.
 const STARS: &str = "********";
 
 /// The minimum length of a password that an HSM accepts.
-const SHORTEST: usize = 7;
+const MIN_PASSWORD_LENGTH: usize = 7;
 
-/// The number of marks on each side of a word, as in `**`, that are looked past.
+/// A password in prose may have punctuation around it, as in `**secret123**`. Up to this many punctuation characters
+/// are ignored on each side.
 const MAX_PUNCTUATION: usize = 4;
+
+/// The most passwords that one command prompts for: a new password, and its repetition.
+const MAX_PASSWORD_PROMPTS: i32 = 2;
 
 /// The passwords of one file.
 #[derive(Clone, Default)]
 pub(crate) struct Mask {
     passwords: HashSet<String>,
-    /// The words that a valid command shows, such as the names of users.
+    /// The words that a command has outside the place of its password, such as the names of users.
     public: HashSet<String>,
-    /// The answers to password prompts that stand on lines of their own.
+    /// Whole lines that may be answers to a password prompt.
     answers: HashSet<String>,
-    /// The placeholders of a page, each with a word that stands for it, so that its line is valid.
-    words: HashMap<String, String>,
+    /// For each placeholder of a Markdown page, such as `<user name>`, a plain word that replaces it during masking.
+    /// The command can then be parsed, so that its password is found in the right place.
+    stand_ins: HashMap<String, String>,
 }
 
 impl Mask {
@@ -41,14 +49,16 @@ impl Mask {
     /// Returns a mask that also hides the passwords of this text.
     pub(super) fn with_file(&self, text: &str) -> Self {
         let mut mask = self.clone();
-        let text = self.with_words(text);
+        let text = self.with_stand_ins(text);
+        // The words that may be passwords, unless they turn out to be public.
         let mut suspects = Vec::new();
         let mut answers_due = 0;
         let mut searched = HashSet::new();
-        // A password may follow its flag in the next line.
+        // Join continued lines, because a password may stand in the line below its flag.
         let text = text.replace("\r\n", "\n").replace("\\\n>", " ").replace("\\\n", " ");
 
         for line in text.lines() {
+            // Below a command that prompts for a password, a line with a single word may be the answer.
             if answers_due > 0
                 && line.split_whitespace().count() == 1
                 && LineKind::of(line.trim()) == LineKind::Output
@@ -56,32 +66,33 @@ impl Mask {
                 suspects.push(line.trim());
             }
             answers_due = match command_in(line) {
-                Some((tool, typed)) if may_prompt(tool, typed) => 2,
+                Some((tool, typed)) if may_prompt(tool, typed) => MAX_PASSWORD_PROMPTS,
                 Some(_) => 0,
                 None => 0.max(answers_due - 1),
             };
 
-            // Each server prints the same lines.
+            // Search each distinct line only once, since the output often repeats a line for each server.
             if !searched.insert(line) {
                 continue;
             }
-            let words = differing(line, &hidden(line));
+            let masked_words = removed_words(line, &mask_by_position(line));
             if let Some((prompt, typed)) = answer(line)
                 && is_password_prompt(prompt)
             {
                 mask.add(typed);
             }
             if let Some((tool, typed)) = command_in(line) {
-                for password in differing(typed, &tool.redact()(typed)) {
+                for password in removed_words(typed, &tool.redact()(typed)) {
                     mask.add(password);
                 }
-                let shown = typed.split(is_separator).filter(|word| !words.contains(word));
+                let shown = typed.split(is_separator).filter(|word| !masked_words.contains(word));
                 mask.public.extend(shown.map(str::to_owned));
             }
-            suspects.extend(words);
+            suspects.extend(masked_words);
         }
 
-        // Any word of an invalid line or of prose may be a password, unless a command shows that it is a name.
+        // In prose or in an invalid line, masking may also have removed harmless words. So a suspect counts as a
+        // password only if no command shows it openly, for example as the name of a user.
         for word in suspects {
             if !mask.public.contains(word) {
                 mask.add(word);
@@ -90,10 +101,11 @@ impl Mask {
         mask
     }
 
+    /// Registers the placeholders of a Markdown page, such as `<user name>`, so that each is parsed as one plain word.
     pub(crate) fn treat_as_words(&mut self, placeholders: &HashSet<String>) {
         let word =
             |(index, placeholder): (usize, &String)| (placeholder.clone(), format!("placeholder{index}_"));
-        self.words = placeholders.iter().enumerate().map(word).collect();
+        self.stand_ins = placeholders.iter().enumerate().map(word).collect();
     }
 
     /// Adds the answer to a prompt, which may be a password.
@@ -102,7 +114,8 @@ impl Mask {
         self.add(answer);
     }
 
-    /// Adds a line that may have been meant as a password. It is masked only as a whole, as its words may be any.
+    /// Adds a line that may have been meant as a password, unless it is an ordinary answer such as `y`. Only the whole
+    /// line is masked, because its single words may be common ones.
     pub(crate) fn add_line(&mut self, line: &str) {
         if !cmu::is_answer(line) {
             self.answers.insert(line.to_owned());
@@ -111,7 +124,9 @@ impl Mask {
 
     fn add(&mut self, password: &str) {
         // The factory default is public, and also an ordinary word.
-        let words = password.split(is_separator).filter(|word| word.len() >= SHORTEST && *word != "password");
+        let words = password
+            .split(is_separator)
+            .filter(|word| word.len() >= MIN_PASSWORD_LENGTH && *word != "password");
         self.passwords.extend(words.map(str::to_owned));
     }
 
@@ -120,8 +135,8 @@ impl Mask {
         if self.answers.contains(without_margin(line).trim_end()) {
             return line.replacen(without_margin(line).trim_end(), STARS, 1);
         }
-        let with_words = self.with_words(line);
-        let mut masked = self.without_passwords(&hidden(&with_words), &with_words);
+        let parsable = self.with_stand_ins(line);
+        let mut masked = self.without_passwords(&mask_by_position(&parsable), &parsable);
         for (placeholder, word) in self.placeholders_in(line) {
             masked = masked.replace(word, placeholder);
         }
@@ -133,13 +148,15 @@ impl Mask {
         self.without_passwords(message, message)
     }
 
+    /// Replaces the known passwords in `text` with [`STARS`]. `text` is `original` after any earlier masking, which may
+    /// have written one star for each character. Those stars are replaced too, so that they do not reveal the length.
     fn without_passwords(&self, text: &str, original: &str) -> String {
         let mask = |piece: &str| {
             let word = piece.trim_end_matches(is_separator);
             // Stars that the line already had, such as a banner's frame, keep their length.
-            let stars =
+            let new_stars =
                 if original.contains(word) { None } else { word.find('*').and_then(|at| word.get(at..)) };
-            match self.password_in(word).or(stars) {
+            match self.password_in(word).or(new_stars) {
                 Some(secret) => piece.replacen(secret, STARS, 1),
                 None => piece.to_owned(),
             }
@@ -147,7 +164,7 @@ impl Mask {
         text.split_inclusive(is_separator).map(mask).collect()
     }
 
-    /// Returns the password that a word is, perhaps with the punctuation of prose around it.
+    /// If a word is a known password, perhaps with punctuation around it, returns the password.
     fn password_in<'w>(&self, word: &'w str) -> Option<&'w str> {
         let before = word.bytes().take(MAX_PUNCTUATION).take_while(u8::is_ascii_punctuation).count();
         let after = word.bytes().rev().take(MAX_PUNCTUATION).take_while(u8::is_ascii_punctuation).count();
@@ -156,18 +173,18 @@ impl Mask {
         parts.find(|part| self.passwords.contains(*part))
     }
 
-    fn with_words(&self, text: &str) -> String {
-        let with_words = |line: &str| {
+    fn with_stand_ins(&self, text: &str) -> String {
+        let replace_in = |line: &str| {
             self.placeholders_in(line)
                 .fold(line.to_owned(), |line, (placeholder, word)| line.replace(placeholder, word))
         };
-        text.split_inclusive('\n').map(with_words).collect()
+        text.split_inclusive('\n').map(replace_in).collect()
     }
 
-    /// Returns each placeholder of a line, with its word.
+    /// Returns each placeholder of a line, with the word that stands in for it.
     fn placeholders_in<'m>(&'m self, line: &'m str) -> impl Iterator<Item = (&'m String, &'m String)> {
         let names = line.split('<').skip(1).filter_map(|piece| piece.split_once('>'));
-        names.filter_map(|(name, _)| self.words.get_key_value(&format!("<{name}>")))
+        names.filter_map(|(name, _)| self.stand_ins.get_key_value(&format!("<{name}>")))
     }
 }
 
@@ -176,34 +193,39 @@ fn command_in(line: &str) -> Option<(Tool, &str)> {
     if let Some((prompt, typed)) = command(without_margin(line)) {
         return Some((tool_of(prompt), typed));
     }
-    let (_, remark, _) = split_directive(line)?;
+    let (_, directive_text, _) = split_directive(line)?;
     let ((Some(Directive::Setup(typed)), _) | (_, Some(PageDirective::Run(typed)))) =
-        (Directive::in_line(remark), PageDirective::parse(remark))
+        (Directive::in_line(directive_text), PageDirective::parse(directive_text))
     else {
         return None;
     };
     Some((Tool::intended(typed)?, typed))
 }
 
-/// Splits a line into a directive, and the margin and the marks of a comment around it.
+/// If a line has a directive, splits it into the text before the directive, the directive, and the text after it. For
+/// `<!-- #! clone 1 -->`, these are `<!-- `, `#! clone 1` and ` -->`.
 fn split_directive(line: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = line.split_at(line.find("#!")?);
-    let is_framed = without_margin(before).is_empty() || opens_comment(before);
-    let remark = before_comment_end(rest).trim_end();
-    (is_framed && directive(remark).is_some()).then_some((before, remark, rest.strip_prefix(remark)?))
+    let is_at_start = without_margin(before).is_empty() || opens_comment(before);
+    let directive_text = before_comment_end(rest).trim_end();
+    (is_at_start && directive(directive_text).is_some()).then_some((
+        before,
+        directive_text,
+        rest.strip_prefix(directive_text)?,
+    ))
 }
 
 fn is_separator(character: char) -> bool {
     character.is_whitespace() || matches!(character, '"' | '\'' | '=')
 }
 
-/// Returns the words that masking has removed from a line, and the passwords within them: what follows `-p` in
-/// `-psecret`, and the colon in `alice:secret`.
-fn differing<'l>(line: &'l str, hidden: &str) -> Vec<&'l str> {
-    if line == hidden {
+/// Returns the words of `line` that are missing from `masked`. A password may be only a part of such a word, so the
+/// result also has `secret` for `-psecret` and for `alice:secret`.
+fn removed_words<'l>(line: &'l str, masked: &str) -> Vec<&'l str> {
+    if line == masked {
         return Vec::new();
     }
-    let shown: HashSet<&str> = hidden.split(is_separator).collect();
+    let shown: HashSet<&str> = masked.split(is_separator).collect();
     let words = line.split(is_separator).filter(|word| !shown.contains(word));
     let within =
         |word: &'l str| [Some(word), word.strip_prefix("-p"), word.split_once(':').map(|(_, it)| it)];
@@ -211,12 +233,12 @@ fn differing<'l>(line: &'l str, hidden: &str) -> Vec<&'l str> {
 }
 
 /// Hides whatever stands in the place of a password.
-fn hidden(line: &str) -> String {
-    if let Some((before, remark, after)) = split_directive(line) {
+fn mask_by_position(line: &str) -> String {
+    if let Some((before, directive_text, after)) = split_directive(line) {
         return format!(
             "{}{}{}",
             redact_for_any_tool(before),
-            hidden_directive(remark),
+            mask_directive(directive_text),
             redact_for_any_tool(after)
         );
     }
@@ -228,34 +250,38 @@ fn hidden(line: &str) -> String {
         _ => redact_for_any_tool(&redacted(line)),
     };
     // The prompt for a password may be indented, or follow other text.
-    let prompt = PROMPTS.into_iter().filter(|prompt| is_password_prompt(prompt)).find_map(|prompt| {
-        // Other programs begin it with a small letter, or with another verb.
-        let prompt = prompt.get(prompt.find("new ").unwrap_or(1)..)?;
-        let (before, typed) = line.split_once(prompt)?;
-        (!typed.trim().is_empty()).then(|| format!("{before}{prompt} {STARS}"))
+    let without_answer = PROMPTS.into_iter().filter(|prompt| is_password_prompt(prompt)).find_map(|prompt| {
+        // Other programs begin the prompt with a small letter, or with another verb. So search only for its tail, such
+        // as `nter password:` or `new password:`.
+        let tail = prompt.get(prompt.find("new ").unwrap_or(1)..)?;
+        let (before, typed) = line.split_once(tail)?;
+        (!typed.trim().is_empty()).then(|| format!("{before}{tail} {STARS}"))
     });
-    prompt.unwrap_or(line)
+    without_answer.unwrap_or(line)
 }
 
-fn hidden_directive(remark: &str) -> String {
-    match PageDirective::parse(remark) {
-        None => redact_for_any_tool(&redacted(remark)),
+/// Hides whatever may be a password in a directive.
+fn mask_directive(directive_text: &str) -> String {
+    match PageDirective::parse(directive_text) {
+        None => redact_for_any_tool(&redacted(directive_text)),
         Some(PageDirective::Run(typed)) => match Tool::intended(typed) {
             Some(tool) => {
                 format!("#! run {}", redact_for_any_tool(&redact_complete_line(tool.redact(), typed)))
             }
-            None if cmu::is_answer(typed) => remark.to_owned(),
+            None if cmu::is_answer(typed) => directive_text.to_owned(),
+            // The text looks like a shell command, or like options that continue a command.
             None if typed.contains("cloudhsm") || typed.starts_with(['$', '-']) => {
-                format!("#! run {}", hidden(typed))
+                format!("#! run {}", mask_by_position(typed))
             }
+            // The text may be the answer to a password prompt.
             None => format!("#! run {STARS}"),
         },
-        // No report shows a value.
+        // The value of any variable may be a password, so no report shows it.
         Some(PageDirective::Variable(Some((name, _)))) => format!("#! var {name}={STARS}"),
         Some(PageDirective::Variable(None)) => "#! var …".to_owned(),
         Some(
             PageDirective::Skip | PageDirective::RunBlock | PageDirective::Output | PageDirective::Shell(_),
-        ) => remark.to_owned(),
+        ) => directive_text.to_owned(),
     }
 }
 

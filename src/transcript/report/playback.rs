@@ -24,7 +24,8 @@ use crate::transcript::step::Source;
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
 pub struct Playback {
-    /// The transcript as it should read: what matched is unchanged, and what is new has wildcards for unstable values.
+    /// The updated transcript. Lines that matched are unchanged. New lines have wildcards for the values that may
+    /// differ in the next run.
     pub text: String,
     /// The lines that should have had an effect, and had none.
     pub unplayed: Vec<UnplayedLine>,
@@ -34,19 +35,20 @@ pub struct Playback {
     pub has_run: bool,
     /// The number of commands that have run.
     pub(crate) commands: usize,
-    /// Whether a hidden line of a page is among them.
+    /// Whether one of those commands came from a Markdown page's `#! run COMMAND`, which readers do not see.
     pub(crate) has_hidden_command: bool,
     /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
     pub(crate) has_used_stream: bool,
-    /// What else the run has found.
+    /// The run's other errors, warnings and hints.
     pub(crate) findings: Vec<Finding>,
+    /// The edits that turn the saved transcript into `text`.
     pub(crate) changes: Vec<Change>,
     /// Hides the file's passwords.
     pub(crate) mask: Mask,
 }
 
 impl Playback {
-    /// Concludes a run.
+    /// Compares the output that has not been compared yet, and builds the result of the run. This empties the journal.
     pub(crate) fn of_run(journal: &Journal, evaluation: &mut Evaluation, testbed: &Testbed) -> Self {
         let mut log = mem::take(&mut *journal.log());
         log.unfired.get_or_insert_with(|| testbed.unused());
@@ -64,14 +66,15 @@ impl Playback {
             findings.extend(address_hint(&log, &compared, &evaluation.hsms));
         }
 
-        // Choose wildcards after all comparisons, so that a new line can reuse a name that a later line binds.
+        // A wildcard such as `[=kcv-1]` names a value. Choose the wildcards only after all comparisons, so that a new
+        // line can reuse the name that a later line has given to the same value.
         let bindings = &evaluation.comparison.bindings;
         let mut wildcards = Wildcards::new(bindings, &log.origins.stable());
         let mut changes = Vec::new();
         for (entry, compared) in log.entries.iter().zip(compared) {
             if let Entry::Output(output) = entry {
                 for (number, text) in removed_lines(output.number, &compared) {
-                    unplayed.extend(without_prompt(number, text, output, form));
+                    unplayed.extend(command_without_prompt(number, text, output, form));
                 }
                 if let Some(command) = output.command.and_then(|index| log.commands.get(index)) {
                     wildcards.begin(&unstable(&command.result, testbed));
@@ -81,6 +84,8 @@ impl Playback {
         }
         unplayed.sort_by_key(|line| line.number);
 
+        // Even without a command, a run may have checked something: a transcript its setup, or a Markdown page the
+        // whole startup banner of a tool.
         let has_other_check = if form.counts_setup() { log.has_set_up } else { evaluation.has_whole_banner };
         let text = new_text(&changes);
         // The search for passwords takes longer than the run, and a clean run quotes no line.
@@ -101,7 +106,8 @@ impl Playback {
         played
     }
 
-    /// Removes the file's passwords from the messages, and the answers that prompts have taken.
+    /// Removes the file's passwords from the unplayed lines and the reasons of failures. `answers` are the lines that
+    /// prompts have taken from a page's scripts, which count as passwords, too.
     fn mask_messages(&mut self, answers: &[Secret]) {
         for answer in answers {
             self.mask.add_answer(answer.expose());
@@ -114,7 +120,7 @@ impl Playback {
         }
     }
 
-    /// Replaces each line of a recording by what `restate` returns for it.
+    /// Replaces each line of a recording by what `restate` returns for it. `None` removes the line.
     pub(crate) fn restate(&mut self, restate: impl FnMut(&str) -> Option<String>) {
         self.text = self.text.lines().filter_map(restate).map(|line| line + "\n").collect();
         self.changes = vec![Change::Added(self.text.clone())];
@@ -149,7 +155,8 @@ impl Playback {
         Some((number, self.mask.line(line).trim().to_owned()))
     }
 
-    /// Returns a mask that also knows the lines which were not played: the file's prose, and its stale output.
+    /// Returns a mask that also knows the passwords in the lines that were not played: the file's prose, and its
+    /// outdated output.
     fn file_mask(&self) -> Mask {
         let mut saved = String::new();
         for change in &self.changes {
@@ -160,7 +167,8 @@ impl Playback {
         self.mask.with_file(&saved)
     }
 
-    /// Counts the file's lines that the run has not borne out, including the commands that have newly failed.
+    /// Counts how much of the file disagrees with the run: expected text that was not printed, lines that were not
+    /// played, and commands that have newly failed.
     pub(crate) fn unconfirmed_lines(&self) -> usize {
         let is_lost = |change: &&Change| matches!(change, Change::Removed(text) if !text.trim().is_empty());
         let regressions = self.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
@@ -168,7 +176,8 @@ impl Playback {
     }
 }
 
-/// Advises a page for a session that was saved on another cluster, whose addresses an update would overwrite.
+/// A transcript that was saved on another cluster has that cluster's addresses, which an update would overwrite.
+/// Returns the hint to put such a session into a Markdown page, which may show other addresses.
 fn address_hint(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<Finding> {
     log.entries.iter().zip(compared).find_map(|(entry, changes)| {
         let Entry::Output(output) = entry else { return None };
@@ -176,9 +185,11 @@ fn address_hint(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<
     })
 }
 
+/// Returns the values in a command's output that may differ in the next run, and so need wildcards.
 fn unstable(result: &CommandResult, testbed: &Testbed) -> Vec<Unstable> {
     let mut unstable = result.unstable.clone();
-    // Only on a new cluster do the keys of the next run get the same handles.
+    // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles.
+    // `cloudhsm-cli` prints a handle as a reference of 16 hex digits, and the older tools print it after a label.
     if testbed.is_configured() {
         for handle in result.new_keys() {
             unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
@@ -206,11 +217,13 @@ fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
     changes
 }
 
+/// Reports each directive that had no effect: an injected fault that never fired, or a chosen number that no new key or
+/// user took.
 fn never_fired(log: &Log) -> Vec<UnplayedLine> {
     let mut faults: Vec<&(usize, Unused)> = log.faults.iter().collect();
     let locate = |fault: &Unused| {
         let at = faults.iter().rposition(|(_, injected)| injected == fault);
-        // A fault of the set-up file has no line here.
+        // A directive from the setup file has no line in this file, and is reported at line 1.
         let number = at.map_or(1, |at| faults.remove(at).0);
         let reason = match fault {
             Unused::Fault(_) => UnplayedReason::NeverFired,
@@ -221,8 +234,9 @@ fn never_fired(log: &Log) -> Vec<UnplayedLine> {
     log.unfired.iter().flatten().map(locate).collect()
 }
 
-/// Reports a removed line if it is a command: an update would drop it.
-fn without_prompt(number: usize, text: &str, output: &Output, form: Form) -> Option<UnplayedLine> {
+/// Reports an expected line that was not printed, if it is really a command that lacks its prompt. An update would drop
+/// that command as outdated output.
+fn command_without_prompt(number: usize, text: &str, output: &Output, form: Form) -> Option<UnplayedLine> {
     is_promptless(text, output, form.guess()).then(|| UnplayedLine {
         number,
         reason: UnplayedReason::NoPrompt,

@@ -1,4 +1,7 @@
-//! Applies the changes of a played transcript to the file's own lines, and verifies that they change only output.
+//! Applies the changes of a played transcript to the file's own lines, and verifies that only output has changed.
+//!
+//! The transcript that was played lacks the file's prose and its margins, which are the indentation of its sessions.
+//! The [`Layout`] has both, so the updated file gets them back.
 
 use std::mem;
 
@@ -9,8 +12,9 @@ use crate::transcript::line::{LineKind, is_fence, resembles_input};
 use crate::transcript::read::layout::{Layout, Line, Role};
 
 impl Layout {
-    /// Turns the result for [`transcript`](Self::transcript) into that for the file. `new_line` edits each added line,
-    /// given the index of the line that it precedes.
+    /// `played` is the result of playing [`transcript`](Self::transcript). Rewrites its text and its changes so that
+    /// they describe the whole file. `new_line` edits each added line, given the index of the file's line that it
+    /// precedes.
     pub(crate) fn restore(&self, played: &mut Playback, new_line: impl Fn(usize, &str) -> String) {
         let ending = self.lines.first().map(|line| line.ending).filter(|ending| !ending.is_empty());
         let mut file = Restored { ending: ending.unwrap_or("\n"), ..Restored::default() };
@@ -40,23 +44,31 @@ impl Layout {
         played.text = file.text;
     }
 
-    /// Returns the number of the first line, other than output, that an updated file has lost or reads in another way.
-    /// That file may have more answers, and a comment may have moved below the output around it.
+    /// Verifies that `updated` still has all the lines that the author wrote, and reads them in the same way. Returns
+    /// the number of the first line for which that fails, or of the last line if `updated` has a new command or
+    /// directive at its end.
+    ///
+    /// `updated` may have additional answers to prompts. Comments are compared separately from the other lines, because
+    /// a comment may have moved below the output around it.
     pub(crate) fn first_loss(&self, updated: &Self) -> Option<usize> {
-        let lost_in = |is_comment: bool| {
+        let first_loss_among = |comments: bool| {
             let is_compared = |(_, line): &(usize, &Line)| {
-                line.is_authored() && (line.step.kind == LineKind::Comment) == is_comment
+                line.is_authored() && (line.step.kind == LineKind::Comment) == comments
             };
             let mut new = (1..).zip(&updated.lines).filter(is_compared).map(|(_, line)| line);
             for (number, old) in (1..).zip(&self.lines).filter(is_compared) {
                 let is_same = |line: &Line| line.step.kind == old.step.kind && line.text() == old.text();
-                if !new.find(|line| is_same(line) || !line.may_be_new()).is_some_and(is_same) {
+                // Skip the lines that an update may have added. The next line after those must be the old line.
+                let counterpart = new.find(|line| is_same(line) || !line.may_be_new());
+                if !counterpart.is_some_and(is_same) {
                     return Some(number);
                 }
             }
             new.any(|line| !line.may_be_new()).then_some(self.lines.len())
         };
-        lost_in(false).into_iter().chain(lost_in(true)).min()
+        let lost_non_comment = first_loss_among(false);
+        let lost_comment = first_loss_among(true);
+        lost_non_comment.into_iter().chain(lost_comment).min()
     }
 }
 
@@ -73,11 +85,13 @@ impl Line {
                 || resembles_input(&self.step.text))
     }
 
+    /// Returns whether an update may add a line of this kind. It must add no directive, and no input except an answer.
     fn may_be_new(&self) -> bool {
         !self.step.kind.is_step() || self.step.kind == LineKind::Answer
     }
 
-    /// Returns the line without its margin, which a comment loses when it moves.
+    /// Returns the text by which lines are compared. For a comment, that excludes the margin, which may change when the
+    /// comment moves.
     fn text(&self) -> &str {
         if self.step.kind == LineKind::Comment { self.step.text.trim() } else { self.saved.trim_end() }
     }
@@ -89,22 +103,27 @@ struct Restored<'l> {
     changes: Vec<Change>,
     text: String,
     ending: &'static str,
-    /// The margin of the last line, unless no output can stand below that.
+    /// The margin for new lines below the last line that was pushed, other than prose. `None` if no output can go
+    /// there.
     margin: Option<&'l str>,
     /// Whether the last line that is not blank is input, which has no output yet.
     is_after_input: bool,
-    /// The added lines and the prose since the last line of a session.
+    /// The new lines that have not been written yet.
     added: Vec<String>,
+    /// The prose since the last line of a session. It is held back, so that new lines can go above it.
     prose: Vec<&'l Line>,
 }
 
 impl<'l> Restored<'l> {
+    /// Takes the next line of the old file. Only a line of a session can be removed.
     fn push(&mut self, line: &'l Line, is_removed: bool) {
         let margin = match &line.role {
             Role::Prose => return self.prose.push(line),
             Role::Hidden => None,
             Role::Session(margin) => Some(margin.as_str()),
             Role::Sequel(margin) => {
+                // This line begins a separate block for the command's output. If the command has no output in its own
+                // block, new lines go into the separate block, too.
                 if self.is_after_input {
                     self.margin = None;
                 }
@@ -123,23 +142,24 @@ impl<'l> Restored<'l> {
         }
     }
 
-    /// Writes the added lines and the prose. If there is no session above them, the lines join the one below.
-    fn flush(&mut self, below: Option<&str>) {
+    /// Writes the pending new lines, and then the pending prose. If no output can go above the prose, the new lines go
+    /// below it instead, with `margin_below`. If that is `None` too, they stay pending.
+    fn flush(&mut self, margin_below: Option<&str>) {
         if let Some(margin) = self.margin {
             // A blank line at the end of an indented block would be outside it.
-            let is_at_end = !self.prose.is_empty() && !margin.is_empty();
-            while self.added.pop_if(|line| is_at_end && line.trim().is_empty()).is_some() {}
-            self.add(margin);
+            let ends_indented_block = !self.prose.is_empty() && !margin.is_empty();
+            while self.added.pop_if(|line| ends_indented_block && line.trim().is_empty()).is_some() {}
+            self.write_added(margin);
         }
         for line in mem::take(&mut self.prose) {
             self.keep(line);
         }
-        if let Some(margin) = below {
-            self.add(margin);
+        if let Some(margin) = margin_below {
+            self.write_added(margin);
         }
     }
 
-    fn add(&mut self, margin: &str) {
+    fn write_added(&mut self, margin: &str) {
         for line in mem::take(&mut self.added) {
             let line = if line.is_empty() { margin.trim_end().to_owned() } else { format!("{margin}{line}") };
             if !self.text.is_empty() && !self.text.ends_with(['\n', '\r']) {

@@ -1,4 +1,7 @@
-//! The player as a console: the line that each prompt gets.
+//! Implements [`Console`] for the player: when a tool shows a prompt, this file finds the line that answers it.
+//!
+//! A transcript shows each prompt with its input. A *page*, which is a Markdown file, may leave prompts out. A page may
+//! also give input without prompts, in a *script* block or in a hidden `#! run` directive.
 
 use std::cell::RefCell;
 
@@ -18,7 +21,8 @@ use crate::transcript::line::{
 };
 use crate::transcript::step::Source;
 
-/// The screen of a person's session. Its size is not known, so nothing is condensed to fit it.
+/// The screen of a session that is played as a human's. The real size is not known, so this screen is large enough that
+/// nothing is condensed to fit it.
 const SCREEN: Screen = Screen { rows: 10_000, columns: 1_000 };
 
 const NO_CONFIRMATION: &str =
@@ -28,8 +32,8 @@ const NO_CONFIRMATION: &str =
 pub(crate) struct SharedPlayer<'p, S>(pub(crate) &'p RefCell<Player<S>>);
 
 impl<S: Stage> Player<S> {
-    /// Returns the index of the next line that has this prompt, with the text after it. A command is looked for in the
-    /// whole turn, and other input only above the next command.
+    /// Returns the index of the next line that has this prompt, and the text after the prompt. The search for a command
+    /// covers the rest of the session's lines. The search for other input ends at the next command.
     fn find(&self, prompt: &str, wanted: LineKind) -> Option<(usize, String)> {
         let mut lookalikes = self.lookalikes();
         for at in self.next..self.end {
@@ -42,7 +46,8 @@ impl<S: Stage> Player<S> {
                 // The command has printed this line, which only looks like input, as a key's label can.
                 _ if kind != looks_like => None,
                 LineKind::Command(_) if !matches!(wanted, LineKind::Command(_)) => return None,
-                // A script's line goes to its tool in any mode.
+                // A script's command has no prompt of its own, so it matches any command prompt of its tool: `server0>`
+                // as well as `aws-cloudhsm>`.
                 LineKind::Command(_) if is_unprompted && kind == wanted => {
                     step.prompted().map(|(_, typed)| typed)
                 }
@@ -51,7 +56,8 @@ impl<S: Stage> Player<S> {
             };
 
             if let Some(typed) = typed {
-                // A terminal may leave blanks after the backslash, where it has erased the state.
+                // A terminal shows the session's state beside the command. In a copied session, blanks may remain where
+                // the state was erased. They must not follow the backslash that continues a command.
                 let typed =
                     if self.kind(at + 1) == LineKind::Continuation { typed.trim_end() } else { typed };
                 return Some((at, typed.strip_prefix(' ').unwrap_or(typed).to_owned()));
@@ -60,7 +66,8 @@ impl<S: Stage> Player<S> {
         None
     }
 
-    /// Returns the input after the next occurrence of this prompt, or `None` if there is none.
+    /// Consumes the lines up to the next occurrence of this prompt, and returns the input there, or `None` if the
+    /// prompt does not occur. Returns `Input::Ended` if the run must stop.
     fn read_input(&mut self, prompt: &str, wanted: LineKind) -> Option<Input<String>> {
         let is_command_prompt = matches!(wanted, LineKind::Command(_));
         loop {
@@ -74,8 +81,9 @@ impl<S: Stage> Player<S> {
             {
                 return Some(Input::Ended);
             }
-            self.enter(at, prompt, &typed);
-            // A terminal runs a typed directive, and repeats the prompt.
+            self.record_typed_line(at, prompt, &typed);
+            // If a directive was typed at the prompt, run it and read again, as a terminal does. A password, however,
+            // may begin with `#!`.
             if LineKind::of(&typed) != LineKind::Directive || is_password_prompt(prompt) {
                 return Some(self.input(&typed));
             }
@@ -83,7 +91,9 @@ impl<S: Stage> Player<S> {
         }
     }
 
-    fn enter(&mut self, at: usize, prompt: &str, typed: &str) {
+    /// Records the line at this index as typed, and moves past it. The line keeps the file's spelling, except that an
+    /// exact comparison restores the blank at the end of a prompt.
+    fn record_typed_line(&mut self, at: usize, prompt: &str, typed: &str) {
         let shown = format!("{prompt}{typed}");
         let is_exact = self.evaluation.strictness() == Strictness::Exact && prompt.ends_with(' ');
         self.journal.log().keep(if is_exact { &shown } else { self.line_at(at) });
@@ -92,7 +102,7 @@ impl<S: Stage> Player<S> {
 
     /// Converts typed text to input: `^D` ends the input, and `^C` at the end of a line cancels that line.
     fn input(&self, typed: &str) -> Input<String> {
-        // A copy from the screen may have blanks behind the mark.
+        // A line that was copied from the screen may have blanks after `^C` or `^D`.
         match typed.trim_end() {
             "^D" => Input::Ended,
             abandoned if abandoned.ends_with("^C") => Input::Interrupted,
@@ -111,11 +121,12 @@ impl<S: Stage> Player<S> {
         if self.form.may_omit_answers() {
             return self.respond_in_page(prompt, is_answer);
         }
-        self.read_input(prompt, LineKind::Answer).unwrap_or_else(|| self.cancel(prompt))
+        self.read_input(prompt, LineKind::Answer).unwrap_or_else(|| self.answer_by_option_or_cancel(prompt))
     }
 
-    /// Cancels a prompt that the transcript does not answer, unless an option does, so that the session continues.
-    fn cancel(&mut self, prompt: &str) -> Input<String> {
+    /// Handles a prompt that the transcript does not answer. An option such as `--yes` may answer it. Otherwise the
+    /// prompt gets Ctrl-C if more commands follow, so that the session continues, and Ctrl-D if none does.
+    fn answer_by_option_or_cancel(&mut self, prompt: &str) -> Input<String> {
         let has_command = (self.next..self.end).any(|at| matches!(self.kind(at), LineKind::Command(_)));
         let (key, input) = match option_answer(prompt, self.options) {
             Some(answer) => (answer, Input::Given(answer.to_owned())),
@@ -126,24 +137,26 @@ impl<S: Stage> Player<S> {
         input
     }
 
-    /// A page may show a prompt with its answer, show it without, or omit it. A script's line can answer it in each case.
+    /// Answers a prompt in a page, which may show the prompt with its answer, show it without an answer, or omit it.
+    /// The answer that the page shows comes first, then the next line of a script, and then a default.
     fn respond_in_page(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
         let scripted = self.take_scripted(is_answer);
-        let is_contradicted = |(_, shown): (usize, String)| {
-            scripted.as_ref().is_some_and(|(it, _)| declines(prompt, it) != declines(prompt, &shown))
+        // If the script declines where the shown answer accepts, or the reverse, then the script's answer counts.
+        let contradicts_script = |(_, shown): (usize, String)| {
+            scripted.as_ref().is_some_and(|(line, _)| declines(prompt, line) != declines(prompt, &shown))
         };
-        if !self.find(prompt, LineKind::Answer).is_some_and(is_contradicted)
+        if !self.find(prompt, LineKind::Answer).is_some_and(contradicts_script)
             && let Some(input) = self.read_input(prompt, LineKind::Answer)
         {
             return self.noting_refusal(prompt, input);
         }
 
-        let is_shown = |at: &usize| {
+        let is_unanswered_prompt = |at: &usize| {
             self.kind(*at) == LineKind::Unanswered
                 && strip_prompt(self.line_at(*at), prompt.trim_end()).is_some()
         };
-        let shown = self.before_next_command().find(is_shown);
-        if let Some(at) = shown {
+        let unanswered_prompt = self.before_next_command().find(is_unanswered_prompt);
+        if let Some(at) = unanswered_prompt {
             self.consume(at, Timing::InSession);
             self.keep(at..at + 1);
         }
@@ -157,7 +170,8 @@ impl<S: Stage> Player<S> {
         }
     }
 
-    /// Notes if the page's own answer declines or cancels, since the page then shows that the command fails.
+    /// Returns `input` unchanged. If the input declines or cancels the prompt, also marks the running command as
+    /// declined: the page then shows its readers that the command fails.
     fn noting_refusal(&self, prompt: &str, input: Input<String>) -> Input<String> {
         let is_accepted = matches!(&input, Input::Given(typed) if !declines(prompt, typed));
         if !is_accepted && let Some(command) = self.journal.log().running() {
@@ -166,7 +180,8 @@ impl<S: Stage> Player<S> {
         input
     }
 
-    /// Takes the next line of a script, if that is an answer. The directives above it run first.
+    /// Takes the next line of a script, if `is_answer` accepts it, and returns the line with its source. The directives
+    /// above the line run first.
     fn take_scripted(&mut self, is_answer: &dyn Fn(&str) -> bool) -> Option<(String, Source)> {
         let at = self.before_next_command().find(|at| self.kind(*at) == LineKind::Input)?;
         let line = self.line_at(at).to_owned();
@@ -175,18 +190,20 @@ impl<S: Stage> Player<S> {
         }
         self.journal.log().answers.push(Secret::new(line.clone()));
         self.erase(at);
-        let is_in_script = |above: &usize| self.kind(*above).is_lead();
-        let directive = (self.next..at).take_while(is_in_script).filter(|it| self.kind(*it).is_step()).last();
-        if let Some(directive) = directive {
+        // Stop at the first line that is not blank, a comment or a directive.
+        let lines_above = (self.next..at).take_while(|above| self.kind(*above).is_lead());
+        let last_directive = lines_above.filter(|above| self.kind(*above).is_step()).last();
+        if let Some(directive) = last_directive {
             self.consume(directive + 1, Timing::InSession);
         }
         Some((line, self.steps.get(at)?.source))
     }
 
-    /// Returns the answer that a page leaves to its reader, or cancels the prompt.
+    /// Answers a prompt for which the page has no answer, with the password that is known for the command, or by an
+    /// option such as `--yes`. Without either, cancels the prompt and records why.
     fn default_answer(&mut self, prompt: &str) -> Input<String> {
         let (answer, problem) = if is_password_prompt(prompt) {
-            let password = self.steps.get(self.command).and_then(|step| step.password.as_ref());
+            let password = self.steps.get(self.last_command).and_then(|step| step.password.as_ref());
             (password.map(Secret::expose), Some(NO_PASSWORD))
         } else {
             (option_answer(prompt, self.options), is_confirmation(prompt).then_some(NO_CONFIRMATION))
@@ -206,7 +223,7 @@ impl<S: Stage> Player<S> {
     }
 }
 
-/// Returns whether an answer declines a confirmation, or gives up on a server.
+/// Returns whether an answer declines a confirmation, or does not choose Retry after a server has failed.
 fn declines(prompt: &str, typed: &str) -> bool {
     (is_confirmation(prompt) || prompt.starts_with("Retry"))
         && !typed.trim_start().starts_with(['y', 'Y', 'r', 'R'])
@@ -218,7 +235,7 @@ impl<S: Stage> Console for Player<S> {
             return self.read_input(prompt, LineKind::Continuation).unwrap_or(Input::Ended);
         }
 
-        self.prompt = Some(prompt.to_owned());
+        self.last_prompt = Some(prompt.to_owned());
         self.exhausted_at = None;
         let tool = tool_of(prompt.trim_end());
         let Some(input) = self.read_input(prompt, LineKind::Command(tool)) else {
@@ -230,12 +247,14 @@ impl<S: Stage> Console for Player<S> {
         if let Input::Given(line) = &input
             && is_command_input(prompt, line)
         {
-            self.command = self.next - 1;
-            let source = self.steps.get(self.command).map_or(Source::Prompted, |step| step.source);
+            self.last_command = self.next - 1;
+            let source = self.steps.get(self.last_command).map_or(Source::Prompted, |step| step.source);
             if self.form.assumes_directories() {
-                // The page may show what happens without the directory.
-                let shown = self.before_next_command().any(|at| shows_failure(self.line_at(at), line));
-                Protection::assume_directories(!shown);
+                // A page's command may write to a directory that the reader is meant to create, so a missing directory
+                // is tolerated. But if the page shows the command failing, the missing directory may be the point.
+                let expects_failure =
+                    self.before_next_command().any(|at| shows_failure(self.line_at(at), line));
+                Protection::assume_directories(!expects_failure);
             }
             let command = Command::typed(self.next, tool, line);
             self.journal.log().begin_command(Command { source, ..command });
@@ -283,6 +302,8 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn advise(&mut self, message: &str) {
+        // Advice is output only if the stage says that a human has typed this session. Otherwise it is recorded as a
+        // hint, which the file may have or omit.
         if self.stage.has_person() {
             return self.print(&format!("{message}\n"));
         }
@@ -290,8 +311,9 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn mention_directives(&mut self) {
-        // Up to 1.8.0, the summary ended with this line. The line looks like a directive, so an entry in
-        // retired_hints.txt is not enough: in a copied session, only a hint of this run keeps it from being played.
+        // Up to version 1.8.0, the summary of directives ended with this line, so copied sessions may have it. Listing
+        // it in retired_hints.txt is not enough, because it looks like a directive and would be run. Only the output
+        // and the hints of the current run keep a line from being played.
         const EARLIER_LAST_LINE: &str = "#! help explains them.";
         self.journal.log().hints.extend([directive_summary(), EARLIER_LAST_LINE.to_owned()]);
     }
@@ -305,10 +327,13 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn repeats_logins(&self) -> bool {
+        // Only a human is logged in again automatically. If the file shows that message, the replay must do so, too.
         self.stage.has_person() || self.shows("Logged in again as ")
     }
 
     fn expects_the_original(&self) -> bool {
+        // The original is AWS's tool, which has more prompts than a script gets. A page asks for all of those prompts
+        // by showing a Retry prompt.
         !self.has_person() && self.form.has_all_prompts(|| self.shows("Retry/"))
     }
 

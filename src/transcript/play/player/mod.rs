@@ -1,6 +1,13 @@
 //! A console that reads its input from a transcript, and writes the session into the journal.
 //!
-//! This file moves through the lines and accounts for each. `input` finds the line for a prompt.
+//! When a tool shows a prompt, the module `input` finds the line that answers it. This file accounts for the lines
+//! above that line: it pairs expected output with what was printed, runs directives, and reports input whose prompt did
+//! not appear.
+//!
+//! A *page* is a Markdown file that is played like a transcript. It may also have *scripts*, which are lines of input
+//! without prompts. A *turn* is a run of consecutive lines that one session reads. The *goodbye* is the line that
+//! `cloudhsm_mgmt_util` prints when it exits. Indices of lines count from 0, whereas the journal takes line numbers,
+//! which count from 1.
 
 mod input;
 mod lookalikes;
@@ -32,6 +39,7 @@ pub(super) use input::SharedPlayer;
 
 /// Plays a transcript.
 pub struct Player<S> {
+    /// One entry for each line of the file, including comments and output.
     steps: Vec<Step>,
     /// The text of each step, for [`rest`](Self::rest).
     lines: Vec<String>,
@@ -42,10 +50,11 @@ pub struct Player<S> {
     /// The index at which the current turn ends.
     end: usize,
     /// The index of the last command that was typed.
-    command: usize,
-    /// The last command prompt of the turn, unless a line was already reported for having another.
-    prompt: Option<String>,
-    /// The end of the pending output when no line was left for a prompt.
+    last_command: usize,
+    /// The last command prompt that the tool has shown in this turn. It may explain why a command with a different
+    /// prompt was not played. Only the first command that was not played is compared with it.
+    last_prompt: Option<String>,
+    /// The place in the output at which a command prompt found no more lines in the turn.
     exhausted_at: Option<Mark>,
     /// The options that answer the prompts which the transcript does not show.
     options: SessionOptions,
@@ -57,20 +66,22 @@ pub struct Player<S> {
     pub stage: S,
 }
 
-/// Whom the tools take the player for.
+/// Whether the tools treat the player as a program or as a human at a terminal.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PlayedAs {
     Program,
-    /// A person with line editing, who gets fewer prompts, more hints, and the labels of keys.
+    /// A human at a terminal with line editing, who gets fewer prompts, more hints, and the labels of keys.
     Person,
 }
 
-/// Whether a command follows the lines that are consumed.
+/// Whether the session still runs while lines are consumed. This decides which directives among them are run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Timing {
+    /// All directives run.
     InSession,
-    /// No command follows, so only files can still be compared.
-    TooLate,
+    /// The turn's last command is over. Only `#! file` runs, which compares a file. Other directives are reported as
+    /// not played.
+    AfterLastCommand,
 }
 
 impl<S: Stage> Player<S> {
@@ -92,8 +103,8 @@ impl<S: Stage> Player<S> {
             played_as: PlayedAs::Program,
             next: 0,
             end: steps.len(),
-            command: 0,
-            prompt: None,
+            last_command: 0,
+            last_prompt: None,
             exhausted_at: None,
             options: SessionOptions::default(),
             evaluation: Evaluation::new(&steps, form, strictness),
@@ -143,16 +154,18 @@ impl<S: Stage> Player<S> {
         self.steps.get(self.next..self.end).unwrap_or_default()
     }
 
-    /// Returns the login variables of the turn's command, if the page has set any.
+    /// Returns the environment variables with which the turn's first command logs in. Only a single command of
+    /// `cloudhsm-cli` in a page can have any.
     pub(crate) fn login_variables(&self) -> Vec<(String, Secret)> {
         let command = self.remaining_steps().iter().find(|step| step.command().is_some());
         let variables = command.iter().flat_map(|step| &step.variables);
         variables.map(|it| (it.name.clone(), Secret::new(it.value.clone()))).collect()
     }
 
-    /// Takes over the options that answer prompts, so that an answer which the transcript shows comes first. Returns the
-    /// options for the session.
-    pub(super) fn take_answers(&mut self, options: SessionOptions) -> SessionOptions {
+    /// With `--yes` or `--on-refusal`, a session would answer its own prompts, and ignore an answer that the transcript
+    /// shows. So the player keeps these options as its fallback, and returns options with which the session always
+    /// asks.
+    pub(super) fn take_over_answering(&mut self, options: SessionOptions) -> SessionOptions {
         self.options = options;
         SessionOptions { caution: Caution::Asked, on_refusal: OnRefusal::Ask, ..options }
     }
@@ -160,7 +173,7 @@ impl<S: Stage> Player<S> {
     /// Limits the current turn to the lines before this index.
     pub(super) fn play_until(&mut self, end: usize) {
         self.end = end;
-        self.prompt = None;
+        self.last_prompt = None;
     }
 
     /// Returns the lines of the session above its first prompt.
@@ -174,7 +187,7 @@ impl<S: Stage> Player<S> {
         self.exhausted_at.is_some() && !self.rest().iter().any(|line| is_goodbye(line))
     }
 
-    /// Returns whether the file is a page that does not show the console's last line.
+    /// Returns whether the file is a page that does not show the goodbye in this turn.
     pub(super) fn omits_goodbye(&self) -> bool {
         self.form.may_omit_banner() && !self.rest().iter().any(|line| is_goodbye(line))
     }
@@ -184,7 +197,8 @@ impl<S: Stage> Player<S> {
         self.evaluation.stops(&self.journal.log(), self.stop_rule)
     }
 
-    /// Returns whether the run stops now, because the command at this index deletes, and a line above leaves a doubt.
+    /// Returns whether the run must stop before the command at this index. It must if the command deletes a key or a
+    /// user, and an earlier line makes that unsafe, for example because the line was not played.
     fn stops_before_deletion(&mut self, at: usize) -> bool {
         let Some([step, below @ ..]) = self.steps.get(at..) else { return false };
         self.stop_rule != StopRule::Never
@@ -192,7 +206,8 @@ impl<S: Stage> Player<S> {
             && self.evaluation.stops_in_doubt(&self.journal.log(), at + 1)
     }
 
-    /// Ends a turn. Text after the console's last line belongs to the transcript's author, and is kept.
+    /// Consumes the rest of a turn. In a transcript, text below the goodbye is the author's, so it is kept and not
+    /// compared.
     pub(super) fn finish_turn(&mut self) {
         let goodbye = self.rest().iter().position(|line| is_goodbye(line));
         if let Some(mark) = self.exhausted_at.take()
@@ -203,14 +218,19 @@ impl<S: Stage> Player<S> {
         if self.evaluation.stopped_at.is_some() || self.journal.log().has_error() {
             return self.abandon_turn();
         }
-        let last = if self.form.has_prose_below_goodbye() { goodbye } else { None };
-        self.consume(last.map_or(self.end, |at| self.next + at + 1), Timing::TooLate);
+        let session_end = match goodbye {
+            Some(offset) if self.form.has_prose_below_goodbye() => self.next + offset + 1,
+            Some(_) | None => self.end,
+        };
+        self.consume(session_end, Timing::AfterLastCommand);
+        // The author's text reaches to the next input or directive.
         let next_step = (self.next..self.end).find(|at| self.kind(*at).is_step());
         self.keep(self.next..next_step.unwrap_or(self.end));
-        self.consume(self.end, Timing::TooLate);
+        self.consume(self.end, Timing::AfterLastCommand);
     }
 
-    /// Reports the turn's remaining commands as not played. Their output is left as it is, since nothing is known of it.
+    /// Reports the turn's remaining commands and directives as not played. Their expected output stays unchanged, since
+    /// there is nothing to compare it with.
     pub(super) fn abandon_turn(&mut self) {
         drop(self.journal.take_printed());
         for at in self.next..self.end {
@@ -225,7 +245,7 @@ impl<S: Stage> Player<S> {
     /// input is reported, because its prompt did not appear.
     fn consume(&mut self, end: usize, timing: Timing) {
         for at in self.next..end {
-            // A script may answer a prompt that does not appear.
+            // A script may have an answer such as `y` for a prompt that did not appear. That is not an error.
             if self.kind(at) == LineKind::Input && cmu::is_answer(self.line_at(at)) {
                 self.erase(at);
             }
@@ -248,23 +268,27 @@ impl<S: Stage> Player<S> {
         self.close_output(self.next);
     }
 
-    /// Returns whether this is a page's directive between a command and the block with its output.
+    /// Returns whether the line at the index `step` is a page's directive between a command and the block with that
+    /// command's output. What the command has printed must then wait, to be compared with that block.
     fn stands_above_output(&self, step: usize, end: usize) -> bool {
-        let is_between =
+        let may_stand_between =
             |at: &usize| self.kind(*at).is_lead() && !self.steps.get(*at).is_some_and(Step::compares_file);
         self.form.hides_directives()
             && (self.next..end)
-                .find(|at| !is_between(at))
+                .find(|at| !may_stand_between(at))
                 .is_some_and(|at| at > step && self.kind(at) == LineKind::Output)
     }
 
-    /// Returns the index below the expected output, and that of the next step or else `end`.
+    /// Finds the extent of the expected output that begins at the current line. Returns the index just past that
+    /// output, and the index of the next input or directive, or `end` if there is none. The lines between these two
+    /// indices are kept without being compared.
     ///
-    /// Comments belong to what follows them, unless that is more output. A shell command ends a command's output, and the
-    /// text below it is the shell's.
+    /// A comment counts as part of the output only if more output follows it. A shell command, such as `$ ls`, ends the
+    /// output of a tool's command, and the text below it is the shell's.
     fn measure_output(&self, end: usize) -> (usize, usize) {
         let mut lookalikes = self.lookalikes();
-        // A banner may follow a shell command, and a file may contain one.
+        // A shell command ends only the output of a typed command. It may also stand above a startup banner, or in the
+        // content that `#! file` shows, and there it counts as output.
         let has_command = self.journal.log().current().is_some_and(|command| command.typed.is_some());
         let has_confirmation = self.journal.log().current().is_some_and(|command| command.has_confirmation);
 
@@ -274,7 +298,8 @@ impl<S: Stage> Player<S> {
         for at in self.next..end {
             match lookalikes.kind(self.line_at(at), self.kind(at)) {
                 kind if kind.is_step() => return (output_end, at),
-                // A confirmation that the command has not asked for is input whose prompt did not appear.
+                // The page shows a confirmation prompt, but the command has asked for none. Treat the line as input
+                // whose prompt did not appear, and not as output.
                 LineKind::Unanswered if !has_confirmation && is_open_confirmation(self.line_at(at)) => {
                     return (output_end, at);
                 }
@@ -296,9 +321,15 @@ impl<S: Stage> Player<S> {
         (output_end, end)
     }
 
+    /// Reports a line among the shell's text if it is really a tool's command, whose prompt is missing or stands behind
+    /// the shell's prompt.
     fn report_if_command(&self, at: usize) {
         let line = self.line_at(at);
-        if shell_command(line).map_or_else(|| lacks_prompt(line), |typed| command(typed).is_some()) {
+        let is_command = match shell_command(line) {
+            Some(typed) => command(typed).is_some(),
+            None => lacks_prompt(line),
+        };
+        if is_command {
             let line = line.trim().to_owned();
             self.journal.log().unplayed.push(UnplayedLine {
                 number: at + 1,
@@ -308,6 +339,7 @@ impl<S: Stage> Player<S> {
         }
     }
 
+    /// Records what has been printed, with the lines from the current one up to `end` as the text that was expected.
     fn close_output(&mut self, end: usize) {
         let expected = (self.next..end).flat_map(|at| [self.line_at(at), "\n"]).collect();
         self.journal.close_output(expected, self.next + 1, &self.stage);
@@ -334,20 +366,24 @@ impl<S: Stage> Player<S> {
             self.next,
             if kind.is_scripted_input() { UNUSED_INPUT.to_owned() } else { redacted(line) },
         );
+        // Two hints can explain why the line was not played. First, a page may answer a confirmation that its command
+        // does not ask for.
         if self.form.is_written_by_hand()
             && step.answer().is_some_and(|(prompt, _)| is_confirmation(prompt))
             && log.current().is_some_and(|it| it.result.outcome.is_success() && !it.has_confirmation)
         {
             log.findings.push(FindingKind::NeverAsked.at(self.next));
         }
+        // Second, a command may stand behind a different prompt than the tool has shown.
         if let Some((written, typed)) = step.prompted()
-            && let Some(prompt) = self.prompt.take()
+            && let Some(prompt) = self.last_prompt.take()
         {
             log.findings.extend(prompt_mismatch(prompt, written, typed).map(|finding| finding.at(self.next)));
         }
     }
 
-    /// Turns a script's answer into a blank line, which does not divide the output around it.
+    /// Turns a script's answer into a blank line. A line of input would split the expected output around it in two,
+    /// whereas a blank line does not.
     fn erase(&mut self, at: usize) {
         if let (Some(line), Some(step)) = (self.lines.get_mut(at), self.steps.get_mut(at)) {
             line.clear();
