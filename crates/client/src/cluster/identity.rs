@@ -1,4 +1,7 @@
-//! Telling clusters apart. One CA may vouch for many clusters, and clones even share their key.
+//! Tells whether two HSMs belong to the same cluster.
+//!
+//! The certificates alone do not show that. One CA may sign the certificates of many clusters, and a *clone*, which is
+//! a cluster restored from another's backup, even has the same key as its original. So HSMs also send a cluster ID.
 
 use std::fmt;
 
@@ -28,7 +31,8 @@ impl ClusterIdentity {
         Self { key: key.unwrap_or_default(), id: link.cluster_id() }
     }
 
-    /// Returns whether both are the same cluster, or `None` if they may be clones that do not say so.
+    /// Returns whether the two identities are of the same cluster. Returns `None` if the keys are equal but an ID is
+    /// missing, because one cluster may then be a clone of the other.
     pub(crate) fn matches(&self, other: &Self) -> Option<bool> {
         if self.key == other.key {
             self.id.zip(other.id).map(|(own, other)| own == other)
@@ -53,6 +57,7 @@ impl Cluster {
     pub fn pin(&mut self) -> Result<(), MixedClustersError> {
         let known: Vec<(&Server, _)> =
             self.servers.iter().filter_map(|server| Some((server, server.identity()?))).collect();
+        // Prefer an identity that has a cluster ID, because only the ID tells a cluster from its clones.
         let Some((first, pinned)) = known.iter().min_by_key(|(_, identity)| identity.id.is_none()) else {
             return Ok(());
         };
@@ -65,7 +70,8 @@ impl Cluster {
 }
 
 impl Server {
-    /// Returns whether both servers have proved to belong to different clusters, such as a cluster and its clone.
+    /// Returns whether this server and `other` have proved to belong to different clusters, such as a cluster and its
+    /// clone.
     #[must_use]
     pub fn is_foreign_to(&self, other: &Self) -> bool {
         self.identity().zip(other.identity()).is_some_and(|(own, other)| own.differs_from(other))

@@ -21,7 +21,8 @@ pub struct LoggedInUser {
 pub(super) enum LoginEffect {
     Unchanged,
     LoggedIn(LoggedInUser),
-    /// A PRECO that changes its password becomes a CO and stays logged in.
+    /// The password of the PRECO, a new HSM's initial officer, was changed. That makes the PRECO a crypto officer (CO),
+    /// who stays logged in.
     Activated,
     LoggedOut,
 }
@@ -49,7 +50,7 @@ impl LoginEffect {
         match self {
             Self::Unchanged => {}
             Self::LoggedIn(user) => *login = Some(user.clone()),
-            // Another user who changes that password keeps their own type.
+            // If another user has changed the PRECO's password, the type of that user stays the same.
             Self::Activated => {
                 if let Some(user) = login.as_mut().filter(|user| user.user_type == UserType::PreCo) {
                     user.user_type = UserType::Co;

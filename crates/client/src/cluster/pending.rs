@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use super::Dial;
 
-/// The servers that have been sent a request and have not responded yet, by number. Clones share the list.
+/// The servers that have been sent a request and have not responded yet, by number. All clones of this value share one
+/// list.
 #[derive(Clone, Default)]
 pub struct PendingServers(Arc<Mutex<BTreeMap<usize, PendingCall>>>);
 
@@ -17,7 +18,8 @@ struct PendingCall {
 }
 
 impl PendingServers {
-    /// Returns the servers as formatted by `name`, in the order of their numbers.
+    /// Returns the names of the pending servers, in the order of their numbers. `name` builds each name from the
+    /// server's number and address.
     pub fn names(&self, name: impl Fn(usize, &Dial) -> String) -> Vec<String> {
         self.lock().iter().map(|(number, call)| name(*number, &call.dial)).collect()
     }
@@ -29,10 +31,11 @@ impl PendingServers {
         waited.unwrap_or_default()
     }
 
-    /// Lists this server until the work ends or is cancelled.
+    /// Runs `work`, and keeps this server in the list until `work` ends or is cancelled.
     pub(super) async fn track<T>(self, number: usize, dial: Arc<Dial>, work: impl Future<Output = T>) -> T {
         self.lock().insert(number, PendingCall { dial, since: Instant::now() });
-        // A guard, because an interrupt drops this future in the middle of `work`.
+        // An interrupt drops this future in the middle of `work`, so only a guard can be relied on to remove the
+        // server.
         let _guard = PendingGuard { pending: &self, number };
         work.await
     }

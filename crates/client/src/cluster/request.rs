@@ -13,28 +13,33 @@ use protocol::search::KeyRef;
 use protocol::{Operation, Refusal, Request};
 use wire::frame::{self, MAX_BATCH_CALL, MAX_CALL, MessageError};
 
-// A full batch of masked objects must fit in one frame.
+// A full batch of masked objects, which are keys encrypted for copying between HSMs, must fit in one frame. 8192 bytes
+// are left for the rest of the request.
 const _: () = assert!(MAX_BATCH_BYTES + 8192 <= MAX_BATCH_CALL);
 
-/// An operation, encoded once for all servers and both rounds, under one id.
+/// An operation that is ready to be sent. It is encoded once for all servers, both as a dry run and as a commit.
 ///
-/// An HSM that has made the change with this id repeats its response, so executing the same request twice makes the
-/// change once.
+/// Each prepared request has a random id. An HSM that has already made the change with this id only repeats its
+/// response, so executing the same request twice makes the change once.
 pub struct PreparedRequest<O> {
     pub(crate) id: OperationId,
     /// The operation's name, for the log.
     pub(super) name: &'static str,
     pub(super) dry_run: Bytes,
+    /// The encoded commit. A read, which has no dry run, is sent in this form too.
     pub(super) commit: Bytes,
     pub(super) login: LoginEffect,
     /// The first protocol version that can decode the request.
     pub(super) since: u16,
+    /// The keys that the request's handles must still refer to: see [`with_keys`](Self::with_keys).
     pub(super) keys: Vec<KeyRef>,
-    /// Whether the request conflicts with other clients' changes of the same resource, and so needs a reservation.
+    /// Whether all servers must apply this request and other clients' changes of the same user, key or setting in the
+    /// same order. If so, the dry run reserves what the request changes.
     pub(super) is_ordered: bool,
-    /// The servers that get another form of the operation.
+    /// The requests that particular servers get instead of this one, by server number: see
+    /// [`with_variant`](Self::with_variant).
     variants: BTreeMap<usize, Self>,
-    /// The request, if each attempt needs [a new id](Self::never_replayed).
+    /// The request before encoding. It is kept only if each attempt needs [a new id](Self::never_replayed).
     renewable: Option<Box<Request>>,
     operation: PhantomData<O>,
 }
@@ -74,8 +79,11 @@ impl<O: Operation> PreparedRequest<O> {
         Self::with_id(new_id()?, &operation.into_request())
     }
 
-    /// Prepares an operation whose result ends with its connection, such as a session key. After a lost response, an HSM
-    /// would repeat its response about a result that is gone, so failover sends it under a new id.
+    /// Prepares an operation whose result exists only as long as its connection, such as the creation of a session key.
+    ///
+    /// If the response is lost, so is the connection, and with it the key. A retry under the same id would make the HSM
+    /// repeat its response about a key that is gone. So each attempt is sent under a new id, which
+    /// [`renewed`](Self::renewed) provides.
     pub(crate) fn never_replayed(operation: O) -> Result<Self, PrepareError> {
         let request = operation.into_request();
         let prepared = Self::with_id(new_id()?, &request)?;
@@ -88,8 +96,8 @@ impl<O: Operation> PreparedRequest<O> {
         Ok(Some(Self::with_id(new_id()?, request)?.with_keys(self.keys.clone())))
     }
 
-    /// Sends one server this form of the operation instead, as part of the same change. User IDs, for example, differ
-    /// from HSM to HSM.
+    /// Makes server `number` get `operation` instead, as part of the same change. This is needed if the arguments
+    /// differ from HSM to HSM, as user IDs do.
     ///
     /// # Errors
     ///
@@ -109,7 +117,7 @@ impl<O: Operation> PreparedRequest<O> {
         let limit = if matches!(request, Request::InsertKeys(_)) { MAX_BATCH_CALL } else { MAX_CALL };
         let dry_run = frame::encode(&Call { round: Round::Rehearse, request })?;
         let commit = frame::encode(&Call { round: Round::Perform(id), request })?;
-        // The dry run is shorter: it has no id.
+        // Only the commit is checked. The dry run has no id, and so is shorter.
         if commit.len() > limit {
             return Err(PrepareError::TooLong);
         }
@@ -137,7 +145,7 @@ impl<O: Operation> PreparedRequest<O> {
     }
 }
 
-/// Clients do not know each other, and no two may ever use the same id.
+/// Returns a random id. No two clients may ever use the same id, and they cannot coordinate with each other.
 fn new_id() -> Result<OperationId, PrepareError> {
     let mut id = [0; 16];
     rand::fill(&mut id).map_err(|_| PrepareError::NoRandom)?;

@@ -1,4 +1,5 @@
-//! The debug log's line for a request. It has no content of the request or the response, which may be secret.
+//! Writes one line to the debug log for each request. The line has none of the content of the request or the response,
+//! which may be secret.
 
 use std::fmt::Debug;
 use std::time::Instant;
@@ -11,13 +12,15 @@ use protocol::message::Response;
 /// A request in flight.
 pub(super) struct RequestLog {
     operation: &'static str,
-    /// The round of a change. Other operations have only one.
+    /// The step of a change that this request is, such as `dry run` or `commit`. It is `None` for an operation that
+    /// takes a single request, such as a read.
     round: Option<&'static str>,
     started: Instant,
 }
 
 impl RequestLog {
-    /// Returns `None` if the sender does not log. That still holds if the response arrives during another command.
+    /// Starts to time a request, or returns `None` if the debug log is off. This is decided when the request is sent,
+    /// even if the response arrives only during a later command.
     pub(super) fn start(operation: &'static str, round: Option<&'static str>) -> Option<Self> {
         tracing::event_enabled!(Level::DEBUG).then(|| Self { operation, round, started: Instant::now() })
     }

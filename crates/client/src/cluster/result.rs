@@ -5,10 +5,12 @@ use protocol::Refusal;
 /// One server's reply, or the reason why there is none.
 pub type ServerResult<R> = Result<R, ServerError>;
 
-/// The reason why a server did not execute a request.
+/// The reason why a server has not confirmed a request. After `NoAnswer`, it may have executed the request all the
+/// same.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ServerError {
-    /// The request did not reach the server, or could not change anything: nothing happened there.
+    /// The request did not reach the server, or it got no response but changes nothing, as with a read or a dry run.
+    /// Either way, nothing happened there.
     #[error("HSM CLUSTER ERROR: Server in cluster is unavailable ({0})")]
     NotReached(String),
     /// The operator interrupted the command before the server responded; nothing happened there.
@@ -26,7 +28,8 @@ pub enum ServerError {
 }
 
 impl ServerError {
-    /// Returns the error of an interrupted call, given the error that a missing response alone would be.
+    /// Returns the error of an interrupted call. `no_response` is the error that the call would have had if the server
+    /// had just not responded.
     ///
     /// A call that may have changed something stays [`NoAnswer`](Self::NoAnswer): the interrupt does not undo it.
     pub(super) fn interrupted(no_response: Self) -> Self {

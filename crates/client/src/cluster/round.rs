@@ -1,5 +1,5 @@
-//! The two rounds of a change, as types: they differ in their bytes, their replies, and in what a missing response
-//! means.
+//! The two rounds of a change, the dry run and the commit, as types that the sending code is generic over. The rounds
+//! differ in the bytes that are sent, in their replies, and in what a missing response means.
 
 use std::fmt::Display;
 
@@ -13,7 +13,7 @@ pub(super) trait RoundKind<O: Operation> {
     /// The reply of a server that does not refuse.
     type Reply;
 
-    /// Whether this is the second round.
+    /// Whether this is [`Execute`], as opposed to [`DryRun`].
     const IS_COMMIT: bool;
 
     /// Returns the bytes to send to a server.
@@ -26,10 +26,10 @@ pub(super) trait RoundKind<O: Operation> {
     fn no_response(reason: &dyn Display) -> ServerError;
 }
 
-/// The servers decide and change nothing.
+/// The first round of a change: the servers check whether they would accept the request, and change nothing.
 pub(super) struct DryRun;
 
-/// The servers make the change, or reply to a read.
+/// The second round of a change, in which the servers make the change. It is also the only round of a read or a login.
 pub(super) struct Execute;
 
 impl<O: Operation> RoundKind<O> for DryRun {

@@ -1,4 +1,7 @@
-//! One configured server: how to reach it, and the state of its connection.
+//! One configured server: how to reach it, and the state of its connection, which is called a *link*.
+//!
+//! A connected server is *trusted* if it has proved that it belongs to the cluster, with a certificate that the owner's
+//! CA has signed. Otherwise it is in *limited commands mode*, and gets only public requests, such as `ListUsers`.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -29,7 +32,8 @@ pub struct Dial {
     pub hostname: String,
     /// The port that the configuration names, which the console shows.
     pub port: u16,
-    /// The address to connect to. The HSMs of `--dev` do not listen at the host and port shown.
+    /// The address to connect to. It differs from `hostname` and `port` for the HSMs of a test cluster, as started by
+    /// `--dev`.
     pub address: Address,
     /// The CA certificate that must have signed the cluster's certificate.
     pub owner: Owner,
@@ -48,7 +52,7 @@ pub enum Owner {
 
 /// The outcome of connecting to a server.
 pub enum OpenOutcome {
-    /// The server proved that it belongs to the cluster: "E2E".
+    /// The server proved that it belongs to the cluster. The console calls such a connection "E2E" (end-to-end).
     Trusted(Link),
     /// There is a connection, but the server has proved nothing: limited commands mode.
     Limited(Link, Limitation),
@@ -71,13 +75,15 @@ pub enum Limitation {
 pub struct Server {
     number: usize,
     dial: Arc<Dial>,
+    /// `None` if there is no connection, or while a call has taken the link.
     link: Option<Link>,
     state: ConnectionState,
     hsm_id: Option<String>,
     cluster_type: ClusterType,
     login: Option<LoggedInUser>,
     pub(super) history: History,
-    /// A call that still holds the link, although its caller has stopped waiting.
+    /// The task of a call that its caller has stopped waiting for. The task still holds the link. When it ends, it
+    /// returns the link, and the call's effect on the login.
     pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
 }
 
@@ -86,13 +92,15 @@ enum ConnectionState {
     Untried,
     Trusted(ClusterIdentity),
     Limited(Limitation),
+    /// The attempt has failed, for this reason.
     Down(String),
     /// The address has led to the wrong HSM, so the connection was closed.
     Misdirected(String),
 }
 
 impl Limitation {
-    /// Returns advice if the CA certificate is missing, because AWS's message does not name the path.
+    /// Returns advice if the CA certificate is missing. The error's own message is that of AWS's tool, which does not
+    /// name the path.
     #[must_use]
     pub fn remedy(&self) -> Option<String> {
         let Self::NoAnchor(AnchorError::Missing(path)) = self else { return None };
@@ -220,7 +228,7 @@ impl Server {
         self.cluster_type
     }
 
-    /// Returns the user who is logged in there, or was when the connection was lost.
+    /// Returns the user who is logged in on this server, or was when the connection was lost.
     #[must_use]
     pub fn login(&self) -> Option<&LoggedInUser> {
         self.login.as_ref()
@@ -250,16 +258,19 @@ impl Server {
         }
     }
 
-    /// Returns what the HSM has reported with its last response; `None` if there is no link, or the HSM is too old.
+    /// Returns the notice that came with the HSM's last response, which says whether the cluster's members have
+    /// changed. Returns `None` if there is no link, or the HSM is too old to send notices.
     pub(crate) fn notice(&self) -> Option<Notice> {
         self.link.as_ref()?.notice()
     }
 
-    /// Returns whether the connection is still open, as far as this end knows without sending anything.
+    /// Returns whether the connection is still open, as far as this end knows without sending anything. If it is not,
+    /// the link is dropped.
     pub(super) fn is_alive(&mut self) -> bool {
         let alive = self.link.as_mut().is_some_and(Link::is_idle);
         if !alive {
-            // An HSM never sends first, so whatever has arrived must not be taken for the next response.
+            // The HSM has closed the connection, or has sent data without a request. An HSM never does the latter, and
+            // the data must not be taken for the next response.
             self.link = None;
         }
         alive
@@ -281,7 +292,7 @@ impl Server {
         matches!(self.state, ConnectionState::Misdirected(_))
     }
 
-    /// Records why a new connection is not used.
+    /// Records that a new connection is not used because it has led to the wrong HSM.
     pub(super) fn refuse_connection(&mut self, reason: String) {
         self.link = None;
         self.state = ConnectionState::Misdirected(reason);
@@ -316,7 +327,7 @@ impl Server {
         self.overdue.is_some()
     }
 
-    /// Returns the cluster that it proved to belong to when it was last connected.
+    /// Returns the cluster that the server proved to belong to when it was last connected.
     pub(crate) fn identity(&self) -> Option<&ClusterIdentity> {
         if let ConnectionState::Trusted(identity) = &self.state { Some(identity) } else { None }
     }
@@ -325,9 +336,11 @@ impl Server {
         self.link.take()
     }
 
-    /// Takes the link back after a call, if the call left one, and applies the effect of a success on the login.
+    /// Takes the link back after a call, if the call left one. If the call has succeeded, `login` says how it has
+    /// changed the login.
     pub(super) fn restore_link(&mut self, link: Option<Link>, login: Option<&LoginEffect>) {
-        // A call that was not allowed on this connection has not taken the link.
+        // A call that was not allowed on this connection has not taken the link, so the server keeps the link that it
+        // has.
         self.link = link.or(self.link.take());
         if let Some(effect) = login {
             effect.apply(&mut self.login);
@@ -335,7 +348,7 @@ impl Server {
     }
 }
 
-/// Formats the server as success and failure lines name it: `server 0(10.0.0.1)`.
+/// Formats the server as the console names it in a command's results, such as `server 0(10.0.0.1)`.
 impl fmt::Display for Server {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "server {}({})", self.number, self.dial.name)

@@ -1,8 +1,9 @@
 //! Reads that do not count toward an injected fault's `after N`.
 //!
-//! A user's transcript names a request by its number, as in `server 1 dies after 2`. That number must denote the same
-//! request in every release, and whether or not anybody sees warnings. So a request that a later release adds, or that
-//! only serves a warning, is not counted.
+//! In a transcript, which is a recorded session that serves as a test, a user can make an HSM fail after a number of
+//! requests, as in `server 1 dies after 2`. That number must denote the same request in every release, and whether or
+//! not the session shows warnings. So a request that a later release adds, or that only serves a warning, is not
+//! counted.
 
 use super::{Connection, Key, request_for};
 use crate::cluster::PreparedRequest;
