@@ -1,14 +1,20 @@
-//! The HSMs that each server has led to. An address is no identity: a tunnel may be reopened to another HSM.
+//! Remembers which HSMs each server has led to, in order to notice when a new connection leads somewhere else.
+//!
+//! A server is only a configured address, and the HSM behind an address can change. For example, a tunnel may be
+//! reopened to another HSM. Only *trusted* connections are recorded, which are those on which the HSM has proved that
+//! the owner's CA has signed its certificate.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use super::{Cluster, ClusterIdentity, OpenOutcome, Server, foreign};
 
-/// What the trusted connections of a server have shown. It outlasts them.
+/// Where the trusted connections of one server have led. This record is kept when a connection ends.
 #[derive(Default)]
 pub(super) struct History {
+    /// The cluster that the server's first trusted connection led to.
     first_cluster: Option<ClusterIdentity>,
+    /// Every HSM that the server has led to.
     hsm_ids: BTreeSet<String>,
     pub(super) latest: Option<ReachedHsm>,
 }
@@ -17,13 +23,14 @@ pub(super) struct History {
 pub(super) struct ReachedHsm {
     hsm_id: String,
     pub(super) cluster: ClusterIdentity,
-    /// `None` until it has been requested.
+    /// The HSM's node ID. The handshake does not show it, so it is `None` until the module `unlisted` has requested it.
     pub(super) node_id: Option<u32>,
     /// Set if this connection has led the server to a new cluster.
     change: Option<ClusterChange>,
 }
 
-/// A server has come to lead to a new cluster, as after a restoration at the same address.
+/// A server's address now leads to another cluster than before, for example because a backup was restored at the same
+/// address.
 #[derive(Debug)]
 pub struct ClusterChange {
     from: ClusterIdentity,
@@ -31,8 +38,11 @@ pub struct ClusterChange {
 }
 
 impl Cluster {
-    /// From now on, a connection fails if it leads to an HSM that another server has or had, or out of its server's first
-    /// cluster into that of another server. This is for a session whose operator knows the servers by their numbers.
+    /// Keeps each server from taking the place of another. This is for a session whose operator knows the servers by
+    /// their numbers.
+    ///
+    /// From now on, a server's new connection fails in two cases. Either it leads to an HSM that another server has
+    /// ever led to. Or it leads to the first cluster of another server, and that is not this server's first cluster.
     pub fn pin_servers(&mut self) {
         self.are_servers_pinned = true;
     }
@@ -46,15 +56,16 @@ impl Cluster {
 
         let cluster = ClusterIdentity::of(link);
         let is_foreign = self.pinned.as_ref().is_some_and(|pinned| pinned.differs_from(&cluster));
-        let cause = is_foreign.then(|| foreign(link.hsm_id()));
+        let foreign_cause = is_foreign.then(|| foreign(link.hsm_id()));
         if !self.are_servers_pinned {
-            return cause;
+            return foreign_cause;
         }
 
-        let cause = cause.or_else(|| self.claim_of_other_server(server, link.hsm_id(), &cluster))?;
+        let cause = foreign_cause.or_else(|| self.claim_of_other_server(server, link.hsm_id(), &cluster))?;
         Some(format!("{cause}; correct the tunnel or the address, or restart this tool"))
     }
 
+    /// Returns the reason if the HSM that `server` has just reached, or that HSM's cluster, belongs to another server.
     fn claim_of_other_server(
         &self,
         server: &Server,
@@ -75,7 +86,8 @@ impl Cluster {
 }
 
 impl Server {
-    /// Returns the change if the current connection has led to a new cluster. A return to the first one is none.
+    /// Returns the change if the server's current connection leads to another cluster than its previous one. If the
+    /// server has only returned to the cluster that it led to first, that does not count as a change.
     #[must_use]
     pub fn cluster_change(&self) -> Option<&ClusterChange> {
         if !self.is_trusted() {

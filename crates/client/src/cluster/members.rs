@@ -1,4 +1,4 @@
-//! Discovery of all HSMs of a cluster from one address.
+//! Discovers the *members* of a cluster, that is, all its HSMs, by asking one HSM whose address is known.
 
 use std::time::Duration;
 
@@ -9,6 +9,9 @@ use protocol::device::{ListMembers, Member};
 use wire::Limits;
 use wire::anchor::AnchorError;
 use wire::pem_file::PemError;
+
+/// The connection timeout for each port of an HSM except the last one that is tried.
+const QUICK_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// An error in discovering the members. `server` is a host name and port.
 #[derive(Debug, thiserror::Error)]
@@ -29,22 +32,22 @@ pub enum DiscoveryError {
 ///
 /// # Errors
 ///
-/// If the HSM that the file names does not respond, or the client certificate cannot be used.
+/// If the HSM that `config` names does not respond, or the client certificate cannot be used.
 pub async fn members(config: &ClientConfig, limits: Limits) -> Result<Vec<Dial>, DiscoveryError> {
     let members = first_response(&config.servers(), limits, connect_and_list).await?;
     let dial = |member: &Member| Ok(Dial::new(&config.member(&member.hostname, member.port))?);
     members.iter().map(dial).collect()
 }
 
-/// Returns the result of the first of these servers that responds. They are one HSM on several ports, so only the last
-/// gets the full connection timeout.
+/// Calls `list` for one server after another, and returns the result of the first server that responds. The servers are
+/// the same HSM on each port on which it may listen, so only the last gets the full connection timeout.
 async fn first_response<F: Future<Output = Result<Vec<Member>, DiscoveryError>>>(
     servers: &[ServerConfig],
     limits: Limits,
     list: impl Fn(ServerConfig, Limits) -> F,
 ) -> Result<Vec<Member>, DiscoveryError> {
     let Some((last, others)) = servers.split_last() else { return Ok(Vec::new()) };
-    let quick = Limits { connect: limits.connect.min(Duration::from_secs(1)), ..limits };
+    let quick = Limits { connect: limits.connect.min(QUICK_CONNECT_TIMEOUT), ..limits };
     for server in others {
         match list(server.clone(), quick).await {
             Err(DiscoveryError::Silent { .. }) => {}
@@ -55,11 +58,12 @@ async fn first_response<F: Future<Output = Result<Vec<Member>, DiscoveryError>>>
 }
 
 async fn connect_and_list(server: ServerConfig, limits: Limits) -> Result<Vec<Member>, DiscoveryError> {
-    let mut seed = connect(&server, limits).await?;
-    list_and_close(&mut seed, &server).await
+    let mut cluster = connect(&server, limits).await?;
+    list_and_close(&mut cluster, &server).await
 }
 
-/// Calls [`authenticated_members`] on the first of these servers that responds. They are one HSM on several ports.
+/// Calls [`authenticated_members`] on the first of these servers that responds. The servers are the same HSM on each
+/// port on which it may listen.
 ///
 /// # Errors
 ///
@@ -80,14 +84,15 @@ pub async fn authenticated_members(
     server: &ServerConfig,
     limits: Limits,
 ) -> Result<Vec<Member>, DiscoveryError> {
-    let mut seed = connect(server, limits).await?;
-    let limitation = seed.servers().first().and_then(Server::limitation).map(reason);
-    // An impostor would name servers of its own.
+    let mut cluster = connect(server, limits).await?;
+    let limitation = cluster.servers().first().and_then(Server::limitation).map(describe);
+    // A server has a limitation if it has not proved that it belongs to the cluster. It may then be an impostor, which
+    // would list servers of its own as members.
     if let Some(reason) = limitation {
-        seed.close().await;
+        cluster.close().await;
         return Err(DiscoveryError::NotProved { server: address(server), reason });
     }
-    list_and_close(&mut seed, server).await
+    list_and_close(&mut cluster, server).await
 }
 
 /// Requests the list of members from one server. The error is a message for the user.
@@ -105,19 +110,20 @@ fn sorted(mut members: Vec<Member>) -> Result<Vec<Member>, String> {
     Ok(members)
 }
 
+/// Tries to connect to one server, and returns a `Cluster` that has only this server, as number 0.
 async fn connect(server: &ServerConfig, limits: Limits) -> Result<Cluster, PemError> {
-    let mut seed = Cluster::new(vec![Dial::new(server)?], limits, Interrupt::default());
-    seed.open(&[0], |_| (), |_, _| ()).await;
-    Ok(seed)
+    let mut cluster = Cluster::new(vec![Dial::new(server)?], limits, Interrupt::default());
+    cluster.open(&[0], |_| (), |_, _| ()).await;
+    Ok(cluster)
 }
 
-async fn list_and_close(seed: &mut Cluster, server: &ServerConfig) -> Result<Vec<Member>, DiscoveryError> {
-    let members = request_members(seed, 0).await;
-    seed.close().await;
+async fn list_and_close(cluster: &mut Cluster, server: &ServerConfig) -> Result<Vec<Member>, DiscoveryError> {
+    let members = request_members(cluster, 0).await;
+    cluster.close().await;
     members.map_err(|reason| DiscoveryError::Silent { server: address(server), reason })
 }
 
-fn reason(limitation: &Limitation) -> String {
+fn describe(limitation: &Limitation) -> String {
     match limitation {
         Limitation::NoAnchor(AnchorError::Missing(path)) => format!("{limitation}, {}", path.display()),
         Limitation::NoAnchor(_) | Limitation::Distrust(_) => limitation.to_string(),

@@ -1,6 +1,8 @@
 //! Logging in again after a connection was lost, when the operator chooses to retry.
 //!
-//! A restarted HSM knows no ticket, so this needs the password, which is kept only if the caller requests that.
+//! Elsewhere, a new connection can take over a login by presenting a ticket that the HSM has issued. But an HSM that
+//! has restarted no longer knows its tickets, so this module needs the password. The password is kept only if the
+//! caller requests that, with [`Cluster::keep_login`].
 
 use std::time::Instant;
 
@@ -18,8 +20,8 @@ pub(super) struct KeptLogin {
 }
 
 impl Cluster {
-    /// Lets [`Choice::Retry`](super::Choice::Retry) repeat this login on a server. One with a second factor cannot be
-    /// repeated.
+    /// Keeps this login, so that [`Choice::Retry`](super::Choice::Retry) can repeat it on server `number`. A login with
+    /// a second factor cannot be repeated, and is not kept.
     pub fn keep_login(&mut self, number: usize, login: &Login) {
         self.forget_login(number);
         if login.second_factor.is_none() {
@@ -39,25 +41,28 @@ impl Cluster {
         Some(LoggedInUser { user_type: *user_type, name: name.clone() })
     }
 
-    /// Updates the kept login after a server has changed a password, if it is that user's.
+    /// Call this after a server has changed a password. If the login that is kept for the server is that user's, it
+    /// gets the new password.
     pub fn password_changed(&mut self, number: usize, change: &ChangePassword) {
         let Some(KeptLogin { login, .. }) = self.kept_logins.get_mut(&number) else { return };
         if login.user_type == change.user_type && login.name.eq_ignore_ascii_case(&change.name) {
             login.password = change.password.clone();
+            // The initial officer (PRECO) becomes a crypto officer when its password is changed.
             if login.user_type == UserType::PreCo {
                 login.user_type = UserType::Co;
             }
         }
     }
 
-    /// Repeats the kept login on a server. `None` if there is none, or if it has ended. A refused login is never tried
-    /// again, because the HSM counts wrong passwords.
+    /// Repeats the kept login on a server, and returns the user. Returns `None` if no login is kept, or if the server
+    /// refuses it. A refused login is forgotten, because the HSM would count each further attempt with a wrong
+    /// password.
     ///
     /// # Errors
     ///
     /// If the server does not respond.
     pub async fn resume_login(&mut self, number: usize) -> ServerResult<Option<LoggedInUser>> {
-        self.check_other_logins(number).await;
+        self.forget_logins_if_ended(number).await;
         let Some(kept) = self.kept_logins.get(&number) else { return Ok(None) };
         match self.repeat_login(number, kept.login.clone(), kept.began).await {
             Ok(()) => Ok(self.kept_login(number)),
@@ -65,7 +70,7 @@ impl Cluster {
                 self.forget_login(number);
                 Ok(None)
             }
-            // Only the login is in doubt, not the caller's change.
+            // `NoAnswer` would tell the caller that its change may have been made, but only the login is in doubt.
             Err(ServerError::NoAnswer(reason)) => Err(ServerError::NotReached(reason)),
             Err(error) => Err(error),
         }
@@ -80,6 +85,7 @@ impl Cluster {
     ) -> ServerResult<()> {
         let age_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         match self.execute_on(number, ResumeLogin { login: login.clone(), age_ms }).await {
+            // An HSM of an earlier release does not know `ResumeLogin`, and gets an ordinary login.
             Err(ServerError::Refused(Refusal::OlderRelease)) => self.execute_on(number, login).await,
             result => result,
         }
@@ -91,14 +97,15 @@ impl Cluster {
         self.call_one::<_, Execute>(number, &request).await
     }
 
-    /// Finds out whether an officer has closed the user's sessions on the other servers while this one was down. A
-    /// response that says so wipes the kept logins.
-    async fn check_other_logins(&mut self, number: usize) {
+    /// Forgets all kept logins if an officer has closed the user's sessions while server `number` was down. That server
+    /// cannot know of it, so this function sends a request to the other servers on which the user is logged in. If one
+    /// of them refuses with `NotLoggedIn`, `Cluster::complete` wipes the kept logins.
+    async fn forget_logins_if_ended(&mut self, number: usize) {
         let Some(user) = self.kept_login(number) else { return };
         let others =
             self.servers.iter().filter(|server| server.is_connected() && server.login() == Some(&user));
         let others: Vec<_> = others.map(Server::number).collect();
-        // Any request that needs a login will do, and this one can always be encoded.
+        // Any request that needs a login will do. The error can be ignored, because `ListTokens` can always be encoded.
         let _ = self.read(&others, ListTokens).await;
     }
 }

@@ -1,8 +1,13 @@
-//! HSMs of a cluster that are missing from the configuration: changes would not reach them.
+//! Finds the HSMs of a cluster that are missing from the configuration, and that changes would therefore not reach.
 //!
-//! A member is looked for by its address. A tunnel or a port mapping gives it another one, so the remaining servers are
-//! then matched by their cluster and node ID. The node ID also decides if a host name has the addresses of several
-//! members, because the server with that name connects to only one of them.
+//! The *members* of a cluster are its HSMs, as one of them lists them, each with an address and a node ID. An *entry*
+//! is an address in the configuration. Each enabled entry has a *server* in the [`Cluster`], which connects to that
+//! address. The *source* is the server that has supplied a list of members.
+//!
+//! A member is first looked for among the entries by its address. Behind a tunnel or a port mapping, a member has
+//! another address than the listed one. So the servers at other addresses are then matched with members by their
+//! cluster and node ID. The node ID also decides if a host name resolves to the addresses of several members, because
+//! the server with that name connects to only one of them.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -16,7 +21,7 @@ use protocol::device::{DescribePartition, ListMembers, Member};
 use wire::Limits;
 use wire::link::Address;
 
-/// The HSMs that a server knows and the configuration does not.
+/// The HSMs that a server lists as members of its cluster, and that the configuration lacks.
 pub struct UnlistedMembers {
     /// The server that named them.
     #[doc(alias = "source")]
@@ -32,52 +37,61 @@ pub struct UnlistedMembers {
 pub enum Clusters {
     /// All belong to the cluster of the server that listed the members.
     One,
-    /// Some belong to other clusters, or that is unknown. Operators list an HSM of each clone to copy between them.
+    /// Some belong to other clusters, or may do so. For example, an operator lists HSMs of a cluster and of its clone
+    /// in order to copy between them.
     Several,
 }
 
-/// Returns the first cluster that [`all_unlisted`] finds.
+/// The members of one cluster, as a server has listed them.
+struct MemberList {
+    /// The number of that server.
+    source: usize,
+    dial: Arc<Dial>,
+    members: Vec<Member>,
+}
+
+/// Returns the first result of [`all_unlisted`].
 pub async fn unlisted(cluster: &mut Cluster, config: &Config) -> Option<UnlistedMembers> {
     all_unlisted(cluster, config).await.into_iter().next()
 }
 
-/// Requests the members from one trusted server of each cluster, and returns the clusters of which the configuration
-/// lacks some. A cluster whose servers do not respond is left out.
+/// Returns the members that the configuration lacks, with one result for each cluster that has any. The members are
+/// requested from a server of that cluster which has authenticated. A cluster whose servers do not respond is left out.
 pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<UnlistedMembers> {
-    let mut lists: Vec<(usize, Arc<Dial>, Vec<Member>)> = Vec::new();
+    let mut lists: Vec<MemberList> = Vec::new();
     for number in cluster.server_numbers() {
         let server =
             cluster.servers().get(number).filter(|server| server.is_trusted() && server.is_connected());
         let Some(dial) = server.map(Server::dial) else { continue };
-        if lists.iter().flat_map(|(.., members)| members).any(|member| dial.is_at(member)) {
+        // A server at the address of a known member would only repeat a list.
+        if lists.iter().flat_map(|list| &list.members).any(|member| dial.is_at(member)) {
             continue;
         }
 
         match members::request_members(cluster, number).await {
             Ok(members) => {
-                // A server that is configured by its host name is recognised only by its response. Clusters on
-                // different networks may list the same addresses.
-                let is_known = lists.iter().any(|(other, _, known)| {
-                    *known == members && in_same_cluster(cluster, number, *other) != Some(false)
+                // A server that is configured by its host name passes the check above, and may still repeat a list. But
+                // an equal list alone does not prove that, because clusters on different networks may list the same
+                // addresses.
+                let is_known = lists.iter().any(|list| {
+                    list.members == members && in_same_cluster(cluster, number, list.source) != Some(false)
                 });
                 if !is_known {
-                    lists.push((number, dial, members));
+                    lists.push(MemberList { source: number, dial, members });
                 }
             }
             Err(reason) => tracing::debug!(number, reason, "the members are not known"),
         }
     }
 
-    let is_single = lists.len() == 1;
+    let is_single_cluster = lists.len() == 1;
     let mut unlisted = Vec::new();
-    for (number, source, members) in lists {
-        let (members, clusters) = missing_members(cluster, config, number, &members).await;
-        let clusters = if is_single { clusters } else { Clusters::Several };
-        unlisted.extend((!members.is_empty()).then_some(UnlistedMembers {
-            asked: source,
-            members,
-            clusters,
-        }));
+    for MemberList { source, dial, members } in lists {
+        let (missing, clusters) = missing_members(cluster, config, source, &members).await;
+        let clusters = if is_single_cluster { clusters } else { Clusters::Several };
+        if !missing.is_empty() {
+            unlisted.push(UnlistedMembers { asked: dial, members: missing, clusters });
+        }
     }
 
     unlisted
@@ -86,13 +100,13 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
 /// The other members of a server's cluster.
 #[derive(Default)]
 pub struct Peers {
-    /// The numbers of the members that are configured by their addresses, or known by their node IDs.
+    /// The server numbers of the members that are configured. They are recognized by their addresses or their node IDs.
     pub listed: Vec<usize>,
     /// The addresses of the members that are not configured.
     pub unlisted: Vec<Dial>,
 }
 
-/// Requests the other members of a server's cluster. There are none if it does not respond.
+/// Requests the other members of the cluster of server `number`. The result is empty if that server does not respond.
 pub async fn peers(cluster: &mut Cluster, config: &Config, number: usize) -> Peers {
     peers_of_each(cluster, config, &[number]).await.pop().unwrap_or_default()
 }
@@ -119,7 +133,9 @@ async fn peers_among(
     let (unlisted, _) = missing_members(cluster, config, number, &members).await;
 
     let is_member = |server: &&Server| {
-        members.iter().any(|member| server.dial().is_at(member) || is_node(cluster, number, server, member))
+        members
+            .iter()
+            .any(|member| server.dial().is_at(member) || has_led_to(cluster, number, server, member))
     };
     let others = cluster.servers().iter().filter(|server| server.number() != number);
     let listed = others.filter(is_member).map(Server::number).collect();
@@ -129,34 +145,35 @@ async fn peers_among(
 /// Returns the enabled servers of a configuration, followed by all other members of their clusters. A server that does
 /// not respond, or does not authenticate, adds none.
 ///
-/// If a server's host name has the addresses of several members, the server gets the address of the member that has
-/// responded. Otherwise a name server that rotates its answers could lead the next connection to a member that was added.
+/// If a server's host name resolves to the addresses of several members, the name is replaced with the address of the
+/// member that has responded. The other members are added as servers of their own. With a name server that rotates its
+/// answers, the name could otherwise lead to one of those next time, and two servers would be the same HSM.
 pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
-    let (seeds, dials): (Vec<_>, Vec<_>) =
-        config.servers().filter_map(|seed| Some((seed, Dial::new(seed).ok()?))).unzip();
+    let (entries, dials): (Vec<_>, Vec<_>) =
+        config.servers().filter_map(|entry| Some((entry, Dial::new(entry).ok()?))).unzip();
     let mut cluster = Cluster::new(dials, limits, Interrupt::default());
     cluster.open(&cluster.server_numbers(), |_| (), |_, _| ()).await;
 
-    // An impostor would name servers of its own.
+    // A server that has not authenticated may be an impostor, which would list servers of its own as members.
     let trusted: Vec<_> =
         cluster.servers().iter().filter(|server| server.is_trusted()).map(Server::number).collect();
     let lists = cluster.read(&trusted, ListMembers).await.unwrap_or_default();
 
     let mut servers: Vec<ServerConfig> = config.servers().cloned().collect();
     for (number, members) in trusted.into_iter().zip(lists) {
-        let (Some(seed), Ok(mut members)) = (seeds.get(number), members) else { continue };
+        let (Some(entry), Ok(mut members)) = (entries.get(number), members) else { continue };
         members.sort_by_key(|member| member.node_id);
         let (missing, _) =
             missing_members(&mut cluster, &Config::of(servers.clone()), number, &members).await;
         for member in missing {
-            let mut server = ServerConfig::new(&member.hostname, member.port, seed.owner_cert_path());
-            server.certificate.clone_from(&seed.certificate);
-            server.pkey.clone_from(&seed.pkey);
+            let mut server = ServerConfig::new(&member.hostname, member.port, entry.owner_cert_path());
+            server.certificate.clone_from(&entry.certificate);
+            server.pkey.clone_from(&entry.pkey);
             servers.push(server);
         }
 
-        if let Some(reached) = member_behind_shared_name(&cluster, number, seed, &members).await
-            && let Some(server) = servers.iter_mut().find(|server| server.is_at(&seed.hostname, seed.port))
+        if let Some(reached) = member_behind_shared_name(&cluster, number, entry, &members).await
+            && let Some(server) = servers.iter_mut().find(|server| server.is_at(&entry.hostname, entry.port))
         {
             server.hostname = reached.hostname;
         }
@@ -194,20 +211,22 @@ impl Dial {
     }
 }
 
-/// Returns those members of the cluster of server `source` that are neither in the configuration nor behind a server.
+/// Returns the members of the cluster of server `source` that no entry of the configuration names, and that no server
+/// has led to.
 async fn missing_members(
     cluster: &mut Cluster,
     config: &Config,
     source: usize,
     members: &[Member],
 ) -> (Vec<Member>, Clusters) {
-    // The address of a tunnel is no member's, so `missing_from` returns `Clusters::Several`. That result is kept even if
-    // the node ID shows a member behind the tunnel, because the advice for one cluster would replace the tunnel's address.
-    let (mut missing, clusters) = missing_from(cluster, config, source, members).await;
+    // If an entry is a tunnel, its address is no member's, so `missing_from_config` returns `Clusters::Several`. That
+    // result is kept even if the node ID then shows a member behind the tunnel. With `Clusters::One`, the operator
+    // would be advised to run `configure --cmu`, which would replace the tunnel's address.
+    let (mut missing, clusters) = missing_from_config(cluster, config, source, members).await;
     if !missing.is_empty() {
         request_node_ids(cluster, source, members).await;
         missing.retain(|member| {
-            !cluster.servers().iter().any(|server| is_node(cluster, source, server, member))
+            !cluster.servers().iter().any(|server| has_led_to(cluster, source, server, member))
         });
     }
     (missing, clusters)
@@ -233,7 +252,7 @@ async fn request_node_ids(cluster: &mut Cluster, source: usize, members: &[Membe
 }
 
 /// Returns whether a server has last led to this member of the cluster of `source`.
-fn is_node(cluster: &Cluster, source: usize, server: &Server, member: &Member) -> bool {
+fn has_led_to(cluster: &Cluster, source: usize, server: &Server, member: &Member) -> bool {
     node_id(server) == Some(member.node_id) && in_same_cluster(cluster, source, server.number()) == Some(true)
 }
 
@@ -241,36 +260,40 @@ fn node_id(server: &Server) -> Option<u32> {
     server.history.latest.as_ref()?.node_id
 }
 
-/// Returns whether two servers have last led to one cluster; `None` if one was never reached, or is too old to tell.
+/// Returns whether two servers have last led to the same cluster. Returns `None` if either was never reached, or if its
+/// HSM is too old to tell a cluster from its clone.
 fn in_same_cluster(cluster: &Cluster, one: usize, other: usize) -> Option<bool> {
     let latest = |number: usize| cluster.servers().get(number)?.history.latest.as_ref();
     latest(one)?.cluster.matches(&latest(other)?.cluster)
 }
 
-/// Returns the members of the cluster of `source` that no entry of the configuration stands for by its address or its host
-/// name. If members remain, it also returns whether every entry has a member's address.
+/// Returns the members of the cluster of `source` that no entry of the configuration stands for, by its address or its
+/// host name.
+///
+/// The second result is `Clusters::Several` if some entry stands for no member. It is meaningful only if members are
+/// missing, because the search stops as soon as all are found.
 ///
 /// A host name stands for all members whose addresses it has, unless its server is known to lead elsewhere.
-async fn missing_from(
+async fn missing_from_config(
     cluster: &mut Cluster,
     config: &Config,
     source: usize,
-    all: &[Member],
+    members: &[Member],
 ) -> (Vec<Member>, Clusters) {
     let is_at = |entry: &ServerConfig, member: &Member| entry.is_at(&member.hostname, member.port);
-    let mut missing = all.to_vec();
+    let mut missing = members.to_vec();
     let mut clusters = Clusters::One;
     missing.retain(|member| !config.entries().iter().any(|entry| is_at(entry, member)));
 
     // Members are listed by address. Host names are looked up last, and only while members remain: a slow name server
     // must not delay the start of a console whose configuration lists addresses.
-    for entry in config.entries().iter().filter(|entry| !all.iter().any(|member| is_at(entry, member))) {
+    for entry in config.entries().iter().filter(|entry| !members.iter().any(|member| is_at(entry, member))) {
         if missing.is_empty() {
             break;
         }
-        let mut named = members_with_name(entry, all).await;
+        let mut named = members_with_name(entry, members).await;
         if named.len() > 1 {
-            request_node_ids(cluster, source, all).await;
+            request_node_ids(cluster, source, members).await;
         }
         named.retain(|member| may_lead_to(cluster, source, entry, member));
         if named.is_empty() {
@@ -304,7 +327,8 @@ fn may_lead_to(cluster: &Cluster, source: usize, entry: &ServerConfig, member: &
         is_other_cluster || is_other_node
     };
 
-    // A disabled entry has no server, and entries with the same host name have one each.
+    // A disabled entry has no server, so nothing is ruled out. If the same address is configured several times, each of
+    // those entries has a server, and all of these servers must lead elsewhere.
     let servers: Vec<_> = cluster.servers().iter().filter(is_of_entry).collect();
     servers.is_empty() || !servers.iter().all(leads_elsewhere)
 }
@@ -313,7 +337,7 @@ fn may_lead_to(cluster: &Cluster, source: usize, entry: &ServerConfig, member: &
 mod tests {
     use std::path::Path;
 
-    use super::{Cluster, Clusters, Interrupt, Limits, missing_from};
+    use super::{Cluster, Clusters, Interrupt, Limits, missing_from_config};
     use files::config::{Config, ServerConfig};
     use protocol::device::Member;
 
@@ -337,7 +361,8 @@ mod tests {
             (&[("10.0.0.1", 2226), ("127.0.0.1", 2225), ("127.0.0.2", 2225)], &members[..1]),
             (&[("127.0.0.2", 2225), ("127.0.0.1", 2225), ("10.0.0.1", 2225)], &[]),
         ] {
-            let (found, clusters) = missing_from(&mut no_servers(), &config(entries), 0, &members).await;
+            let (found, clusters) =
+                missing_from_config(&mut no_servers(), &config(entries), 0, &members).await;
             assert_eq!(found, missing, "{entries:?}");
             let is_foreign = |(_, port): &(&str, u16)| *port != 2225;
             let is_known = missing.is_empty() || !entries.iter().any(is_foreign);
@@ -354,7 +379,7 @@ mod tests {
         {
             let entries = ["10.0.0.1", other].map(|name| ServerConfig::new(name, 2225, Path::new("")));
             let config = Config::of(entries.into_iter());
-            let (missing, clusters) = missing_from(&mut no_servers(), &config, 0, &members()).await;
+            let (missing, clusters) = missing_from_config(&mut no_servers(), &config, 0, &members()).await;
             assert_eq!((missing, clusters), (vec![member("10.0.0.2")], expected), "{other}");
         }
     }

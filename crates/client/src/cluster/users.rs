@@ -1,5 +1,7 @@
-//! The users of each server, for Tab completion and for warnings. They are read on separate connections: giving up on a
-//! slow server would cost the session that server's connection, and with it the login.
+//! Lists the users of each server, for Tab completion and for warnings.
+//!
+//! The lists are read on connections of their own, because giving up on a slow server closes the connection. On one of
+//! the session's connections, that would also end the login.
 
 use std::time::Duration;
 
@@ -21,9 +23,11 @@ pub async fn authenticated_users(dials: &[Dial], limit: Duration) -> Vec<Option<
     list_users_of_each(dials, &Terms::default(), limit).await
 }
 
-/// Works like [`authenticated_users`], with requests that do not count toward an injected fault's `after N`.
+/// Works like [`authenticated_users`], but the requests do not count toward a fault that a test has injected, such as
+/// `server 1 dies after 2`.
 pub async fn authenticated_users_uncounted(dials: &[Dial], limit: Duration) -> Vec<Option<Vec<UserRow>>> {
-    // HSMs do not count a request that retakes a reservation, and a read has nothing to reserve.
+    // HSMs do not count a request with `Reservation::Retake`. That has no other effect here, because a read has nothing
+    // to reserve.
     let uncounted = Terms { keys: Vec::new(), reservation: Some(Reservation::Retake) };
     list_users_of_each(dials, &uncounted, limit).await
 }
@@ -41,10 +45,12 @@ async fn list_users(
     limit: Duration,
 ) -> Option<Vec<UserRow>> {
     let limits = Limits { connect: limit, handshake: limit, hello: limit, call: limit };
-    // The list of an unauthenticated server could be an impostor's, and what Tab completes ends up in commands.
+    // A server that has not authenticated may be an impostor. Its list is not used, because the names that Tab
+    // completes end up in commands.
     let OpenOutcome::Trusted(link) = dial.open(&limits).await else { return None };
+    // A read has no dry run, and is sent in the form of a commit.
     let mut call = request.commit.clone();
-    // Earlier versions of the protocol have no terms.
+    // Terms, which are the preconditions of a call, exist since version 8 of the protocol.
     if link.version() >= EIGHTH {
         call = with_terms(call, terms).ok()?;
     }
@@ -58,5 +64,6 @@ async fn list_users(
         log.finish(&dial.name, &result);
     }
     link?.close(&limits).await;
-    <Execute as RoundKind<ListUsers>>::decode(result.ok()?)?.ok()
+    let response = result.ok()?;
+    <Execute as RoundKind<ListUsers>>::decode(response)?.ok()
 }

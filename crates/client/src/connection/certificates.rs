@@ -1,4 +1,5 @@
-//! The certificates that programs store. Members that miss a change replicate it later.
+//! Lists, stores and removes the certificates that applications keep in the cluster. A member that misses a change gets
+//! it later, by replication from the other members.
 
 use std::collections::BTreeMap;
 
@@ -14,23 +15,26 @@ use protocol::stored_certificate::{
 };
 
 impl Connection {
-    /// Returns the certificates of all members. One that is removed meanwhile is left out.
+    /// Returns the certificates that any member has. A certificate that is removed during this call is left out.
     ///
     /// # Errors
     ///
     /// If no member responds.
     pub async fn certificates(&mut self) -> Result<Vec<(CertificateId, StoredCertificate)>, Error> {
         let lists = match self.send_to_all(&[], ListCertificates).await {
+            // HSMs of earlier releases store no certificates.
             Err(Error::Refused(Refusal::OlderRelease)) => Vec::new(),
             lists => lists?,
         };
         let holders = lists.into_iter().flat_map(|(number, ids)| ids.into_iter().map(move |id| (id, number)));
         let mut found = Vec::new();
+        // The map leaves one holder for each certificate.
         for (id, holder) in holders.collect::<BTreeMap<_, _>>() {
             let timeout = self.can_fail_over().then_some(self.settings().failover_timeout);
             match self.send_once(Attempt { member: holder, timeout }, ReadCertificate { id }).await {
                 Ok(certificate) => found.push((id, *certificate)),
                 Err(error) if error.is_gone() => {}
+                // That holder has failed, so any member may supply the certificate.
                 Err(_) => found.push((id, *self.send(&[], ReadCertificate { id }).await?)),
             }
         }
@@ -54,11 +58,11 @@ impl Connection {
         Ok(id)
     }
 
-    /// Replaces a certificate. If a member refuses, it stays as it was.
+    /// Replaces a certificate. If a member refuses, the certificate stays as it was on all members.
     ///
     /// # Errors
     ///
-    /// Unless every member has the new one.
+    /// Unless every member has the new certificate.
     pub async fn replace_certificate(
         &mut self,
         id: CertificateId,
@@ -76,11 +80,11 @@ impl Connection {
     pub async fn remove_certificate(&mut self, id: CertificateId) -> Result<(), Error> {
         self.connect().await?;
         let lists = self.send_to_all(&[], ListCertificates).await?;
-        let without: Vec<_> =
+        let lacking: Vec<_> =
             lists.iter().filter(|(_, ids)| !ids.contains(&id)).map(|(number, _)| *number).collect();
-        if without == self.members() {
+        if lacking == self.members() {
             return Err(Error::Refused(Refusal::InvalidHandle));
         }
-        self.change(&without, RemoveCertificate { id }, Coverage::Reachable).await
+        self.change(&lacking, RemoveCertificate { id }, Coverage::Reachable).await
     }
 }

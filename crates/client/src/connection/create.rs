@@ -1,6 +1,10 @@
-//! Key creation. One HSM creates a complete but provisional key, which ends with the connection. Inserting it on all
-//! members commits it. Until then, a failure or an interrupt leaves nothing behind, so creation can fail over to
-//! another HSM.
+//! Creates keys in the cluster.
+//!
+//! A session key is created on one HSM, and stays there. A token key takes three steps. First one HSM, the *creator*,
+//! creates a complete but *provisional* key, which ends with the connection. The client then extracts the key as a
+//! *masked object*, which is a copy encrypted for the cluster's HSMs. Finally it *commits* the key by inserting that
+//! copy on all members. Until the commit, a failure or an interrupt leaves nothing behind, so the creation can start
+//! again on another HSM.
 
 use std::slice;
 use std::sync::Arc;
@@ -41,8 +45,9 @@ impl Creation<'_> {
 }
 
 impl Connection {
-    /// Creates a key or a pair: a session key on one member, a token key on all that respond. The other members
-    /// replicate it later. `from` holds the unwrapping key or the base key of a derivation.
+    /// Creates a key or a key pair. A session key is created on one member. A token key is created on all members that
+    /// respond, and the other members replicate it later. `from` holds the unwrapping key or the base key of a
+    /// derivation, if there is one.
     ///
     /// # Errors
     ///
@@ -51,47 +56,54 @@ impl Connection {
         self.create_from(from, Creation::Keys(create)).await
     }
 
+    /// Works like [`create`](Self::create), but can also import a key.
     pub(super) async fn create_from(
         &mut self,
         from: &[&Key],
         creation: Creation<'_>,
     ) -> Result<Vec<Key>, Error> {
-        let mut has_retry = self.settings().retries;
+        let mut has_retry_left = self.settings().retries;
         let (mut keys, objects) = loop {
             let (creator, keys) = match creation {
                 Creation::Keys(create) => self.create_on_one(from, create).await?,
                 Creation::Import(import) => self.import_on_one(from, import).await?,
             };
-            if keys.iter().all(|key| key.is_pinned) {
+            if keys.iter().all(|key| key.is_session_key) {
                 return Ok(keys);
             }
 
+            // HSMs of earlier releases report no identity, and their new keys are not provisional. A second creation
+            // would leave the first keys behind, so only provisional keys are created again if the extraction fails.
             let is_provisional = keys.iter().all(|key| key.identity.is_some());
-            let has_fallback = is_provisional && has_retry && self.can_fail_over();
+            let has_fallback = is_provisional && has_retry_left && self.can_fail_over();
             let timeout = has_fallback.then_some(self.settings().failover_timeout);
             let handles = keys.iter().map(|key| key.handle).collect();
             match self.extract(Attempt { member: creator, timeout }, handles).await {
-                Err(Error::Unreachable(_)) if is_provisional && std::mem::take(&mut has_retry) => {}
+                Err(Error::Unreachable(_)) if is_provisional && has_retry_left => has_retry_left = false,
                 objects => break (keys, objects?),
             }
         };
 
-        let minimum = self.settings().copies;
+        let min_copies = self.settings().copies;
         let mut commit = Commit::new(&[]);
-        let mut reached = 0;
+        let mut possible_copies = 0;
+        // Commit the keys. If too few members get them, try once more, and then also wait for members that are slow.
         for effort in [ProbeEffort::Fresh, ProbeEffort::Thorough] {
             self.prepare(effort).await;
             let lacking = commit.first_round(&self.members()).scope;
-            reached = commit.holders().len() + self.split::<()>(&lacking).0.len();
-            if reached < minimum {
+            let (ready, _) = self.split_by_readiness::<()>(&lacking);
+            possible_copies = commit.holders().len() + ready.len();
+            if possible_copies < min_copies {
                 continue;
             }
 
             let results = self.insert(&mut commit, &objects).await?;
-            match commit.verdict(minimum) {
-                Verdict::TooFewCopies => reached = commit.holders().len(),
+            match commit.verdict(min_copies) {
+                Verdict::TooFewCopies => possible_copies = commit.holders().len(),
                 Verdict::Superseded => {
-                    return self.roll_back(&keys).await.and(Err(Error::Refused(Refusal::KeySuperseded)));
+                    // Another client has already deleted or changed the new keys.
+                    self.roll_back(&keys).await?;
+                    return Err(Error::Refused(Refusal::KeySuperseded));
                 }
                 Verdict::Keep => {
                     if let Err(partial) = self.outcome(&results) {
@@ -103,10 +115,11 @@ impl Connection {
             }
         }
 
-        self.roll_back(&keys).await.and(Err(Error::TooFewCopies(reached)))
+        self.roll_back(&keys).await?;
+        Err(Error::TooFewCopies(possible_copies))
     }
 
-    /// Returns an HSM's keys as masked objects.
+    /// Returns these keys as masked objects. `holder` says which member to ask, and how long to wait for it.
     pub(super) async fn extract(
         &mut self,
         holder: Attempt,
@@ -116,7 +129,8 @@ impl Connection {
         objects.into_iter().collect::<Result<_, _>>().map_err(Error::Refused)
     }
 
-    /// Commits new keys under their existing handles on the members that lack them, and returns the results so far.
+    /// Commits new keys, under the handles that their creator gave them, on the members that lack them. Returns each
+    /// member's latest result, including those that `commit` has recorded earlier.
     pub(super) async fn insert(
         &mut self,
         commit: &mut Commit<ServerError>,
@@ -124,52 +138,58 @@ impl Connection {
     ) -> Result<ServerResults<()>, Error> {
         let mut next = Some(commit.first_round(&self.members()));
         while let Some(round) = next {
-            next = commit.record(&round, self.insert_as(&round.scope, objects, round.existing).await?);
+            next = commit.record(&round, self.insert_on(&round.scope, objects, round.existing).await?);
         }
         Ok(commit.results().map(|(number, result)| (number, result.clone())).collect())
     }
 
-    async fn insert_as(
+    /// Sends the masked objects to these members once. A member's result is an error if it refuses any of the objects.
+    async fn insert_on(
         &mut self,
         scope: &[usize],
         objects: &[MaskedObject],
         existing: OnConflict,
     ) -> Result<ServerResults<()>, Error> {
         let copies = objects.iter().map(|object| KeyCopy { object: object.clone(), existing }).collect();
-        let all_rows = |rows: Vec<Result<_, _>>| {
+        let first_refusal = |rows: Vec<Result<_, _>>| {
             rows.into_iter().try_for_each(|row| row.map(drop).map_err(ServerError::Refused))
         };
         let results = self.send_round(scope, &PreparedRequest::new(InsertKeys { copies })?).await;
-        Ok(results.into_iter().map(|(number, result)| (number, result.and_then(all_rows))).collect())
+        Ok(results.into_iter().map(|(number, result)| (number, result.and_then(first_refusal))).collect())
     }
 
+    /// Imports a key on one member, and returns that member with the key.
     async fn import_on_one(&mut self, from: &[&Key], import: &ImportKey) -> Result<(usize, Vec<Key>), Error> {
         let request = request_for(from, import.clone())?;
         let (creator, ImportedKey { key, details }) =
             self.fail_over(from, &request, RetryPolicy::Failover).await?;
+        let (_description, attributes) = details.into_parts();
         let key = Key {
-            is_pinned: Creation::Import(import).is_for_session(),
-            initial_attributes: Some(Arc::new(details.into_parts().1)),
+            is_session_key: Creation::Import(import).is_for_session(),
+            initial_attributes: Some(Arc::new(attributes)),
             ..Key::new(key.handle, Some(key.identity), creator)
         };
         Ok((creator, vec![key]))
     }
 
+    /// Creates a key or a key pair on one member, and returns that member with the keys.
     async fn create_on_one(
         &mut self,
         from: &[&Key],
         create: &CreateKeys,
     ) -> Result<(usize, Vec<Key>), Error> {
-        let is_pinned = Creation::Keys(create).is_for_session();
-        let key = |creator, handle, identity| Key { is_pinned, ..Key::new(handle, identity, creator) };
+        let is_session_key = Creation::Keys(create).is_for_session();
+        let key = |creator, handle, identity| Key { is_session_key, ..Key::new(handle, identity, creator) };
         let needs_primes = |spec| {
             matches!(spec, KeySpec::Rsa { .. } | KeySpec::RsaWithExponent { .. } | KeySpec::Dsa { .. })
         };
+        // The search for primes can take seconds, so a long wait is no reason to turn to another member.
         let is_slow = matches!(&create.source, KeySource::Generate(generate) if needs_primes(generate.spec));
         let policy = if is_slow { RetryPolicy::AfterFailure } else { RetryPolicy::Failover };
 
         match self.fail_over(from, &creation_request(from, create, create.clone())?, policy).await {
-            // The fallback below cannot set the properties that protocol version 10 or a later one has added.
+            // The HSM is too old for this request, so use the fallback below. That is impossible if a property needs
+            // protocol version 10 or later, because the fallback cannot set such a property.
             Err(Error::Refused(Refusal::OlderRelease)) if create.properties.since() < TENTH => {}
             created => {
                 let (creator, keys) = created?;
@@ -180,26 +200,31 @@ impl Connection {
             }
         }
 
-        // HSMs of earlier releases create a token key first, and restrict it afterwards.
-        let one = |(creator, handle)| (creator, vec![handle]);
+        // On an HSM of an earlier release, the key is first created without its properties, which are then set one by
+        // one.
+        let single_key = |(creator, handle)| (creator, vec![handle]);
         let (creator, handles) = match create.source.clone() {
             KeySource::Generate(generate) => self.create_once(from, create, generate).await?,
-            KeySource::Unwrap(unwrap) => one(self.create_once(from, create, unwrap).await?),
-            KeySource::Public(public) => one(self.create_once(from, create, public).await?),
-            KeySource::Derive(derive) => one(self.create_once(from, create, derive).await?),
+            KeySource::Unwrap(unwrap) => single_key(self.create_once(from, create, unwrap).await?),
+            KeySource::Public(public) => single_key(self.create_once(from, create, public).await?),
+            KeySource::Derive(derive) => single_key(self.create_once(from, create, derive).await?),
         };
         let keys: Vec<_> = handles.into_iter().map(|handle| key(creator, handle, None)).collect();
 
         for (key, properties) in keys.iter().zip(&create.properties) {
             for property in properties {
-                if let Err(error) = self.restrict(creator, key.handle, property.clone()).await {
-                    return self.roll_back(&keys).await.and(Err(error));
+                if let Err(error) = self.set_property(creator, key.handle, property.clone()).await {
+                    self.roll_back(&keys).await?;
+                    return Err(error);
                 }
             }
         }
         Ok((creator, keys))
     }
 
+    /// Sends `operation`, which creates the keys of `create` on an HSM of an earlier release. The keys are not
+    /// provisional, so after a lost response only the same member gets the request again. Another member would create a
+    /// second key.
     async fn create_once<O: Operation>(
         &mut self,
         from: &[&Key],
@@ -209,11 +234,16 @@ impl Connection {
         self.fail_over(from, &creation_request(from, create, operation)?, RetryPolicy::SameMember).await
     }
 
-    async fn restrict(&mut self, creator: usize, handle: KeyHandle, property: Property) -> Result<(), Error> {
+    async fn set_property(
+        &mut self,
+        creator: usize,
+        handle: KeyHandle,
+        property: Property,
+    ) -> Result<(), Error> {
         match property {
             Property::SharedWith(names) => {
-                let all = self.send_to(creator, ListUsers).await?;
-                let users = names.iter().map(|name| user_id(&all, name)).collect::<Result<_, _>>()?;
+                let all_users = self.send_to(creator, ListUsers).await?;
+                let users = names.iter().map(|name| user_id(&all_users, name)).collect::<Result<_, _>>()?;
                 self.send_to(creator, ShareKey { handle, users, sharing: Sharing::Share }).await
             }
             Property::Unmodifiable => {
@@ -227,8 +257,9 @@ impl Connection {
         }
     }
 
-    /// Deletes the keys of a failed creation. A key without an identity is deleted only from its creator, because
-    /// another HSM may have a different key under that handle.
+    /// Deletes the keys of a failed creation. If a key has an identity, each HSM checks that the handle refers to this
+    /// very key. A key without an identity is deleted only from its creator, because another HSM may have a different
+    /// key under that handle.
     async fn roll_back(&mut self, keys: &[Key]) -> Result<(), Error> {
         // The interrupt that ended the creation must not end the rollback, too.
         self.cluster.interrupt().clear();
@@ -241,7 +272,8 @@ impl Connection {
     }
 }
 
-/// Prepares `operation`, which creates the keys of `create`.
+/// Prepares `operation`, which creates the keys of `create`. A session key ends with its connection, so a retry after a
+/// lost response must create it anew, and must not just get the HSM's earlier response again.
 fn creation_request<O: Operation>(
     from: &[&Key],
     create: &CreateKeys,

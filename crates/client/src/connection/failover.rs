@@ -1,21 +1,27 @@
 //! Failover: sending a request to one member after another until one has executed it.
 //!
-//! [`schedule`] decides the order and the timeouts. A request that must not run twice ([`RetryPolicy::SameMember`])
-//! stops failing over once a response is lost: only the member that may have executed it recognizes the operation id.
+//! [`schedule`] decides the order and the timeouts.
+//!
+//! Some requests must not run twice ([`RetryPolicy::SameMember`]). If the response to such a request is lost, the
+//! request goes to no other member. Only the member that may have executed it would recognize the repetition, by the
+//! request's id.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use super::{Connection, Key, is_holder, is_local};
+use super::{Connection, Key, is_holder_of_all, is_specific_to_hsm};
 use crate::cluster::{PreparedRequest, ServerError, ServerResult, WaitPolicy};
 use crate::dispatch::{DispatchError, send_prepared_to_first};
 use crate::schedule::{self, Attempt, Candidate, ProbeEffort, RetryPolicy};
 use crate::{Error, Missed};
 use protocol::{Operation, Refusal};
 
+/// The pauses before the retries of a request that the HSMs have throttled, in milliseconds.
+const THROTTLE_PAUSES_MS: [u64; 3] = [50, 100, 200];
+
 impl Connection {
-    /// Executes a request on one member, and returns that member with its reply. A throttled request is retried three
-    /// times with exponential backoff, as in AWS's retry mode `standard`.
+    /// Executes a request on one member, and returns that member with its reply. A request that is throttled (refused
+    /// as `Busy`) is retried three times with exponential backoff, as in AWS's retry mode `standard`.
     pub(super) async fn fail_over<O: Operation>(
         &mut self,
         keys: &[&Key],
@@ -29,7 +35,7 @@ impl Connection {
             RetryPolicy::Failover if !self.settings().retries => RetryPolicy::Off,
             other => other,
         };
-        let mut pauses = [50, 100, 200].map(Duration::from_millis).into_iter();
+        let mut pauses = THROTTLE_PAUSES_MS.map(Duration::from_millis).into_iter();
         loop {
             match (self.try_members(keys, request, policy).await, pauses.next()) {
                 (Err(Error::Refused(Refusal::Busy)), Some(pause)) if self.settings().retries => {
@@ -43,13 +49,16 @@ impl Connection {
         }
     }
 
-    /// Returns whether another member could take over from one that is silent.
+    /// Returns whether another member could take over from one that does not respond.
     pub(super) fn can_fail_over(&self) -> bool {
         self.settings().retries && self.members().len() > 1
     }
 
-    /// Tries the members in passes of increasing effort. Where keys were last seen is only a hint, because they
-    /// replicate: every member is tried before a call fails.
+    /// Offers the request to one member after another. If that fails, the policy may allow a second pass, which tries
+    /// harder to reach the members.
+    ///
+    /// Members on which `keys` were last seen come first. But token keys replicate, so the other members are tried too
+    /// before the call fails.
     async fn try_members<O: Operation>(
         &mut self,
         keys: &[&Key],
@@ -57,18 +66,21 @@ impl Connection {
         policy: RetryPolicy,
     ) -> Result<(usize, O::Reply), Error> {
         let mut errors = BTreeMap::<usize, ServerError>::new();
-        let mut in_doubt = None;
+        // The member that may have executed a request which must not run twice.
+        let mut member_in_doubt = None;
 
         for effort in schedule::passes(policy).iter().copied() {
             match effort {
                 ProbeEffort::Routine => self.refresh().await,
                 ProbeEffort::Fresh | ProbeEffort::Thorough => self.prepare(effort).await,
             }
-            let members = in_doubt.map_or_else(|| self.rotated_members(), |member| vec![member]);
+            let members = member_in_doubt.map_or_else(|| self.rotated_members(), |member| vec![member]);
             let candidates = self.candidates(keys, members);
+            // Forget the errors of the members that this pass no longer considers.
             errors.retain(|member, _| candidates.iter().any(|candidate| candidate.member == *member));
 
             for attempt in schedule::attempts(candidates, policy, effort, self.settings().failover_timeout) {
+                // Some requests need a new id for each attempt.
                 let renewed = request.renewed()?;
                 let error = match self.attempt(attempt, renewed.as_ref().unwrap_or(request)).await {
                     Some(Ok(reply)) => return Ok((attempt.member, reply)),
@@ -78,13 +90,14 @@ impl Connection {
 
                 let is_in_doubt =
                     policy == RetryPolicy::SameMember && matches!(error, ServerError::NoAnswer(_));
-                in_doubt = is_in_doubt.then_some(attempt.member);
+                member_in_doubt = is_in_doubt.then_some(attempt.member);
                 errors.insert(attempt.member, error);
                 if is_in_doubt {
                     break;
                 }
             }
 
+            // A further pass helps only if members did not respond, and not if the call was refused.
             if let refused @ Error::Refused(_) = self.call_error(keys, &errors) {
                 return Err(refused);
             }
@@ -114,45 +127,52 @@ impl Connection {
             return None;
         }
         self.cluster.wait_policy = timeout.map_or(WaitPolicy::Full, WaitPolicy::AtMost);
-        let approvals = self.cluster.approved.len();
+        let unspent_approvals = self.cluster.approved.len();
         let sent = Instant::now();
-        let done = send_prepared_to_first(&mut self.cluster, &[member], request).await;
+        let dispatched = send_prepared_to_first(&mut self.cluster, &[member], request).await;
         self.update_health();
         self.record_timeouts(&[member], sent);
-        if self.cluster.approved.len() < approvals {
-            // A slow HSM must not come back with its token of a spent approval.
+        if self.cluster.approved.len() < unspent_approvals {
+            // The request has spent a quorum approval, and the other HSMs were told to delete their tokens for it. A
+            // slow HSM may have missed that, and could later accept the approval again. Closing its link deletes its
+            // tokens.
             self.disconnect_absent();
         }
-        match done {
+        match dispatched {
             Ok((_, reply)) => Some(Ok(reply)),
             Err(DispatchError::Failed(mut errors)) => errors.pop().map(|(_, error)| Err(error)),
             Err(DispatchError::Unaskable(error)) => Some(Err(ServerError::Refused(error.refusal()))),
         }
     }
 
-    /// Returns the failure if another member may be tried after it, and otherwise the error of the whole call.
+    /// Decides whether to fail over after a member's error. Returns `Ok` with that error if another member may be
+    /// tried, and otherwise `Err` with the error of the whole call.
     fn check_failover(&self, member: usize, error: ServerError) -> Result<ServerError, Error> {
         let retries = self.settings().retries;
         match error {
             ServerError::Refused(Refusal::Busy) if retries => Ok(error),
-            ServerError::Refused(refusal) if is_local(refusal) => Ok(error),
+            ServerError::Refused(refusal) if is_specific_to_hsm(refusal) => Ok(error),
             ServerError::Refused(refusal) => Err(Error::Refused(refusal)),
             _ if retries && !self.cluster.interrupt().is_raised() => Ok(error),
             _ => Err(Error::Unreachable(Missed(vec![(self.name(member), error)]))),
         }
     }
 
-    /// Returns the members, beginning with another one for each connection, so that they share the work.
+    /// Returns the members in the order in which this connection tries them. To spread the load, each connection begins
+    /// with a different member. With three members, connection 1 gets the order 1, 2, 0.
     fn rotated_members(&self) -> Vec<usize> {
         let mut members = self.members();
-        let own = self.number.checked_rem(members.len()).unwrap_or_default();
-        members.rotate_left(own);
+        let first = self.number.checked_rem(members.len()).unwrap_or_default();
+        members.rotate_left(first);
         members
     }
 
     fn candidates(&self, keys: &[&Key], members: Vec<usize>) -> Vec<Candidate> {
-        let candidate =
-            |member| Candidate { member, has_keys: is_holder(keys, member), is_ready: self.is_ready(member) };
+        let candidate = |member| Candidate {
+            member,
+            has_keys: is_holder_of_all(keys, member),
+            is_ready: self.is_ready(member),
+        };
         let possible = members.into_iter().filter(|member| keys.iter().all(|key| key.may_be_on(*member)));
         possible.map(candidate).collect()
     }

@@ -1,10 +1,14 @@
-//! Fences the members that a change leaves out, because they lack the item or have the change already. A message that is
-//! still on its way to one of them would otherwise undo the change there.
+//! Keeps a late message from undoing a change on the members that the change has left out.
 //!
-//! The fence comes after the change. Before it, a fenced member could still replicate the earlier state from the
-//! others.
+//! A change leaves out the members that lack the key or certificate, or that have the change already. But a message may
+//! still be on its way to such a member, for example one that creates the key in its earlier state. To *fence* the
+//! member is to make sure that no such message takes effect from now on, and to find out whether the member needs the
+//! change after all.
+//!
+//! The fence comes after the change. If it came first, a fenced member could still replicate the earlier state from the
+//! other members.
 
-use super::{Connection, Coverage, Key, is_local};
+use super::{Connection, Coverage, Key, is_specific_to_hsm};
 use crate::Error;
 use crate::cluster::{PreparedRequest, ServerError};
 use crate::dispatch::ServerResults;
@@ -12,27 +16,30 @@ use protocol::fence::FenceKey;
 use protocol::{Operation, Refusal};
 
 impl Connection {
-    /// Waits until no earlier change is reserved on these members, and makes the change on those where it then applies.
-    /// Returns the results of those members, and the errors of the members that could not be fenced.
+    /// Fences these members against earlier changes of the same thing, by running the dry run of `request` under a
+    /// reservation. A member that passes the dry run needs the change after all, and gets it.
+    ///
+    /// Returns the results of the members that needed the change, and the errors of the members that could not be
+    /// fenced. The other members have no result.
     pub(super) async fn fence_change<O: Operation>(
         &mut self,
         members: &[usize],
         request: &PreparedRequest<O>,
     ) -> ServerResults<()> {
-        let (ready, mut results) = self.split(members);
+        let (ready, mut results) = self.split_by_readiness(members);
         if ready.is_empty() {
             return results;
         }
-        let mut behind = Vec::new();
+        let mut needing_change = Vec::new();
         for (number, result) in ready.iter().copied().zip(self.for_fan_out().fence(&ready, request).await) {
             match result {
-                Ok(()) => behind.push(number),
-                Err(ServerError::Refused(refusal)) if is_decided(refusal) => {}
+                Ok(()) => needing_change.push(number),
+                Err(ServerError::Refused(refusal)) if shows_fence_in_place(refusal) => {}
                 Err(error) => results.push((number, Err(error))),
             }
         }
         self.update_health();
-        results.extend(self.change_remaining(&behind, request).await);
+        results.extend(self.change_remaining(&needing_change, request).await);
         results
     }
 
@@ -44,7 +51,12 @@ impl Connection {
         lacking: &mut Vec<usize>,
         results: &mut ServerResults<()>,
     ) -> Result<Vec<usize>, Error> {
-        let Some(key) = key.reference().filter(|_| !lacking.is_empty()) else { return Ok(Vec::new()) };
+        // A key without an identity is known only to HSMs of earlier releases, and cannot be fenced.
+        let Some(key) = key.reference() else { return Ok(Vec::new()) };
+        if lacking.is_empty() {
+            return Ok(Vec::new());
+        }
+
         let mut arrived = Vec::new();
         for (number, result) in
             self.send_round(&std::mem::take(lacking), &PreparedRequest::new(FenceKey { key })?).await
@@ -64,7 +76,8 @@ impl Connection {
         Ok(arrived)
     }
 
-    /// Makes a change that other members have made already, so that a refusal is a failure of these members only.
+    /// Makes a change on these members, after other members have made it already. A refusal can then no longer stop the
+    /// whole change, so it is returned as the result of each member of `scope`.
     pub(super) async fn change_remaining<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -86,8 +99,12 @@ pub(super) fn without_replies<R>(results: ServerResults<R>) -> ServerResults<()>
     results.into_iter().map(|(number, result)| (number, result.map(drop))).collect()
 }
 
-/// Returns whether a refusal shows that the HSM granted the reservation first, so that the fence is in place.
-fn is_decided(refusal: Refusal) -> bool {
+/// Returns whether a member that has refused the dry run is fenced nevertheless.
+///
+/// An HSM grants the reservation before it examines the request. So if it objects to the request itself, for example to
+/// an invalid handle, the fence is in place. A refusal that only reports the state of the HSM, or another client's
+/// reservation, does not show that.
+fn shows_fence_in_place(refusal: Refusal) -> bool {
     refusal == Refusal::InvalidHandle
-        || !(is_local(refusal) || matches!(refusal, Refusal::Reserved | Refusal::Busy))
+        || !(is_specific_to_hsm(refusal) || matches!(refusal, Refusal::Reserved | Refusal::Busy))
 }

@@ -1,8 +1,9 @@
-//! Changes of a key: on the members that have it, with a fence on those that do not.
+//! Changes a key on the *holders*, which are the members that have it, and *fences* the members that lack it. A fenced
+//! member rejects copies of the key that are still on their way, or reports that it has received the key meanwhile.
 //!
 //! A member that lacked the key may receive it at any moment, in a state from before the change. So changing and
-//! fencing alternate until a fence finds no new holder. That ends, because each round removes members from those that
-//! lack the key.
+//! fencing alternate until a fence finds no new holder. This loop ends, because each repetition leaves fewer members
+//! that lack the key.
 
 use std::collections::BTreeMap;
 
@@ -18,29 +19,31 @@ use protocol::{Operation, Refusal};
 
 /// The members that have a key, and those that do not.
 struct Location {
-    /// The members that have the key, with their copy, and those that did not respond and may have it.
+    /// The members that have the key, each with its description of the key. A member that has failed to describe the
+    /// key may have it too, and is included with `None`.
     holders: BTreeMap<usize, Option<KeyDescription>>,
     /// The members that report that they lack a token key.
     lacking: Vec<usize>,
 }
 
 impl Connection {
-    /// Lets a crypto user use a key, or withdraws that.
+    /// Shares a key with a crypto user, or unshares it.
     ///
     /// # Errors
     ///
-    /// Unless every member has the change.
+    /// Unless every member has the change. If no member needed it, because the key to unshare is not shared with this
+    /// user, the error is the refusal `InvalidInput`.
     pub async fn share(&mut self, key: &Key, user: &str, sharing: Sharing) -> Result<(), Error> {
         let Location { mut holders, mut lacking } = self.location(key).await?;
         let mut results = ServerResults::new();
-        let mut is_changed = false;
+        let mut was_needed = false;
         while !holders.is_empty() {
-            is_changed |= self.share_on(&holders, key, (user, sharing), &mut results).await?;
+            was_needed |= self.share_on(&holders, key, (user, sharing), &mut results).await?;
             let arrived = self.fence_key(key, &mut lacking, &mut results).await?;
             holders = arrived.into_iter().map(|number| (number, None)).collect();
         }
         self.outcome(&results)?;
-        if is_changed { Ok(()) } else { Err(Error::Refused(Refusal::InvalidInput)) }
+        if was_needed { Ok(()) } else { Err(Error::Refused(Refusal::InvalidInput)) }
     }
 
     /// Changes a key on every member, and returns the members that had it at first.
@@ -71,9 +74,11 @@ impl Connection {
         (user, sharing): (&str, Sharing),
         results: &mut ServerResults<()>,
     ) -> Result<bool, Error> {
-        let mut is_changed = !results.is_empty();
-        // The same user may have another id on another HSM. Members that have the change already sort last, because
-        // they are only fenced, and a fence follows the change.
+        // Once some member may have made the change, a refusal can no longer fail the change as a whole.
+        let mut has_begun = !results.is_empty();
+        // The same user may have another id on another HSM, so the members are grouped by `(has_change_already, id)`,
+        // with one request for each group. Members that have the change already are only fenced. A fence must follow
+        // the change, and their groups do sort last.
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         let scope: Vec<_> = holders.keys().copied().collect();
 
@@ -81,36 +86,38 @@ impl Connection {
             match users {
                 Ok(users) => {
                     let id = user_id(&users, user)?;
-                    let copy = holders.get(&number).and_then(Option::as_ref);
-                    let is_done = sharing == Sharing::Unshare
-                        && copy.is_some_and(|copy| !copy.shared_with.contains(&id));
-                    groups.entry((is_done, id)).or_default().push(number);
+                    let description = holders.get(&number).and_then(Option::as_ref);
+                    let has_change_already = sharing == Sharing::Unshare
+                        && description.is_some_and(|description| !description.shared_with.contains(&id));
+                    groups.entry((has_change_already, id)).or_default().push(number);
                 }
                 Err(error) => results.push((number, Err(error))),
             }
         }
 
-        let mut is_needed = false;
-        for ((is_done, id), scope) in groups {
+        let mut was_needed = false;
+        for ((has_change_already, id), scope) in groups {
             let share = request_for(&[key], ShareKey { handle: key.handle, users: vec![id], sharing })?;
-            let of_group = match (is_done, is_changed) {
+            let group_results = match (has_change_already, has_begun) {
                 (true, _) => self.fence_change(&scope, &share).await,
                 (false, true) => self.change_remaining(&scope, &share).await,
                 (false, false) => self.change_on(&scope, &share, Coverage::Reachable).await?,
             };
 
-            is_needed |= !of_group.is_empty();
-            is_changed |= is_needed;
-            let fenced = scope.iter().filter(|number| of_group.iter().all(|(other, _)| other != *number));
+            was_needed |= !group_results.is_empty();
+            has_begun |= was_needed;
+            // A member without a result was fenced and needed no change, which counts as a success.
+            let fenced =
+                scope.iter().filter(|number| group_results.iter().all(|(other, _)| other != *number));
             results.extend(fenced.map(|number| (*number, Ok(()))));
-            results.extend(of_group);
+            results.extend(group_results);
         }
 
-        Ok(is_needed)
+        Ok(was_needed)
     }
 
-    /// Locates a key. A token key may be on every member that does not deny it; a session key is only where it is
-    /// found.
+    /// Finds out which members have a key. For a token key, a member counts as a holder unless it reports that it lacks
+    /// the key. For a session key, only the member that describes the key counts.
     async fn location(&mut self, key: &Key) -> Result<Location, Error> {
         let results = self.locate(key, ProbeEffort::Fresh).await?;
         let mut found = results.iter().filter_map(|(_, result)| result.as_ref().ok());

@@ -17,17 +17,19 @@ use protocol::key_properties::ReadKeyProperties;
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::user::{UserId, UserRow, UserType};
 
-/// A key that was found or created. A request with it never reaches another key that has the same handle.
+/// A key that was found or created. Besides the handle, it has the key's *identity*, a hash of its immutable
+/// properties. HSMs check the identity, so a request for this key never reaches another key that has the same handle.
 #[derive(Clone, Debug)]
 pub struct Key {
     /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
-    /// `None` if only HSMs of earlier releases have it.
+    /// `None` if only HSMs of earlier releases have the key, because they report no identities.
     pub(super) identity: Option<[u8; 16]>,
     /// The members on which the key was last seen.
     pub(super) holders: Vec<usize>,
     /// Whether the key is known to be a session key, which exists on one member only.
-    pub(super) is_pinned: bool,
+    pub(super) is_session_key: bool,
+    /// Whether the caller can create the key again: see [`replaceable`](Self::replaceable).
     pub(super) is_replaceable: bool,
     pub(super) initial_attributes: Option<Arc<Attributes>>,
 }
@@ -38,14 +40,14 @@ impl Key {
             handle,
             identity,
             holders: vec![holder],
-            is_pinned: false,
+            is_session_key: false,
             is_replaceable: false,
             initial_attributes: None,
         }
     }
 
-    /// Marks a session key that the caller can create again on another member. A request with it fails after the failover
-    /// timeout, instead of waiting for the only HSM that has it.
+    /// Marks a session key that the caller can create again on another member. If the only HSM that has the key does
+    /// not respond, a request with the key then fails after the failover timeout, instead of waiting longer.
     #[must_use]
     pub fn replaceable(self) -> Self {
         Self { is_replaceable: true, ..self }
@@ -60,7 +62,7 @@ impl Key {
     /// Returns whether the key has passed [the availability check](Connection::check_availability).
     #[must_use]
     pub fn is_available(&self, settings: &Settings) -> bool {
-        self.is_pinned || self.holders.len() >= settings.copies
+        self.is_session_key || self.holders.len() >= settings.copies
     }
 
     /// Returns the attributes that the key was created with, if the HSM has sent them, as it does for an import. That
@@ -70,12 +72,14 @@ impl Key {
         self.initial_attributes.clone()
     }
 
+    /// Returns the handle and the identity, for an HSM to check. Returns `None` if the key has no identity.
     pub(super) fn reference(&self) -> Option<KeyRef> {
         self.identity.map(|_| self.id())
     }
 
+    /// Returns whether member `number` may have the key. A token key may have been replicated to any member.
     pub(super) fn may_be_on(&self, number: usize) -> bool {
-        !self.is_pinned || self.holders.contains(&number)
+        !self.is_session_key || self.holders.contains(&number)
     }
 }
 
@@ -87,7 +91,8 @@ impl Connection {
     /// If no member has searched.
     pub async fn find(&mut self, search: &SearchKeys) -> Result<Vec<Key>, Error> {
         let (keys, missed) = self.search(search).await?;
-        if keys.is_empty() && !missed.0.is_empty() {
+        let Missed(failures) = &missed;
+        if keys.is_empty() && !failures.is_empty() {
             tracing::warn!("a search found no key, but not every HSM took part: {missed}");
         }
         Ok(keys)
@@ -128,7 +133,7 @@ impl Connection {
             if !key.is_available(self.settings()) {
                 let results = self.locate(key, effort).await?;
                 let found = self.replies(&[key], results)?;
-                key.is_pinned = found.iter().any(|(_, found)| found.lifetime == Lifetime::Session);
+                key.is_session_key = found.iter().any(|(_, found)| found.lifetime == Lifetime::Session);
                 key.holders = found.into_iter().map(|(number, _)| number).collect();
             }
         }
@@ -138,7 +143,10 @@ impl Connection {
     /// Returns the members on which a token key was not last seen.
     #[must_use]
     pub fn lacking(&self, key: &Key) -> Vec<usize> {
-        self.members().into_iter().filter(|number| !key.is_pinned && !key.holders.contains(number)).collect()
+        self.members()
+            .into_iter()
+            .filter(|number| !key.is_session_key && !key.holders.contains(number))
+            .collect()
     }
 
     /// Returns whether an HSM that has the key currently responds in time.
@@ -154,26 +162,28 @@ impl Connection {
     /// Unless the key is known to be gone from every member.
     pub async fn delete(&mut self, key: &Key) -> Result<(), Error> {
         let delete = DeleteKey { handle: key.handle };
-        if key.is_pinned {
+        if key.is_session_key {
             self.send(&[key], delete).await
         } else {
             self.change_key(key, delete).await.map(drop)
         }
     }
 
-    /// Deletes a session key that the caller no longer needs, without waiting for a silent HSM. That one deletes the key when
-    /// it responds again.
+    /// Deletes a session key that the caller no longer needs. If the key's HSM does not respond within the failover
+    /// timeout, the client remembers the key, and deletes it when that HSM responds again.
     ///
     /// # Errors
     ///
     /// If the HSM refuses. For a token key, as [`delete`](Self::delete).
     pub async fn discard(&mut self, key: &Key) -> Result<(), Error> {
-        let (true, Some(holder)) = (key.is_pinned, key.holders.first()) else {
-            return self.delete(key).await;
+        let holder = match key.holders.first() {
+            Some(holder) if key.is_session_key => holder,
+            _ => return self.delete(key).await,
         };
         let delete = request_for(&[key], DeleteKey { handle: key.handle })?;
         match self.fail_over(&[key], &delete, RetryPolicy::GiveUp).await {
-            // Without an identity, the handle may refer to another key by then.
+            // The deletion is put off only for a key with an identity. Otherwise it could hit another key that has the
+            // handle by then.
             Err(Error::Unreachable(_)) if key.identity.is_some() => {
                 if let Some(endpoint) = self.shared.state().membership.endpoints.get_mut(*holder) {
                     endpoint.discarded.push(key.id());
@@ -196,13 +206,14 @@ impl Connection {
         value: Value,
     ) -> Result<(), Error> {
         let holders = self.change_key(key, SetAttribute { handle: key.handle, attribute, value }).await?;
+        // Only a change of `Token` can have turned a session key into a token key, which the other members then need.
         let (Attribute::Token, Some(holder)) = (attribute, holders.first()) else { return Ok(()) };
         let objects = self.extract(Attempt { member: *holder, timeout: None }, vec![key.handle]).await?;
         let results = self.insert(&mut Commit::new(&[]), &objects).await?;
         self.outcome(&results)
     }
 
-    /// Changes the id, or makes the key unextractable or unmodifiable.
+    /// Changes the key's ID attribute, or makes the key unextractable or unmodifiable.
     ///
     /// # Errors
     ///
@@ -220,7 +231,10 @@ impl Connection {
         let handle = key.handle;
         match self.send(&[key], InspectKey { handle }).await {
             Err(Error::Refused(Refusal::OlderRelease)) => self.send(&[key], ReadAttributes { handle }).await,
-            details => Ok(details?.into_parts().1),
+            details => {
+                let (_description, attributes) = details?.into_parts();
+                Ok(attributes)
+            }
         }
     }
 
@@ -239,6 +253,7 @@ impl Connection {
                 results.push((number, result.map(KeyDetails::into_parts)));
                 continue;
             }
+            // An HSM of an earlier release needs two requests instead.
             let described = self.send_round(&[number], &request_for(&[key], DescribeKey { handle })?).await;
             let read = self.send_round(&[number], &request_for(&[key], ReadAttributes { handle })?).await;
             for ((_, description), (_, attributes)) in described.into_iter().zip(read) {
@@ -248,7 +263,8 @@ impl Connection {
         self.replies(&[key], results)
     }
 
-    /// Returns how many users approve the use of a key, if that differs from its M value.
+    /// Returns how many users must approve each use of a key, if that differs from the key's M value. The M value is
+    /// then only the number who must approve a change of the key.
     ///
     /// # Errors
     ///
@@ -261,6 +277,7 @@ impl Connection {
         }
     }
 
+    /// Asks every member to describe the key, which shows the members that have it.
     pub(super) async fn locate(
         &mut self,
         key: &Key,
@@ -279,7 +296,7 @@ impl Connection {
                 list.map(|list| list.keys.into_iter().map(|(handle, _)| handle).collect())
             }
         };
-        // The HSM has no keys of a type that it does not know.
+        // If the HSM is too old even for this search, then it does not know the key type, and so has no such keys.
         if matches!(found, Err(Error::Refused(Refusal::OlderRelease))) { Ok(Vec::new()) } else { found }
     }
 }
@@ -306,6 +323,7 @@ fn merge_found(by_member: Vec<(usize, Vec<FoundKey>)>) -> Vec<Key> {
     by_handle.into_values().flatten().collect()
 }
 
+/// Returns the id of the crypto user with this name in one HSM's list of users.
 pub(super) fn user_id(users: &[UserRow], name: &str) -> Result<UserId, Error> {
     let user =
         users.iter().find(|user| user.user_type == UserType::Cu && user.name.eq_ignore_ascii_case(name));

@@ -1,4 +1,7 @@
-//! The login of a client, and the approvals that it holds.
+//! Logs a client in and out, and gets and submits the quorum tokens that belong to its login.
+//!
+//! All connections of a client share one login. The connection that logs in stores the login in the client's state, and
+//! the other connections then *join* it on their own links.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,22 +28,21 @@ impl Connection {
     /// If a member refuses, or none responds. Then nobody is logged in.
     pub async fn log_in(&mut self, login: Login) -> Result<(), Error> {
         // The links stay open: a second factor is valid only on the links that received its challenges.
-        self.forget_login();
+        self.end_shared_login();
         let results = self.fan_out(&PreparedRequest::new(login.clone())?, ProbeEffort::Fresh).await;
         let accepted: Vec<_> =
             results.iter().filter(|(_, result)| result.is_ok()).map(|(number, _)| *number).collect();
-        let is_final = |refusal: &Refusal| !super::is_local(*refusal);
-        if accepted.is_empty()
-            || results
-                .iter()
-                .any(|(_, result)| matches!(result, Err(ServerError::Refused(refusal)) if is_final(refusal)))
-        {
+        // A refusal that only concerns one HSM, for example because it is shutting down, does not fail the login.
+        let is_refused = results.iter().any(|(_, result)| {
+            matches!(result, Err(ServerError::Refused(refusal)) if !super::is_specific_to_hsm(*refusal))
+        });
+        if accepted.is_empty() || is_refused {
             self.log_out().await?;
             warn_if_refused(&login.password, &results);
             return Err(self.missed(&results).refusal_or(Error::Unreachable));
         }
         for number in self.cluster.server_numbers().into_iter().filter(|number| !accepted.contains(number)) {
-            // The member may still have the earlier login.
+            // The member may still have the earlier login, so its link is dropped.
             self.cluster.detach(number);
         }
         self.share_login(login, &accepted).await;
@@ -51,31 +53,34 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// If the request cannot be sent to any HSM.
+    /// If the request cannot be prepared. An HSM that does not respond causes no error.
     pub async fn log_out(&mut self) -> Result<(), Error> {
-        self.forget_login();
+        self.end_shared_login();
         self.send_round(&self.members(), &PreparedRequest::new(Logout)?).await;
         self.disconnect_absent();
         Ok(())
     }
 
-    /// Like [`log_out`](Self::log_out), but waits only briefly. Closing a link ends its login, too.
+    /// Works like [`log_out`](Self::log_out), but waits only briefly. The links of the members that have not confirmed
+    /// the logout by then are closed, which ends their login too.
     pub(crate) async fn log_out_or_disconnect(&mut self) {
-        self.forget_login();
+        self.end_shared_login();
         self.probes.clear();
         let Ok(logout) = PreparedRequest::new(Logout) else { return self.close().await };
-        let (ready, _) = self.split::<()>(&self.members());
+        let ready = self.ready_members();
         self.cluster.wait_policy = WaitPolicy::AtMost(LOGOUT_WAIT);
         let results = self.cluster.execute(&ready, &logout).await;
-        let done: Vec<_> = ready
+        let logged_out: Vec<_> = ready
             .into_iter()
             .zip(results)
             .filter_map(|(number, result)| result.ok().map(|()| number))
             .collect();
-        for number in self.cluster.server_numbers().into_iter().filter(|number| !done.contains(number)) {
+        for number in self.cluster.server_numbers().into_iter().filter(|number| !logged_out.contains(number))
+        {
             self.cluster.disconnect(number).await;
         }
-        // An HSM that had ended this login already says nothing about the next one.
+        // If an HSM had ended this login already, its refusal of the logout has set this flag. The flag must not end
+        // the next login.
         self.cluster.was_logged_out = false;
     }
 
@@ -99,47 +104,51 @@ impl Connection {
         let changed = self.change(&[], change, coverage).await;
         let is_own = self.user() == Some(LoggedInUser { user_type, name: name.to_lowercase() });
         if is_own && matches!(changed, Ok(()) | Err(Error::Partial { .. })) {
-            let (ready, _) = self.split::<()>(&self.members());
+            let ready = self.ready_members();
             self.share_login(Login { user_type, name, password, second_factor: None }, &ready).await;
         }
         changed
     }
 
-    /// Tries a login on one member, over a connection of its own, and ends it again. A wrong password counts as a failed
-    /// login there.
+    /// Checks a password by logging in to one member on a separate link, and logging out again. A wrong password counts
+    /// as a failed login on that member.
     ///
-    /// Unlike [`log_in`](Self::log_in), this method does not warn of whitespace around a refused password. It serves
-    /// to compare a new password, of whose whitespace the caller has already warned.
+    /// Unlike [`log_in`](Self::log_in), this method does not warn if a refused password begins or ends with whitespace.
+    /// It serves to find out whether a user already has a password that is about to be set, and the caller has already
+    /// warned of whitespace in that password.
     ///
     /// # Errors
     ///
     /// If the member refuses the login, or does not respond.
     pub async fn try_login(&mut self, number: usize, login: Login) -> Result<(), Error> {
-        let own = self.cluster.servers().get(number).ok_or(Error::Unreachable(Missed::default()))?;
-        let mut other = Cluster::new(
-            vec![(*own.dial()).clone()],
+        let server = self.cluster.servers().get(number).ok_or(Error::Unreachable(Missed::default()))?;
+        let mut separate = Cluster::new(
+            vec![(*server.dial()).clone()],
             self.settings().limits,
             self.cluster.interrupt().clone(),
         );
-        other.pinned = own.identity().cloned();
-        other.open(&[0], |_| (), |_, _| ()).await;
-        let result = send_to_one(&mut other, 0, login).await;
+        // The password must not go to another cluster, even if the address now leads to one.
+        separate.pinned = server.identity().cloned();
+        separate.open(&[0], |_| (), |_, _| ()).await;
+        let result = send_to_one(&mut separate, 0, login).await;
         if result.is_ok() {
-            // Closing would end the login, too, but the HSM may notice that only after the caller's next change.
-            let _ = send_to_one(&mut other, 0, Logout).await;
+            // Closing the link would end the login too, but perhaps only after the caller's next change has arrived. An
+            // HSM refuses some changes of a user who is logged in.
+            let _ = send_to_one(&mut separate, 0, Logout).await;
         }
-        other.close().await;
+        separate.close().await;
         result.map_err(|error| Missed(vec![(self.name(number), error)]).refusal_or(Error::Unreachable))
     }
 
-    /// Gets a token from each member that responds; for a key, from those that have it.
+    /// Gets a quorum token from each member that responds. If the operation to approve concerns `keys`, only the
+    /// members that have those keys are asked.
     ///
     /// # Errors
     ///
     /// If no member issues a token.
     pub async fn tokens(&mut self, keys: &[&super::Key], get: &GetToken) -> Result<Vec<Token>, Error> {
-        let (mut ready, mut results) = self.split(&self.members());
-        ready.retain(|number| super::is_holder(keys, *number));
+        let (mut ready, mut results) = self.split_by_readiness(&self.members());
+        ready.retain(|number| super::is_holder_of_all(keys, *number));
         let issued = tokens::get_tokens(self.for_fan_out(), &ready, get).await?;
         self.update_health();
         let to_server_error = |error| match error {
@@ -150,26 +159,25 @@ impl Connection {
         Ok(self.replies(keys, results)?.into_iter().map(|(_, token)| token).collect())
     }
 
-    /// Submits an approval of this connection's tokens. A repeated approval counts once.
+    /// Submits one user's signature of the quorum tokens that this connection has got. A repeated approval counts once.
     ///
     /// # Errors
     ///
     /// If a member refuses it.
     pub async fn approve(&mut self, approval: ApproveToken) -> Result<(), Error> {
-        let (ready, _) = self.split::<()>(&self.members());
+        let ready = self.ready_members();
         let submission = tokens::approve(self.for_fan_out(), &ready, vec![approval]).await?;
         self.update_health();
-        match self
-            .missed(&[submission.rehearsed, submission.performed].concat().concat())
-            .refusal_or(Error::Unreachable)
-        {
+        let results_of_both_rounds = [submission.rehearsed, submission.performed].concat().concat();
+        match self.missed(&results_of_both_rounds).refusal_or(Error::Unreachable) {
             Error::Refused(refusal) if refusal != Refusal::AlreadyApproved => Err(Error::Refused(refusal)),
             // The approved operation itself reports the HSMs that do not respond.
             _ => Ok(()),
         }
     }
 
-    /// Logs the client out, because an HSM has ended this connection's login.
+    /// Logs the client out, because an HSM has ended this connection's login. Does nothing if the epochs differ,
+    /// because that login has then ended already, and the client may have a newer one.
     pub(super) fn end_login(&mut self) {
         let mut state = self.shared.state();
         if state.epoch == self.epoch && state.login.is_some() {
@@ -180,8 +188,10 @@ impl Connection {
         }
     }
 
-    /// Ends the login for the other connections.
-    fn forget_login(&mut self) {
+    /// Ends the login in the client's state. That advances the client's *epoch*, which makes the other connections drop
+    /// their links. This connection advances its own epoch too, and so keeps its links, unless they were outdated
+    /// already.
+    fn end_shared_login(&mut self) {
         let mut state = self.shared.state();
         if state.epoch == self.epoch && state.login.is_some() {
             self.epoch = self.epoch.wrapping_add(1);
@@ -190,6 +200,7 @@ impl Connection {
         state.end_login();
     }
 
+    /// Lets the client's other connections join a login that the members in `accepted` have accepted.
     async fn share_login(&mut self, login: Login, accepted: &[usize]) {
         let shared_login = SharedLogin::of(self.for_fan_out(), accepted, login).await;
         self.shared.state().login = Some(Arc::new(shared_login));

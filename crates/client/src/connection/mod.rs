@@ -1,8 +1,13 @@
-//! One caller's connections to the members of a cluster.
+//! A [`Connection`] is one caller's access to a cluster. It has a *link*, which is a TLS connection, to each *member*,
+//! which is an HSM of the cluster. A member is *ready* if its link can take a request now. The *holders* of a key are
+//! the members on which the key was last seen.
 //!
-//! There are three ways to use them: send a request to all members, send it to one with `failover`, and make a `change`
-//! on all, followed by a `fence` against late messages. `probe` keeps the links connected and logged in, and `refresh`
-//! the list of members current. The other modules build keys, certificates and logins on these.
+//! There are three ways to use the links. This module sends a request to all members. The module `failover` sends a
+//! request to one member after another, until one executes it. The module `change` makes a change on all members, after
+//! which `fence` keeps late messages from undoing the change.
+//!
+//! The module `probe` keeps the links connected and logged in, and `refresh` keeps the list of members current. The
+//! other modules use these to manage keys, certificates and logins.
 
 mod certificates;
 mod change;
@@ -38,7 +43,8 @@ pub(crate) use create::Creation;
 pub use keys::Key;
 pub use session_keys::Presence;
 
-/// The cluster as one HSM, for one caller at a time. A [`Client`](crate::Client) has any number of them.
+/// Lets one caller at a time use the cluster as if it were one HSM. A [`Client`](crate::Client) has any number of these
+/// connections.
 ///
 /// HSMs are numbered: first those of the configuration, then those that were discovered.
 pub struct Connection {
@@ -46,10 +52,12 @@ pub struct Connection {
     /// The connection's position in the pool. It selects the member to try first, which spreads the load.
     number: usize,
     cluster: Cluster,
+    /// The attempts to reach a member that are in progress, by member number.
     probes: BTreeMap<usize, Probe>,
-    /// Identifies the login that the links have. If the client's epoch differs, the links are outdated.
+    /// The client's *epoch*, which counts the logins that have ended, as this connection last saw it. If the client's
+    /// epoch differs, the links may still have a login that has ended, and must be reopened.
     epoch: u64,
-    /// When the links were last checked for closed ones.
+    /// When this connection last checked whether HSMs have closed any of its links.
     links_checked: Instant,
 }
 
@@ -67,7 +75,7 @@ impl Connection {
     pub async fn connect(&mut self) -> Result<(), Error> {
         self.prepare(ProbeEffort::Fresh).await;
         self.check_single_cluster()?;
-        let (ready, absent) = self.split::<()>(&self.members());
+        let (ready, absent) = self.split_by_readiness::<()>(&self.members());
         if ready.is_empty() { Err(Error::Unreachable(self.missed(&absent))) } else { Ok(()) }
     }
 
@@ -83,8 +91,8 @@ impl Connection {
         self.shared.state().membership.name(number)
     }
 
-    /// Returns the members other than these, each with the reason why it has not responded. What a read did not find may be
-    /// on them.
+    /// Returns the members that are not in `responded`, each with the reason why it has not responded. If a read has
+    /// not found something, it may be on one of those members.
     #[must_use]
     pub fn missed_besides(&self, responded: &[usize]) -> Missed {
         let others = self.members().into_iter().filter(|number| !responded.contains(number));
@@ -123,13 +131,16 @@ impl Connection {
         self.replies(keys, results)
     }
 
-    /// Sends an idempotent operation to one member, with failover. `keys` are the keys that it refers to.
+    /// Sends an idempotent operation to one member, and to another if that member fails. `keys` are the keys that the
+    /// operation refers to.
     ///
     /// # Errors
     ///
     /// If no member has executed it.
     pub async fn send<O: Operation>(&mut self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
-        Ok(self.fail_over(keys, &request_for(keys, operation)?, RetryPolicy::Failover).await?.1)
+        let (_member, reply) =
+            self.fail_over(keys, &request_for(keys, operation)?, RetryPolicy::Failover).await?;
+        Ok(reply)
     }
 
     /// Sends an operation to one particular member, for example because it has a user id that is valid only there.
@@ -142,7 +153,7 @@ impl Connection {
         self.replies(&[], results)?.pop().map(|(_, reply)| reply).ok_or(Error::Unreachable(Missed::default()))
     }
 
-    /// Closes all links, which ends their session keys and tokens.
+    /// Closes all links. The HSMs then delete the session keys and quorum tokens that belong to these links.
     pub async fn close(&mut self) {
         self.probes.clear();
         self.cluster.close().await;
@@ -152,7 +163,8 @@ impl Connection {
         self.shared.state().membership.conflict().map_or(Ok(()), |conflict| Err(conflict.clone().into()))
     }
 
-    /// Returns one result for each member. If none responds, all are reconnected and tried once more.
+    /// Sends a request to all members, and returns one result for each. If none responds and the settings allow
+    /// retries, all are reconnected and tried once more.
     async fn fan_out<O: Operation>(
         &mut self,
         request: &PreparedRequest<O>,
@@ -160,7 +172,8 @@ impl Connection {
     ) -> ServerResults<O::Reply> {
         self.prepare(effort).await;
         let mut results = self.send_round(&self.members(), request).await;
-        // Any other effort has just listed the members.
+        // If a response reports that the members have changed, the request is sent again, to the current members. With
+        // any other effort, `prepare` has only just requested the list of members.
         if effort == ProbeEffort::Routine && self.follow_notices().await {
             results = self.send_round(&self.members(), request).await;
         }
@@ -173,12 +186,14 @@ impl Connection {
         self.send_round(&self.members(), request).await
     }
 
+    /// Sends a request once to those members of `scope` that are ready. Returns a result for every member of `scope`,
+    /// in the order of their numbers.
     async fn send_round<O: Operation>(
         &mut self,
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> ServerResults<O::Reply> {
-        let (ready, mut results) = self.split(scope);
+        let (ready, mut results) = self.split_by_readiness(scope);
         let sent = Instant::now();
         let received = self.for_fan_out().execute(&ready, request).await;
         self.update_health();
@@ -188,7 +203,8 @@ impl Connection {
         results
     }
 
-    /// Returns the cluster, set up for a request to several members: one that lags behind the others is left behind.
+    /// Returns the cluster, set up for a request to several members. Once the first member has responded, the cluster
+    /// waits for the others only for the failover timeout.
     fn for_fan_out(&mut self) -> &mut Cluster {
         self.cluster.wait_policy = WaitPolicy::AfterFirst(self.settings().failover_timeout);
         &mut self.cluster
@@ -196,6 +212,7 @@ impl Connection {
 
     /// Tells the other connections what a call has shown: which members are slow, and whether the login has ended.
     fn update_health(&mut self) {
+        // A server is overdue if the caller has stopped waiting for its response. Its probe goes on waiting.
         let overdue = self.cluster.servers().iter().filter(|server| server.is_overdue());
         for server in overdue.map(Server::number).collect::<Vec<_>>() {
             let timed_out = Observation::gave_up_after(self.settings().failover_timeout);
@@ -207,8 +224,9 @@ impl Connection {
         }
     }
 
-    /// Marks the members as silent that have lost their links to the request timeout, so that no later call waits for
-    /// them again.
+    /// Call this after a request that was sent to `scope` at the time `sent`. If the request has run into its own
+    /// timeout, the members that did not respond have lost their links. They are recorded as silent, so that later
+    /// calls do not wait as long for them again.
     fn record_timeouts(&mut self, scope: &[usize], sent: Instant) {
         let waited = sent.elapsed();
         if waited >= self.settings().limits.call {
@@ -218,16 +236,22 @@ impl Connection {
         }
     }
 
-    /// Splits a scope into the members that are ready, and the errors of the others.
-    fn split<R>(&self, scope: &[usize]) -> (Vec<usize>, ServerResults<R>) {
+    /// Splits these members into those that are ready, and the *absent* ones, each with an error as its result.
+    fn split_by_readiness<R>(&self, scope: &[usize]) -> (Vec<usize>, ServerResults<R>) {
         let (ready, absent): (Vec<_>, Vec<_>) = scope.iter().partition(|number| self.is_ready(**number));
         (ready, absent.into_iter().map(|number| (number, Err(self.absence_error(number)))).collect())
+    }
+
+    fn ready_members(&self) -> Vec<usize> {
+        let (ready, _absent) = self.split_by_readiness::<()>(&self.members());
+        ready
     }
 
     fn absence_error(&self, number: usize) -> ServerError {
         ServerError::NotReached(self.shared.state().membership.absence_reason(number))
     }
 
+    /// Returns the replies among these results, or the error of the whole call if there is no reply.
     fn replies<R>(&self, keys: &[&Key], results: ServerResults<R>) -> Result<Vec<(usize, R)>, Error> {
         let mut replies = Vec::new();
         let mut errors = BTreeMap::new();
@@ -242,16 +266,17 @@ impl Connection {
 
     /// Returns the error of a call to which no member replied.
     ///
-    /// A key counts as missing only if every member that had it says so. Members that never had it are ignored: their
-    /// silence does not matter, and their denial proves nothing.
+    /// `InvalidHandle`, which says that a key is missing, is returned only if every holder says so. A holder that has
+    /// not responded may still have the key. If a holder was tried, it does not matter whether the other members have
+    /// responded, but any refusal of theirs other than `InvalidHandle` counts.
     fn call_error(&self, keys: &[&Key], errors: &BTreeMap<usize, ServerError>) -> Error {
         if let Err(conflict) = self.check_single_cluster() {
             return conflict;
         }
-        let has_holder = errors.keys().any(|number| is_holder(keys, *number));
+        let was_holder_tried = errors.keys().any(|number| is_holder_of_all(keys, *number));
         let is_relevant = |(number, error): &(&usize, &ServerError)| match error {
             ServerError::Refused(refusal) => *refusal != Refusal::InvalidHandle,
-            _ => !has_holder || is_holder(keys, **number),
+            _ => !was_holder_tried || is_holder_of_all(keys, **number),
         };
         let missed: Vec<_> = errors
             .iter()
@@ -265,6 +290,7 @@ impl Connection {
         }
     }
 
+    /// Returns the failures among these results, with the members' names.
     fn missed<R>(&self, results: &ServerResults<R>) -> Missed {
         let errors = results
             .iter()
@@ -273,16 +299,18 @@ impl Connection {
     }
 }
 
+/// Prepares an operation so that HSMs refuse it if the handle of one of these keys has come to refer to another key.
 fn request_for<O: Operation>(keys: &[&Key], operation: O) -> Result<PreparedRequest<O>, Error> {
     Ok(PreparedRequest::new(operation)?.with_keys(keys.iter().filter_map(|key| key.reference())))
 }
 
-fn is_holder(keys: &[&Key], number: usize) -> bool {
+/// Returns whether all of these keys were last seen on member `number`. Without keys, that is true of every member.
+fn is_holder_of_all(keys: &[&Key], number: usize) -> bool {
     keys.iter().all(|key| key.holders.contains(&number))
 }
 
 /// Returns whether a refusal depends on the HSM, so that another member may succeed.
-fn is_local(refusal: Refusal) -> bool {
+fn is_specific_to_hsm(refusal: Refusal) -> bool {
     use Refusal::{InvalidHandle, OlderRelease, OutOfResources, ShuttingDown, StoreFailure};
     matches!(refusal, InvalidHandle | OlderRelease | OutOfResources | ShuttingDown | StoreFailure)
 }

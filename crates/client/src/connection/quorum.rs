@@ -1,4 +1,5 @@
-//! Sets the M values of a cluster.
+//! Sets the M values of a cluster. An M value is the number of officers who must approve the operations of one
+//! *service*, such as user management.
 
 use super::{Connection, Coverage};
 use crate::Error;
@@ -9,8 +10,11 @@ use protocol::mutual_tls::DescribeMutualTls;
 use protocol::quorum::{Service, SetMValue};
 
 impl Connection {
-    /// Sets an M value. If only some members have exactly this value, it is set on the others: an HSM may refuse to set
-    /// it twice, so a partial change could not be completed otherwise.
+    /// Sets an M value.
+    ///
+    /// An earlier attempt may have reached only some members, and an HSM may refuse to set the value a second time. So
+    /// if some members have exactly this value already, it is set only on the others. If all members have it, they all
+    /// get the request.
     ///
     /// # Errors
     ///
@@ -19,18 +23,20 @@ impl Connection {
         self.prepare_for(coverage).await;
 
         let SetMValue { service, m } = set;
-        let holding = if service == Service::Cluster {
+        // HSMs report the M value of the service `Cluster` with their mutual TLS settings.
+        let with_value = if service == Service::Cluster {
             self.members_where(DescribeMutualTls, |found| found.m_value == m).await?
         } else {
             self.members_where(DescribePartition, |found| found.m_values.contains(&(service, m))).await?
         };
 
-        let is_everywhere = holding.len() == self.members().len();
-        self.change_except(if is_everywhere { &[] } else { &holding }, set, coverage).await
+        let is_everywhere = with_value.len() == self.members().len();
+        self.change_except(if is_everywhere { &[] } else { &with_value }, set, coverage).await
     }
 
-    /// Returns the members whose reply satisfies a predicate. The request does not count toward a fault's `after N`, so
-    /// that transcripts of earlier releases still pass.
+    /// Sends `read` to the members, and returns those whose reply satisfies `is_selected`. The request does not count
+    /// toward a test's injected fault, such as `server 1 dies after 2`, so that tests that were recorded with earlier
+    /// releases still pass.
     async fn members_where<O: Operation>(
         &mut self,
         read: O,

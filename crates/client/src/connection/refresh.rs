@@ -1,7 +1,8 @@
-//! When a connection requests the list of members again.
+//! Decides when a connection requests the list of the cluster's members again. It does so by *probing* the members,
+//! which also reconnects to them if necessary.
 //!
-//! While it has a link to every member, the HSMs tell it of a change with their responses, so a call needs no request
-//! but its own. Otherwise it polls.
+//! When the members change, an HSM adds a *notice* to its responses. So while the connection has a link to every
+//! member, it rarely needs to request the list. Otherwise it could miss a notice, and so it polls.
 
 use std::time::{Duration, Instant};
 
@@ -10,14 +11,16 @@ use crate::cluster::Server;
 use crate::schedule::ProbeEffort;
 use protocol::message::Notice;
 
-/// The maximum age of the list while a member is missing, or too old to send notices.
+/// The maximum age of the list of members while a member is missing, or too old to send notices. This is also how often
+/// the links are checked for having been closed.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The maximum age of the list otherwise. An HSM that was removed while it was cut off sends no notice.
+/// The maximum age of the list while all members send notices. A limit is still needed, because an HSM that was removed
+/// from the cluster while it was cut off from the others sends no notice.
 const MAX_AGE: Duration = Duration::from_secs(30);
 
 impl Connection {
-    /// Probes the members if that is due. Most of the time it costs nothing.
+    /// Probes the members if the list of members is stale. Most of the time it is not, and nothing is sent.
     pub(super) async fn refresh(&mut self) {
         self.sync_with_client();
         if self.links_checked.elapsed() > POLL_INTERVAL {
@@ -28,7 +31,8 @@ impl Connection {
         }
     }
 
-    /// Probes the members if an HSM has reported that they have changed, and returns whether one has.
+    /// Probes the members if an HSM has sent a notice that the members have changed. Returns whether there was such a
+    /// notice.
     pub(super) async fn follow_notices(&mut self) -> bool {
         let is_changed = |server: &Server| server.notice().is_some_and(|notice| notice.members_changed);
         let has_notice =
@@ -46,20 +50,27 @@ impl Connection {
         self.links_checked = Instant::now();
     }
 
+    /// Returns whether the list of members must be requested again.
     pub(super) fn is_stale(&self) -> bool {
         let state = self.shared.state();
-        let Some(age) = state.refreshed.filter(|_| state.membership.is_settled()).map(|when| when.elapsed())
-        else {
+        let Some(refreshed) = state.refreshed else { return true };
+        // The membership is settled once the first discovery of the members has ended.
+        if !state.membership.is_settled() {
             return true;
-        };
+        }
+        let age = refreshed.elapsed();
+        // The calls below lock the state again.
         drop(state);
+
         age > MAX_AGE
-            || (age > POLL_INTERVAL && !self.members().into_iter().all(|number| self.is_watched(number)))
+            || (age > POLL_INTERVAL
+                && !self.members().into_iter().all(|number| self.would_send_notice(number)))
     }
 
     /// Returns whether a member is up, and would report a change on this connection.
-    fn is_watched(&self, number: usize) -> bool {
+    fn would_send_notice(&self, number: usize) -> bool {
         let notice = self.cluster.servers().get(number).and_then(Server::notice);
+        // The default notice means that the HSM can send notices, and has had nothing to report.
         notice == Some(Notice::default())
             && self.is_ready(number)
             && self.shared.state().membership.is_up(number)

@@ -1,7 +1,8 @@
-//! The placement and the loss of session keys.
+//! Decides on which member session keys are created, and finds out whether a session key still exists.
 //!
-//! A session key exists on one HSM only, and an operation with two keys needs an HSM that has both. So all connections of
-//! a client create their session keys on the same member, the *home*. The home moves when it fails to create one.
+//! A session key exists on one HSM only, and an operation with two keys needs an HSM that has both. So all connections
+//! of a client create their session keys on the same member, the *home*. If the home fails to create a key, the member
+//! that creates it instead becomes the home.
 
 use super::create::Creation;
 use super::keys::Key;
@@ -16,19 +17,21 @@ use protocol::key::{DescribeKey, KeyHandle};
 pub enum Presence {
     /// The HSM has the key.
     Present,
-    /// The HSM is silent, and may come back with the key.
+    /// The HSM does not respond in time, but may come back with the key.
     Unknown,
     /// The HSM no longer has the key, or is down.
     Lost,
 }
 
 impl Connection {
-    /// Returns whether a session key still exists. It waits for a silent HSM no longer than the failover timeout.
+    /// Returns whether a session key still exists. If its HSM does not respond, this waits no longer than the failover
+    /// timeout.
     pub async fn presence(&mut self, key: &Key) -> Presence {
         if self.reaches(key).await
             && let Ok(describe) = request_for(&[key], DescribeKey { handle: key.handle })
         {
-            // Only some searches send this request. If it were counted, it would shift an injected fault's `after N`.
+            // A test can make an HSM fail after a number of requests. Only some key searches send this request, so if
+            // it were counted, the fault would not always hit the same request.
             self.cluster.is_uncounted = true;
             let described = self.fail_over(&[key], &describe, RetryPolicy::GiveUp).await;
             self.cluster.is_uncounted = false;
@@ -43,7 +46,9 @@ impl Connection {
         if key.holders.iter().any(is_running) { Presence::Unknown } else { Presence::Lost }
     }
 
-    /// Creates keys like [`create`](Self::create), but session keys on the home if it can and has the keys `inputs`.
+    /// Creates keys like [`create`](Self::create), but prefers the home for session keys. `inputs` are the keys that
+    /// the creation uses, such as an unwrapping key. If one of them is a session key itself, or is not known to be on
+    /// the home, the inputs decide where the keys are created.
     pub(crate) async fn create_at_home(
         &mut self,
         inputs: &[&Key],
@@ -51,23 +56,24 @@ impl Connection {
     ) -> Result<Vec<Key>, Error> {
         let home = self.session_home();
         if !creation.is_for_session()
-            || inputs.iter().any(|key| key.is_pinned || !key.holders.contains(&home))
+            || inputs.iter().any(|key| key.is_session_key || !key.holders.contains(&home))
         {
             return self.create_from(inputs, creation).await;
         }
         let keys = self.create_preferring(home, inputs, creation).await?;
         let creator = keys.first().and_then(|key| key.holders.first()).copied().unwrap_or(home);
-        let current = self.move_home(home, creator);
-        if current == creator {
+        let new_home = self.move_home(home, creator);
+        if new_home == creator {
             return Ok(keys);
         }
-        // Two connections have failed over to different members at the same time, and the other one has decided.
+        // Another connection has failed over at the same time, and has moved the home to a different member first. So
+        // the keys are discarded, and created again there.
         for key in &keys {
             self.discard(key)
                 .await
                 .unwrap_or_else(|error| tracing::warn!("a session key stays until the logout: {error}"));
         }
-        self.create_preferring(current, inputs, creation).await
+        self.create_preferring(new_home, inputs, creation).await
     }
 
     /// Returns whether a session key is on the member that gets new session keys.
@@ -81,8 +87,8 @@ impl Connection {
         inputs: &[&Key],
         creation: Creation<'_>,
     ) -> Result<Vec<Key>, Error> {
-        // Failover first tries the members on which a request's keys were last seen. This stand-in has no identity, so it
-        // is not part of the request.
+        // Failover first tries the members on which a request's keys were last seen. So a made-up key that was last
+        // seen on `member` puts that member first. The key has no identity, and is therefore not sent with the request.
         let preference = Key::new(KeyHandle(0), None, member);
         self.create_from(&[inputs, &[&preference]].concat(), creation).await
     }
@@ -90,8 +96,12 @@ impl Connection {
     /// Moves the home unless another connection has moved it first, and returns where it is now.
     fn move_home(&self, from: usize, to: usize) -> usize {
         let mut state = self.shared.state();
-        let home = state.session_home.filter(|home| *home != from).unwrap_or(to);
-        *state.session_home.insert(home)
+        let home = match state.session_home {
+            Some(current) if current != from => current,
+            _ => to,
+        };
+        state.session_home = Some(home);
+        home
     }
 
     fn session_home(&self) -> usize {
