@@ -22,7 +22,7 @@ pub struct Totals {
 }
 
 impl Hsm {
-    /// Returns the totals. This is cheap enough for every scrape: a thousand users take microseconds.
+    /// Returns the totals. This is cheap enough for every request for metrics: a thousand users take microseconds.
     #[must_use]
     pub fn totals(&self) -> Totals {
         Totals {

@@ -1,7 +1,12 @@
-//! Slow or random work that a decision delegates, and its results.
+//! Slow or random work that the HSM leaves to the daemon around it, and the results of that work.
 //!
-//! A decision requests the work, and is repeated with the result. The HSM thus stays a pure function of its
-//! input, and other requests are decided while a password is being hashed.
+//! To *decide* a request is to work out its response and its changes. A decision that needs work stops and requests it,
+//! and is repeated with the result. The HSM thus stays a pure function of its input, and other requests are decided
+//! while a password is being hashed.
+//!
+//! A *clone family* is a cluster and the clusters created from its backups. A *masked object* is a copy of a key or a
+//! user, encrypted under a masking key that only the family has. A *fingerprint* is a keyed hash, which lets the
+//! family's HSMs compare secrets without revealing them.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,11 +25,11 @@ pub enum Work {
     CheckPassword(PasswordHash),
     /// Generates a key or a pair.
     Generate(KeySpec),
-    /// Encrypts a copy for the clone family.
+    /// Encrypts a copy of a key or a user as a masked object.
     Mask(Box<CopiedObject>),
     /// Decrypts a masked object.
     Unmask(Vec<u8>),
-    /// Encrypts several keys for the clone family.
+    /// Encrypts copies of several keys, each as a masked object.
     MaskAll(Vec<CopiedKey>),
     /// Decrypts several masked objects.
     UnmaskAll(Vec<Vec<u8>>),
@@ -46,7 +51,7 @@ pub enum WorkOutput {
     Hashed(PasswordHash),
     /// The result of comparing the password with `hash`.
     Checked {
-        /// The hash that was compared. A decision ignores the result if this is no longer the user's.
+        /// The hash that was compared. A decision ignores the result if the user's password has changed since.
         hash: PasswordHash,
         /// Whether the password matched.
         right: bool,
@@ -61,16 +66,16 @@ pub enum WorkOutput {
     MaskedAll(Vec<(KeyHandle, Option<Vec<u8>>)>),
     /// The decrypted copies, in order.
     UnmaskedAll(Vec<Result<CopiedObject, Refusal>>),
-    /// For each of these hashes, the fingerprints of its parameters and of the whole hash, in this clone
-    /// family.
+    /// The fingerprints of the password hashes in `of`. For each hash, `prints` has the fingerprint of its parameters
+    /// and then that of the whole hash. `family` is the ID of the clone family in which they can be compared.
     #[expect(missing_docs, reason = "the types are self-explanatory")]
     Printed { of: Vec<PasswordHash>, family: [u8; 16], prints: Vec<(Fingerprint, Fingerprint)> },
     /// Random bytes.
     Random([u8; 32]),
     /// The result of a computation.
     Computed {
-        /// The computation. A decision that needs a different one ignores the result, as a handle may refer
-        /// to another key by now.
+        /// The computation that was run. A handle may refer to another key by now, so a decision ignores the result
+        /// unless it still needs exactly this computation.
         of: Box<Computation>,
         /// The result, or a refusal if the values do not allow the computation.
         result: Result<ComputationOutput, Refusal>,
@@ -80,7 +85,7 @@ pub enum WorkOutput {
     Attested { statement: Vec<u8>, signature: Vec<u8> },
 }
 
-/// A new key without a handle, with only what its value determines.
+/// A new key before it has a handle or an owner, and before the caller's template is applied.
 #[derive(Clone)]
 #[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct NewKey {
@@ -94,7 +99,7 @@ pub struct NewKey {
 pub struct Material {
     /// The value, encrypted under the HSM's master key or, in a copy, under the clone family's masking key.
     pub wrapped: Wrapped,
-    /// A keyed hash of the value, which is equal on all HSMs of the clone family and reveals nothing outside
-    /// it.
+    /// A keyed hash of the value. The hash is equal on all HSMs of the clone family, and reveals nothing to anyone
+    /// outside the family.
     pub fingerprint: [u8; 32],
 }

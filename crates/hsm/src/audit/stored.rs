@@ -1,4 +1,8 @@
-//! The stored forms of audit records. Each record uses the oldest format that can hold it.
+//! The forms in which audit records are stored as events.
+//!
+//! A serialized [`AuditRecord`] has the format of earlier releases, which lacks `field` and `tally`. A record that has
+//! either is stored in one of the types here, which hold those values next to it. Each record uses the oldest format
+//! that can hold it.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! The JSON Lines form of an audit record.
+//! The form of an audit record in an exported file: one line of JSON.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -12,6 +12,7 @@ use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
+/// The fields of a line. `time`, `command` and `result` repeat `usecs`, `opcode` and `response` as text, for people.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Line {
@@ -37,6 +38,7 @@ struct Line {
     /// Present only in records that summarize the commands of unauthenticated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     strangers: Option<UnauthenticatedCommands>,
+    /// The hash of the previous record, in hexadecimal.
     previous: String,
 }
 
@@ -79,7 +81,8 @@ pub fn write(record: &AuditRecord) -> String {
 
 const SUCCESS: &str = "HSM Return: SUCCESS";
 
-/// Parses a line. Returns `None` unless [`write()`] produces exactly this text for the record.
+/// Parses a line. Returns `None` unless [`write()`] produces exactly this text for the record, so that the fields that
+/// only repeat others cannot be altered unnoticed.
 #[must_use]
 pub fn read(text: &str) -> Option<AuditRecord> {
     let line: Line = serde_json::from_str(text).ok()?;
@@ -93,6 +96,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         addresses: from,
         others,
     });
+    // A handle of 0 means no key. If both handles are set, the record is about a new pair.
     let field = line.private_key.zip(line.public_key).map(|handles| match handles {
         (_, 0) => KeyField::Private,
         (0, _) => KeyField::Public,
@@ -115,7 +119,8 @@ pub fn read(text: &str) -> Option<AuditRecord> {
     (write(&record) == text).then_some(record)
 }
 
-/// Serializes a value as ASCII-only JSON, so that a terminal finds no control characters in it.
+/// Serializes a value as JSON in printable ASCII, so that a terminal finds no control characters in it. For example,
+/// `é` becomes `\u00e9`.
 pub(super) fn to_ascii_json(value: &impl Serialize) -> String {
     let text = serde_json::to_string(value).unwrap_or_default();
     let escaped = |symbol: char| match symbol {

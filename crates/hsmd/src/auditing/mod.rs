@@ -1,8 +1,8 @@
-//! Offline access to the audit log, for the owner of an HSM's data directory.
+//! Access to the audit log through an HSM's data directory, for the owner of that directory. No login is needed.
 //!
-//! [`log`] reads the log of an HSM that is running, stopped, or on a read-only disk. A [`segment`] is an
-//! exported segment that can be verified on its own, with one JSON [`line`](mod@line) for each record.
-//! Exported records can be pruned.
+//! [`log`] reads the log of an HSM that is running, stopped, or on a read-only disk. [`segment`] exports records to a
+//! file that can be verified on its own, with one JSON [`line`](mod@line) for each record. Exported records can then be
+//! *pruned*, that is, deleted from the HSM.
 
 pub mod line;
 pub mod log;

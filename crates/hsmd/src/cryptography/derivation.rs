@@ -15,7 +15,8 @@ use protocol::cipher::MacMechanism;
 use protocol::derivation::{Derivation, X963};
 use protocol::key::{Curve, KeyType};
 
-/// Derives a secret key of `bytes` bytes from a private key in PKCS #8, or from a secret key.
+/// Derives a secret key of `bytes` bytes. `base` is a private key in PKCS #8 for ECDH, and the value of a secret key
+/// for the counter-mode KDF.
 ///
 /// # Errors
 ///
@@ -49,7 +50,7 @@ fn ecdh(
 ) -> Result<Zeroizing<Vec<u8>>, CipherError> {
     let derive = |shared_secret: &[u8]| match kdf {
         Some(kdf) => x963_kdf(kdf, shared_secret, length),
-        // PKCS #11 drops the leading bytes of a secret that is too long.
+        // Without a KDF, PKCS #11 takes the last `length` bytes of the shared secret.
         None => {
             let end = shared_secret.len().checked_sub(length).and_then(|start| shared_secret.get(start..));
             Ok(Zeroizing::new(end.ok_or(CipherError)?.to_vec()))
@@ -78,14 +79,16 @@ fn x963_kdf(
     })
 }
 
-/// Applies the counter-mode KDF (SP 800-108, 4.1).
+/// Applies the counter-mode KDF (SP 800-108, 4.1). Each block is the MAC of `before`, the block's number as a
+/// big-endian counter of `counter_bytes` bytes, and `after`.
 fn counter_kdf(
     mechanism: MacMechanism,
     key: &[u8],
     (before, counter_bytes, after): (&[u8], u8, &[u8]),
     length: usize,
 ) -> Result<Zeroizing<Vec<u8>>, CipherError> {
-    // Even a one-byte counter is enough for the longest key.
+    // The counter is the last 1 to 4 bytes of a `u32`, so the bytes before it are skipped. The counter cannot overflow:
+    // even 255 blocks of 16 bytes, the shortest MAC, are longer than the longest key.
     let skipped = size_of::<u32>().checked_sub(usize::from(counter_bytes)).filter(|skipped| *skipped < 4);
     let skipped = skipped.ok_or(CipherError)?;
     join_blocks(length, |counter| {

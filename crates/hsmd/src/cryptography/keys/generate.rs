@@ -14,8 +14,7 @@ impl From<InvalidKeyError> for GenerateError {
     }
 }
 
-/// Generates a key, or a key pair with the public key first. A 4096-bit RSA pair or a DSA pair can take
-/// seconds.
+/// Generates a key, or a key pair with the public key first. A 4096-bit RSA pair can take seconds.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! AES, 3DES and generic secrets.
+//! Generates and imports secret keys: AES, 3DES and generic secrets.
 
 use aws_lc_rs::cipher::{self, AES_128, AES_192, AES_256, EncryptingKey, UnboundCipherKey};
 use aws_lc_rs::rand;
