@@ -1,11 +1,19 @@
-//! The restrictions that keep the value of a key that only trusted keys may wrap inside HSMs.
+//! The rules around trusted keys. If only trusted keys may wrap a key, then not even the key's owner may learn its
+//! value. These rules close the indirect ways to that value.
 //!
-//! A *guarded* key can be wrapped only by trusted keys, and so can whatever it unwraps or derives. Most such keys
-//! are data keys, which are otherwise unrestricted.
+//! A *trusted* key has `CKA_TRUSTED`, which a crypto officer (CO) sets. Two keys are *related* if they have the same
+//! value or form a pair, so that one can decrypt what the other encrypts.
 //!
-//! A guarded key that *protects keys* could decrypt a wrapped one, so it decrypts nothing for a caller. A CO can
-//! withdraw trust, and a copy of a trusted key is not trusted, but what the key has wrapped still exists. Such a
-//! key therefore has a permanent mark: see `key_mark`.
+//! A *guarded* key can be wrapped only by trusted keys, and so can whatever it unwraps or derives. Most guarded keys
+//! are data keys, which an application uses on its own data, and have no other restriction.
+//!
+//! A guarded key *protects keys* if it may be able to decrypt a guarded key that was wrapped. The HSM refuses to
+//! decrypt data with a key that protects keys.
+//!
+//! `CKA_TRUSTED` alone does not show which keys protect keys. A CO can withdraw trust, and a copy of a trusted key is
+//! not trusted, but what the key has wrapped still exists. The HSM therefore sets a permanent *mark*, which is a high
+//! bit of `Key::approved`. It also remembers marked values by their fingerprints, so that a mark outlives its key. See
+//! `key_mark`.
 
 use std::collections::BTreeSet;
 
@@ -28,8 +36,9 @@ impl Keys {
         self.is_guarded(key) && (key.marks() != 0 || self.was_trusted(key))
     }
 
-    /// Returns whether a copy, which may be older, must be guarded because the key is, or was before it was
-    /// deleted.
+    /// Returns whether a copy of a key must be guarded when it is inserted. The copy may date from before the key
+    /// became guarded, so this also looks at the keys with the same value, and at the value's mark, which remains after
+    /// a deletion.
     pub(super) fn must_guard(&self, copy: &Key) -> bool {
         let fingerprint = &copy.material.fingerprint;
         self.is_guarded(copy)
@@ -44,8 +53,8 @@ impl Keys {
         }
     }
 
-    /// Returns the events that guard and mark every key that can decrypt what `trusted` encrypts, so that none of
-    /// them can leak it. This also applies when trust is withdrawn.
+    /// Returns the events that guard and mark every key that can decrypt what `trusted` encrypts, so that none of those
+    /// keys can leak a wrapped key. Call this when a CO grants trust, and also when a CO withdraws it.
     pub(super) fn guard_related(&self, trusted: &Key) -> Vec<Event> {
         let related = || self.all().filter(|(_, key)| key.is_related_to(trusted));
         let guard = |(handle, _): (KeyHandle, &Key)| Event::AttributeSet {
@@ -54,19 +63,23 @@ impl Keys {
             value: Value::Byte(1),
         };
         let unguarded = related().filter(|(_, key)| !key.attributes.wrap_with_trusted);
-        unguarded.map(guard).chain(marking(related().map(|(_, key)| key))).collect()
+        unguarded.map(guard).chain(marking_events(related().map(|(_, key)| key))).collect()
     }
 
-    /// Returns the event that marks the value of a key that is being wrapped, because a wrapped key has no place
-    /// for a mark. A value that is also a data key's stays usable.
+    /// Returns the event that marks the value of a key that is being wrapped, if the key protects keys. The wrapped
+    /// bytes cannot hold a mark, so the HSM must recognize the value when it is unwrapped again.
+    ///
+    /// If a restricted key with the same value does not protect keys, the value is not marked. That key is a data key,
+    /// and the mark would stop it from decrypting.
     pub(super) fn mark_before_wrapping(&self, key: &Key) -> Option<Event> {
         let fingerprint = key.material.fingerprint;
         let is_needed = self.protects_keys(key)
             && !self.is_value_marked(&fingerprint)
-            && self.decided(&fingerprint).all(|twin| self.protects_keys(twin));
+            && self.decided(&fingerprint).all(|same_value| self.protects_keys(same_value));
         is_needed.then_some(Event::ValueMarked(fingerprint))
     }
 
+    /// Returns whether the key, its value or a related key is or was trusted.
     fn was_trusted(&self, key: &Key) -> bool {
         key.shows_trust()
             || self.is_value_marked(&key.material.fingerprint)
@@ -75,14 +88,15 @@ impl Keys {
 }
 
 impl Hsm {
-    /// Returns the events that mark the keys that were trusted under an earlier release, so that their copies
-    /// are marked, too.
+    /// Returns the events that mark the keys that an earlier release trusted without marking them, so that copies of
+    /// those keys are marked, too. The daemon applies these events when it starts.
     #[must_use]
     pub fn missing_marks(&self) -> Vec<Event> {
         let keys = self.keys.tokens().map(|(_, key)| key.as_ref());
-        marking(keys.filter(|key| can_be_marked(key) && self.keys.was_trusted(key))).collect()
+        marking_events(keys.filter(|key| can_be_marked(key) && self.keys.was_trusted(key))).collect()
     }
 
+    /// Remembers that a value is or was trusted, and marks the keys with that value that can be marked.
     pub(super) fn mark_value(&mut self, fingerprint: [u8; 32]) {
         let mut handles = self.keys.mark_value(fingerprint);
         handles.retain(|handle| self.keys.get(*handle).is_ok_and(|key| can_be_marked(key)));
@@ -98,8 +112,8 @@ fn can_be_marked(key: &Key) -> bool {
     key.attributes.trusted || key.attributes.wrap_with_trusted
 }
 
-/// Returns an event for the value of each key that lacks the mark.
-fn marking<'a>(keys: impl Iterator<Item = &'a Key>) -> impl Iterator<Item = Event> {
+/// Returns one event that marks the value for each distinct value among the keys that lack the mark `TRUSTED`.
+fn marking_events<'a>(keys: impl Iterator<Item = &'a Key>) -> impl Iterator<Item = Event> {
     let unmarked = keys.filter(|key| key.marks() & TRUSTED == 0).map(|key| key.material.fingerprint);
     unmarked.collect::<BTreeSet<_>>().into_iter().map(Event::ValueMarked)
 }

@@ -1,10 +1,10 @@
-//! Lets the owner of an HSM's host unlock a user. Otherwise an HSM whose only CO is locked out could never be
-//! managed again.
+//! Lets the owner of an HSM's host unlock a user who is locked out after too many failed logins. Otherwise an HSM whose
+//! only crypto officer (CO) is locked out could never be managed again.
 
 use serde::{Deserialize, Serialize};
 
-use super::audit::Opcode;
-use super::{AuditedCommand, Event, Hsm, SessionId};
+use super::audit::{NO_SESSION, Opcode};
+use super::{AuditedCommand, Event, Hsm};
 use protocol::Refusal;
 use protocol::user::UserType;
 
@@ -16,7 +16,7 @@ pub struct Unlock {
     pub name: String,
 }
 
-/// The opcode of the audit record. The command is this project's own.
+/// The opcode of the audit record, `CN_UNLOCK_USER`. This project chose the number, which is not one of AWS's.
 const OPCODE: Opcode = Opcode(0x1008);
 
 impl Hsm {
@@ -30,7 +30,7 @@ impl Hsm {
         let command = AuditedCommand {
             opcode: OPCODE,
             refusal: None,
-            session: SessionId(0),
+            session: NO_SESSION,
             user: Some((*user_type, user.name.as_str().to_owned())),
             key: None,
         };
@@ -38,13 +38,14 @@ impl Hsm {
         Ok(vec![Event::Unlocked(id), Event::Recorded(record)])
     }
 
-    /// Returns whether the HSM has a CO. Activation turns its PRECO into one.
+    /// Returns whether the HSM has a CO. A new HSM has only a preliminary officer (PRECO), whom activation turns into
+    /// the first CO.
     #[must_use]
     pub fn is_activated(&self) -> bool {
         self.users.values().any(|user| user.user_type == UserType::Co)
     }
 
-    /// Returns whether every user who could manage others is locked out.
+    /// Returns whether every user who could manage others is locked out. Returns `false` if there is no such user.
     #[must_use]
     pub fn is_every_officer_locked_out(&self) -> bool {
         let is_officer = |user_type| matches!(user_type, UserType::Co | UserType::PreCo);

@@ -1,4 +1,8 @@
-//! The rules for users.
+//! The users of an HSM, and the rules for listing, creating and deleting users, changing their passwords and ending
+//! their sessions.
+//!
+//! The user types are AWS's: the crypto officer (CO) manages users, the crypto user (CU) owns keys, the PRECO is a
+//! preliminary CO, and the appliance user (AU) comes with the HSM.
 
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +31,7 @@ pub struct User {
     pub password: PasswordHash,
     /// The number of wrong passwords and second factors since the last login.
     failures: u32,
-    /// The key that the user registered for approvals, or as a second factor.
+    /// The public key that the user registered to approve operations that need a quorum, or as a second factor.
     pub(super) quorum_key: Option<QuorumKey>,
 }
 
@@ -117,25 +121,30 @@ impl Decide for CreateUser {
         }
 
         let id = context.new_user_id(self.user_type, &self.name)?;
-        let new = self.second_factor.as_ref();
+        let second_factor = self.second_factor.as_ref();
         let subject = (self.user_type, self.name.as_str());
-        let quorum_key = context.new_second_factor(new, Purpose::CreateUser, subject)?;
+        let quorum_key = context.new_second_factor(second_factor, Purpose::CreateUser, subject)?;
 
-        let user = User::new(self.user_type, name, new_password(context.env)?).with_quorum_key(quorum_key);
+        let user =
+            User::new(self.user_type, name, new_password_hash(context.env)?).with_quorum_key(quorum_key);
         Ok(Accepted::new(id, vec![Event::UserCreated { id, user }]))
     }
 }
 
 /// Returns the refusal for creating a user who exists.
 ///
-/// A caller who repeats a command after a lost response learns that it succeeded. The password is compared
-/// only for that caller, and only with the one that they set, so this is no oracle for guessing.
+/// A caller who lost the response may repeat the command. That caller gets a special refusal, which says that the first
+/// attempt succeeded.
+///
+/// Recognizing a repetition means comparing the request's password with the user's. That is done only if the same
+/// caller set the user's current password, so nobody can use this function to guess a password.
 fn already_exists_error(create: &CreateUser, context: &Context<'_>, user: &User) -> RuleError {
     let caller = context.user().ok().map(|(id, _)| id);
-    let given =
-        context.hsm.committed.last(&create.clone().into_request()).and_then(|created| created.gave.as_ref());
-    let is_callers = given.is_some_and(|given| Some(given.by) == caller && given.are_those_of(user));
-    if !is_callers || create.second_factor.is_some() {
+    let earlier_creation = context.hsm.committed.last(&create.clone().into_request());
+    let credentials = earlier_creation.and_then(|created| created.gave.as_ref());
+    let caller_set_password =
+        credentials.is_some_and(|given| Some(given.by) == caller && given.are_those_of(user));
+    if !caller_set_password || create.second_factor.is_some() {
         return Refusal::UserExists.into();
     }
 
@@ -165,8 +174,8 @@ impl Decide for DeleteUser {
     }
 }
 
-/// Returns the refusal for deleting a user who does not exist. A caller who repeats a command after a lost
-/// response learns that it succeeded.
+/// Returns the refusal for deleting a user who does not exist. If the HSM recently committed the same request, the
+/// caller may be repeating it after a lost response, so the refusal says that the deletion succeeded.
 fn not_found_error(delete: &DeleteUser, context: &Context<'_>) -> Refusal {
     if context.hsm.committed.last(&delete.clone().into_request()).is_some() {
         Refusal::DeletedAlready
@@ -179,7 +188,8 @@ impl Decide for EndSessions {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let (id, _) = context.hsm.find_user(self.user_type, &self.name)?;
         let sessions = context.hsm.sessions_of(id).filter(|session| *session != context.caller);
-        // Tickets must see a change even if the clock was set back.
+        // A ticket, with which another connection can join a login, contains the time when the user's sessions were
+        // last closed. That time must change to invalidate the old tickets, even if the clock was set back.
         let at = context.env.now.max(context.hsm.closed_at(id).saturating_add(1));
         let closed = Event::SessionsClosed { user: id, at };
         Ok(Accepted::new((), sessions.map(Event::LoggedOut).chain([closed]).collect()))
@@ -192,19 +202,23 @@ impl Decide for ChangePassword {
         check_password_length(&self.password)?;
         let (id, user) = context.hsm.find_user(self.user_type, &self.name)?;
 
-        // Users change their own password while logged in, so only the caller's session may be open.
-        let own = Some(context.caller).filter(|_| context.user().is_ok_and(|(caller, _)| caller == id));
-        if context.hsm.has_session(id, own) {
+        // A user who is logged in cannot be given a new password. Users must be logged in to change their own password,
+        // though, so the caller's session does not count.
+        let is_own_password = context.user().is_ok_and(|(caller, _)| caller == id);
+        let exempt_session = is_own_password.then_some(context.caller);
+        if context.hsm.has_session(id, exempt_session) {
             return Err(Refusal::UserIsLoggedIn.into());
         }
+        // A PRECO cannot become a CO if a CO has the same name.
         if user_type != self.user_type && context.hsm.find_user(user_type, &self.name).is_ok() {
             return Err(Refusal::UserExists.into());
         }
 
-        let new = self.second_factor.as_ref();
+        let second_factor = self.second_factor.as_ref();
         let subject = (self.user_type, self.name.as_str());
-        let key = context.new_second_factor(new, Purpose::ChangePassword, subject)?;
-        let mut events = vec![Event::PasswordChanged { id, user_type, password: new_password(context.env)? }];
+        let key = context.new_second_factor(second_factor, Purpose::ChangePassword, subject)?;
+        let mut events =
+            vec![Event::PasswordChanged { id, user_type, password: new_password_hash(context.env)? }];
         // Without a new second factor, the old one is removed. A key that was only registered for approvals
         // stays.
         if key.is_some() || user.has_second_factor() {
@@ -223,7 +237,8 @@ impl Hsm {
             .ok_or(Refusal::NoSuchUser)
     }
 
-    /// Returns the ID for the next user. IDs are never reused, because a client may still have an old list.
+    /// Returns the ID for the next user. IDs are never reused, because a client may still have an old list of users,
+    /// and would take a reused ID for the deleted user.
     pub(super) fn free_user_id(&self) -> Result<UserId, Refusal> {
         if self.users.len() < MAX_USERS && self.next_user < u32::MAX {
             Ok(UserId(self.next_user.max(1)))
@@ -238,13 +253,16 @@ impl Hsm {
         self.users.insert(id, user);
     }
 
+    /// Deletes a user. Each key that was shared with the user loses that share, and so gets a new version.
     pub(super) fn remove_user(&mut self, id: UserId) {
         self.track_changes(&self.keys.shared_with(id), |hsm| hsm.erase_user(id));
-        // Do not record these changes under the operation's ID: an HSM that receives the keys by replication
-        // has not deleted the user yet.
+        // A key's history normally records the operation that changed the key, so that an HSM that receives the change
+        // by replication can answer a retry as done. That would be wrong here, because that HSM has not deleted the
+        // user yet.
         self.histories.clear_touched();
     }
 
+    /// Deletes a user and the shares that the user holds, without giving the keys new versions.
     pub(super) fn erase_user(&mut self, id: UserId) {
         self.users.remove(&id);
         self.sessions_closed.remove(&id);
@@ -280,8 +298,8 @@ pub(super) fn check_manageable(user_type: UserType) -> Result<(), Refusal> {
     }
 }
 
-/// Returns a user's type after a password change. A PRECO becomes a CO, which for the first one activates the
-/// HSM.
+/// Returns a user's type after a password change. A PRECO becomes a CO. When the first PRECO does so, the HSM is
+/// activated.
 fn after_password_change(user_type: UserType) -> Result<UserType, Refusal> {
     match user_type {
         UserType::PreCo => Ok(UserType::Co),
@@ -295,7 +313,9 @@ fn check_password_length(password: &Secret) -> Result<(), Refusal> {
     if PASSWORD_LENGTHS.contains(&length) { Ok(()) } else { Err(Refusal::PasswordLength) }
 }
 
-fn new_password(env: &Env<'_>) -> Result<PasswordHash, RuleError> {
+/// Returns the hash of the request's new password. If the hash is not computed yet, the error requests that work, and
+/// the request is then decided again.
+fn new_password_hash(env: &Env<'_>) -> Result<PasswordHash, RuleError> {
     match env.worked {
         Some(WorkOutput::Hashed(hash)) => Ok(hash.clone()),
         _ => Err(RuleError::Needs(Work::HashPassword)),

@@ -1,9 +1,10 @@
-//! Key versions, which are ordered by each key's own history instead of a clock.
+//! The versions of keys, which tell replication which of two HSMs has the newer copy of a key. Versions are ordered by
+//! each key's own history instead of a clock.
 //!
-//! A *state* is a hash of everything that `syncKey` copies, with users by name, so equal keys have equal
-//! states on all HSMs of a cluster. A *version* is a state and the number of changes before it. Each key
-//! remembers its recent versions, and one HSM's version is newer than another's if its history contains the
-//! other's.
+//! A *state* is a hash of everything that the command `syncKey` copies. The hash identifies users by name instead of by
+//! ID, so equal keys have equal states on all HSMs of a cluster. A *version* is a state and the number of changes
+//! before it. Each key remembers its recent versions, and one HSM's version is newer than another's if its history
+//! contains the other's. A deleted key keeps its history, which is then called its *tombstone*.
 //!
 //! A client makes a change on every HSM, so all get the same new version. Changes on different sides of a
 //! network partition are concurrent, and are merged. Only a deletion and a restoration are ordered by a `timestamp`.
@@ -42,10 +43,10 @@ pub struct Version {
 pub struct History {
     /// The number of changes so far.
     pub changes: u32,
-    /// The first version and the most recent ones, oldest first. An entry may also hold the time of a deletion or
-    /// a restoration.
+    /// The first version and the most recent ones, oldest first. An entry may be no real version, but the encoded time
+    /// of the last deletion or restoration: see the module `timestamp`.
     pub versions: Vec<Version>,
-    /// The client's operation that made the last change, if it changed nothing else.
+    /// The client's operation that made the last change, if that operation changed no other key.
     pub operation: Option<OperationId>,
 }
 
@@ -64,20 +65,22 @@ pub enum VersionOrder {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Histories {
     of: OrdMap<KeyHandle, Arc<History>>,
-    /// The keys that the decision being applied has changed.
+    /// The keys that the events of the current request have changed so far, for [`Self::attribute_to`].
     #[serde(skip)]
     touched: Vec<KeyHandle>,
 }
 
-/// The number of versions that a key remembers, including its first. HSMs that are further apart cannot be
-/// ordered.
+/// The number of versions that a key remembers, including its first. If one HSM is more changes ahead of another than
+/// that, their versions of the key cannot be ordered.
 const MAX_VERSIONS: usize = 256;
 
 impl History {
+    /// Appends a version, or moves it to the end if the history has it already.
     pub(super) fn add(&mut self, version: Version) {
         self.versions.retain(|known| *known != version);
         self.versions.push(version);
-        // Keep the first version, which identifies the key that a tombstone belongs to.
+        // Drop the second oldest version. The oldest must stay, because it identifies the key that a tombstone belongs
+        // to.
         if self.versions.len() > MAX_VERSIONS {
             self.versions.remove(1);
         }
@@ -114,11 +117,13 @@ impl Histories {
         self.of.keys().copied()
     }
 
+    /// Returns whether both values share their memory, as they do after `clone` until either is modified.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.of.ptr_eq(&other.of)
     }
 
-    fn changed(&mut self, handle: KeyHandle, before: KeyState) {
+    /// Records that a key has changed from the state `before`.
+    fn record_change(&mut self, handle: KeyHandle, before: KeyState) {
         let past = Arc::make_mut(self.of.entry(handle).or_default());
         past.add(Version { changes: past.changes, state: before });
         past.changes = past.changes.saturating_add(1);
@@ -126,8 +131,9 @@ impl Histories {
         self.touched.push(handle);
     }
 
-    /// Attributes the last change to a client's operation, unless that changed several keys. An HSM that
-    /// receives the change by replication can then replay the reply to a retry.
+    /// Records in the history of the key that has just changed which operation of a client changed it. If the client
+    /// retries that operation on an HSM that received the change by replication, that HSM can then replay the reply.
+    /// Nothing is recorded if the operation changed several keys.
     pub(super) fn attribute_to(&mut self, operation: OperationId) {
         if let [handle] = *self.touched.as_slice()
             && let Some(past) = self.of.get_mut(&handle)
@@ -143,7 +149,7 @@ impl Histories {
 }
 
 impl Hsm {
-    /// Runs a function that may change these keys, and adds a version for each that it changed.
+    /// Runs `apply`, which may change the keys with these handles, and adds a version to each key that it changed.
     pub(super) fn track_changes(&mut self, handles: &[KeyHandle], apply: impl FnOnce(&mut Self)) {
         let before: Vec<_> = handles.iter().map(|handle| (*handle, self.state(*handle))).collect();
         apply(self);
@@ -151,7 +157,7 @@ impl Hsm {
             if let Some(before) = before
                 && self.state(handle) != Some(before)
             {
-                self.histories.changed(handle, before);
+                self.histories.record_change(handle, before);
             }
         }
     }
@@ -168,7 +174,8 @@ impl Hsm {
         self.versions_where(|_| true)
     }
 
-    /// Returns the versions under some handles. Each version costs a hash of its key, so the handles are chosen first.
+    /// Like [`versions`](Self::versions), but only for the handles that `is_wanted` accepts. This is cheaper than
+    /// filtering the result, because each version costs a hash of its key.
     pub fn versions_where(
         &self,
         is_wanted: impl Fn(&KeyHandle) -> bool,
@@ -190,24 +197,25 @@ impl Hsm {
         if own.state == theirs.state {
             return if own.changes >= theirs.changes { VersionOrder::Known } else { VersionOrder::Newer };
         }
-        // A copy from `syncKey` or a backup counts its changes from 0 again.
-        let is = |known: &Version, version: Version| {
+        // A copy from `syncKey` or a backup counts its changes from 0 again. A version with 0 changes therefore matches
+        // any entry of a history that has the same state.
+        let is_match = |known: &Version, version: Version| {
             *known == version || (version.changes == 0 && known.state == version.state)
         };
-        let had = |past: Option<&History>, version| {
-            past.is_some_and(|past| past.versions.iter().any(|known| is(known, version)))
+        let contains = |past: Option<&History>, version| {
+            past.is_some_and(|past| past.versions.iter().any(|known| is_match(known, version)))
         };
-        if had(self.histories.get(handle), theirs) {
+        if contains(self.histories.get(handle), theirs) {
             VersionOrder::Known
-        } else if had(past, own) {
+        } else if contains(past, own) {
             VersionOrder::Newer
         } else {
             VersionOrder::Unordered
         }
     }
 
-    /// Returns whether one HSM is a clone of the other with unmodified keys, certificates and users. This
-    /// takes constant time.
+    /// Returns whether one HSM was made from the other by [`Clone::clone`], and the keys, certificates and users of
+    /// neither have been modified since. This only compares pointers, so it takes constant time.
     #[must_use]
     pub fn has_keys_and_users_of(&self, other: &Self) -> bool {
         self.histories.is_same(&other.histories)
@@ -228,6 +236,8 @@ impl Hsm {
         }
     }
 
+    /// Computes the state of a key. `lost_shares` names the users that the key was shared with until a test removed
+    /// them from this HSM alone. They still count, or the other HSMs would replicate the loss as a revocation.
     pub(super) fn state_of(&self, key: &Key, lost_shares: &[UserName]) -> KeyState {
         let name = |id: &UserId| self.users.get(id).map(|user| (user.user_type, user.name.folded()));
         let lost = lost_shares.iter().map(|name| Some((UserType::Cu, name.folded())));
@@ -244,13 +254,18 @@ impl Hsm {
         // Hash optional properties only if they are present, so that states still match those of earlier
         // releases. Encoding these types cannot fail.
         let properties = &key.properties;
-        let hash = properties
+        let mut hash = properties
             .templates
             .as_ref()
             .map_or_else(|| sha256_of(&fields), |templates| sha256_of(&(&fields, templates)));
-        let hash = if properties.unmodifiable { sha256_of(&hash) } else { hash };
-        let hash =
-            properties.of_list_only().map_or(hash, |rest| sha256_of(&(hash, rest))).unwrap_or_default();
+        if properties.unmodifiable {
+            // Hashing once more is enough to give an unmodifiable key a different state.
+            hash = sha256_of(&hash);
+        }
+        if let Some(other_properties) = properties.of_list_only() {
+            hash = sha256_of(&(hash, other_properties));
+        }
+        let hash = hash.unwrap_or_default();
         KeyState(hash.first_chunk().copied().unwrap_or_default())
     }
 }

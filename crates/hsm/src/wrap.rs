@@ -1,9 +1,14 @@
 //! The rules for wrapping and unwrapping.
 //!
-//! The owner of an extractable key can obtain its value, and so can anyone who can decrypt with a key that
-//! the owner wraps it with. Two kinds of keys are protected even from their owners. Unextractable keys never
-//! leave an HSM. Keys that only trusted keys may wrap leave it in a form that cannot be decrypted outside an
-//! HSM. Whatever a trusted key has wrapped must therefore come back as a key of the second kind: see `trust`.
+//! The owner of an extractable key can obtain its value, and so can anyone who can decrypt with a key that the owner
+//! wraps it with. Two kinds of keys are protected even from their owners:
+//!
+//! * An unextractable key cannot be wrapped at all.
+//! * A *guarded* key can be wrapped only by trusted keys, so the result cannot be decrypted outside an HSM. Whatever a
+//!   trusted key has wrapped must therefore be guarded again when it is unwrapped.
+//!
+//! The module `trust` defines which keys are guarded, and which keys *protect keys*: those that may be able to decrypt
+//! a wrapped guarded key, and so must not decrypt data for a caller.
 
 use std::slice;
 
@@ -34,8 +39,8 @@ impl Decide for WrapKey {
             return Err(Refusal::KeyUnfit.into());
         }
 
-        // Wrapping a key with itself or its pair is useless, and would let a user that it is shared with
-        // decrypt its value.
+        // Wrapping a key with itself, or with the other key of its pair, is useless. It would also let a user with whom
+        // the key is shared decrypt the key's value.
         if key.is_related_to(wrapping) {
             return Err(Refusal::KeyUnfit.into());
         }
@@ -48,12 +53,12 @@ impl Decide for WrapKey {
             return Err(Refusal::TemplateExcludesKey.into());
         }
 
-        let marked = Vec::from_iter(context.hsm.keys.mark_before_wrapping(key));
+        let mark_events = Vec::from_iter(context.hsm.keys.mark_before_wrapping(key));
         let key = key.material.clone();
         let wrapping = wrapping.material.clone();
         let mechanism = self.mechanism.clone();
         let computation = Computation::Wrap { key, wrapping, mechanism };
-        Ok(Accepted::new(context.computed(computation, ComputationOutput::wrapped)?.clone(), marked))
+        Ok(Accepted::new(context.computed(computation, ComputationOutput::wrapped)?.clone(), mark_events))
     }
 }
 
@@ -83,13 +88,13 @@ impl Context<'_> {
         if !wrapping.attributes.unwrap {
             return Err(Refusal::KeyUnfit.into());
         }
-        let required =
+        let unwrap_template =
             wrapping.properties.templates.as_ref().map_or(&[][..], |templates| templates.unwrap.as_slice());
         let mut imported =
-            self.import_key(&operation.template, self.unwrapped(operation, wrapping, required)?)?;
+            self.import_key(&operation.template, self.unwrapped(operation, wrapping, unwrap_template)?)?;
         for event in &mut imported.events {
             let Event::KeyCreated { key, .. } = event else { continue };
-            if !key.attributes.matches_template(required) {
+            if !key.attributes.matches_template(unwrap_template) {
                 return Err(Refusal::TemplateExcludesKey.into());
             }
             self.hsm.keys.inherit_mark(key);
@@ -100,11 +105,17 @@ impl Context<'_> {
         Ok(imported)
     }
 
-    /// Returns whether the unwrapped key may be the temporary AES key of an RSA-AES wrap, which opens the rest of
-    /// that wrap. Plain OAEP unwraps such a key, and any mechanism does once it has been wrapped again.
+    /// Returns whether the unwrapped key may be the temporary AES key of an RSA-AES wrap.
+    ///
+    /// An RSA-AES wrap is a temporary AES key encrypted with RSA-OAEP, followed by the real key wrapped under that AES
+    /// key. A caller could unwrap the first part alone, and decrypt the second part with the result. So any key that
+    /// plain OAEP unwraps may be a temporary key. The caller could also wrap the temporary key again and unwrap it with
+    /// another mechanism, so the computation reports whether an HSM generated the value as a temporary key.
     fn may_be_temporary(&self, operation: &UnwrapKey, wrapping: &Key) -> bool {
         matches!(operation.mechanism, WrapMechanism::RsaOaep(_))
-            || self.computed(unwrap_with(operation, wrapping), ComputationOutput::temporary_key).is_ok()
+            || self
+                .computed(unwrap_computation(operation, wrapping), ComputationOutput::temporary_key)
+                .is_ok()
     }
 
     /// Returns the unwrapped key, with the caller's flags or else those of the unwrap template.
@@ -112,30 +123,31 @@ impl Context<'_> {
         &self,
         operation: &UnwrapKey,
         wrapping: &Key,
-        required: &[(Attribute, Value)],
+        unwrap_template: &[(Attribute, Value)],
     ) -> Result<NewKey, RuleError> {
-        let new = self.computed(unwrap_with(operation, wrapping), ComputationOutput::key)?;
+        let new = self.computed(unwrap_computation(operation, wrapping), ComputationOutput::key)?;
         let mut attributes = new.attributes.clone();
         match operation.flags {
             Some(flags) => attributes = flags.apply_to(attributes),
             None => {
-                // A template cannot set what the key's owner could not.
+                // Apply only the attributes that the key's owner could set, too.
                 for (attribute, value) in
-                    required.iter().filter(|(attribute, _)| attribute.set_by() == SetBy::Owner)
+                    unwrap_template.iter().filter(|(attribute, _)| attribute.set_by() == SetBy::Owner)
                 {
-                    // Values that cannot be set here are checked against the template afterwards.
+                    // A failure can be ignored, because `unwrap` then compares the new key with the whole template.
                     let _ = attributes.set(*attribute, value);
                 }
             }
         }
-        // Otherwise the owner of a key that only trusted keys may wrap could create a weaker copy of it.
+        // What a guarded key unwraps is guarded, too. Otherwise the owner of a guarded key could wrap it, and unwrap it
+        // as a copy that any key may wrap.
         let wrap_with_trusted = attributes.wrap_with_trusted || self.hsm.keys.is_guarded(wrapping);
         let attributes = Attributes { wrap_with_trusted, ..attributes };
         Ok(NewKey { attributes, material: new.material.clone() })
     }
 }
 
-fn unwrap_with(operation: &UnwrapKey, wrapping: &Key) -> Computation {
+fn unwrap_computation(operation: &UnwrapKey, wrapping: &Key) -> Computation {
     Computation::Unwrap {
         wrapping: wrapping.material.clone(),
         mechanism: operation.mechanism.clone(),
@@ -145,6 +157,8 @@ fn unwrap_with(operation: &UnwrapKey, wrapping: &Key) -> Computation {
     }
 }
 
+// `WrapHost` and `UnwrapHost` apply a wrapping mechanism to the caller's own data instead of a key in the HSM. They
+// therefore need a key that may encrypt or decrypt.
 impl Decide for WrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
         if !(1..MAX_HOST_DATA).contains(&self.data.expose().len()) {
@@ -198,7 +212,8 @@ impl Context<'_> {
         mechanism: &WrapMechanism,
     ) -> Result<&Key, Refusal> {
         let key = self.usable_key(handle)?;
-        // Whether the padding was valid is an oracle that reveals the plaintext (Bleichenbacher's attack).
+        // Unwrapping with PKCS #1 v1.5 tells the caller whether the padding was valid, which is enough to recover a
+        // plaintext (Bleichenbacher's attack). A guarded key therefore cannot use that mechanism.
         if *mechanism == WrapMechanism::RsaPkcs && self.hsm.keys.is_guarded(key) {
             return Err(Refusal::KeyUnfit);
         }
@@ -218,7 +233,8 @@ pub(super) fn check_unwrappable(class: KeyClass, key_type: KeyType) -> Result<()
     match (class, key_type) {
         (KeyClass::Secret, KeyType::Aes | KeyType::TripleDes | KeyType::GenericSecret)
         | (KeyClass::Private, KeyType::Rsa | KeyType::Ec | KeyType::Dsa) => Ok(()),
-        // ML-DSA keys leave an HSM only as masked objects.
+        // ML-DSA keys cannot be wrapped or unwrapped. They leave an HSM only as masked objects, the encrypted copies
+        // that only this cluster and its clones can read.
         (KeyClass::Secret | KeyClass::Private, KeyType::MlDsa)
         | (KeyClass::Secret, KeyType::Rsa | KeyType::Ec | KeyType::Dsa)
         | (KeyClass::Private, KeyType::Aes | KeyType::TripleDes | KeyType::GenericSecret)

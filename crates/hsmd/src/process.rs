@@ -27,8 +27,12 @@ const PROCESS_FILES: u64 = 64;
 /// connection being accepted.
 const HSM_FILES: u64 = 16;
 
-/// The minimum number of connections for an HSM: one for an operator and one for another member.
+/// The minimum number of connections for an HSM: one for an operator and one for another HSM of its cluster.
 const MIN_CONNECTIONS: u64 = 2;
+
+/// The soft limit on open files to request if there is no hard limit. macOS reports no hard limit, but rejects a soft
+/// limit above its `OPEN_MAX`, which has this value.
+const MACOS_OPEN_MAX: u64 = 10_240;
 
 /// Excludes the memory, which holds keys and passwords, from core dumps. On Linux, also denies other
 /// processes of the same user access to it.
@@ -46,17 +50,18 @@ pub fn protect_memory() {
 /// Raises the soft limit on open files to the hard limit, for when the number of HSMs is not yet known.
 pub fn allow_all_files() {
     let hard = getrlimit(Resource::Nofile).maximum;
-    // macOS reports no hard limit, but rejects a soft one above its `OPEN_MAX`.
-    let soft = hard.or(Some(10_240));
+    let soft = hard.or(Some(MACOS_OPEN_MAX));
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: soft, maximum: hard }) {
         tracing::warn!(%error, "cannot raise the limit on open files");
     }
 }
 
-/// Raises the soft limit on open files to what HSMs with these connection limits need.
+/// Raises the soft limit on open files to what the process's HSMs need. `max_connections` has each HSM's limit on
+/// connections.
 ///
-/// If the system allows fewer files, returns a lower connection limit for each HSM. Without it, connections
-/// to one HSM could starve the others.
+/// Returns `None` if the system allows that many files. Otherwise divides the allowed files equally, and returns the
+/// number of connections that each HSM may then take. Without that limit, connections to one HSM could use up the files
+/// that the others need.
 ///
 /// # Errors
 ///
@@ -70,8 +75,8 @@ pub fn allow_files(max_connections: &[u32]) -> Result<Option<u32>, FileLimitErro
         return Ok(None);
     }
     let hsms = max_connections.len() as u64;
-    let each = limit.saturating_sub(PROCESS_FILES).checked_div(hsms).unwrap_or_default();
-    let connections = each.saturating_sub(HSM_FILES);
+    let files_per_hsm = limit.saturating_sub(PROCESS_FILES).checked_div(hsms).unwrap_or_default();
+    let connections = files_per_hsm.saturating_sub(HSM_FILES);
     if connections < MIN_CONNECTIONS {
         let needed = files_for(MIN_CONNECTIONS).saturating_mul(hsms).saturating_add(PROCESS_FILES);
         return Err(FileLimitError { needed, limit });
@@ -83,7 +88,8 @@ pub fn allow_files(max_connections: &[u32]) -> Result<Option<u32>, FileLimitErro
     Ok(u32::try_from(connections).ok())
 }
 
-/// Raises the soft limit as far as needed and allowed, and returns the resulting limit.
+/// Raises the soft limit as far as needed and allowed, and returns the resulting limit. Returns `u64::MAX` if the soft
+/// limit is high enough already.
 fn raise_files(needed: u64) -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let Some(soft) = current.filter(|soft| *soft < needed) else { return u64::MAX };

@@ -1,4 +1,5 @@
-//! An audited command, and the counts of commands from unauthenticated clients.
+//! An audited command, and the counts of commands from unauthenticated clients. Those clients can send commands without
+//! limit, so many of their commands share one audit record, which has a count.
 
 use core::net::IpAddr;
 use std::collections::BTreeSet;
@@ -6,7 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{KeyField, Opcode};
+use super::{KeyField, NO_SESSION, Opcode};
 use crate::SessionId;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
@@ -38,14 +39,15 @@ pub struct CommandCount {
 pub(crate) const MAX_ADDRESSES: usize = 8;
 
 impl AuditedCommand {
+    /// Returns the opcode and the refusal's code. Only commands that agree in both can share a record.
     pub(crate) fn kind(&self) -> (Opcode, Option<u32>) {
         (self.opcode, self.refusal.map(Refusal::code))
     }
 
-    /// Clears the fields in which the two commands differ.
+    /// Clears the session, the user and the key where the two commands differ, so that one record is true of both.
     pub(crate) fn keep_common(&mut self, other: &Self) {
         if self.session != other.session {
-            self.session = SessionId(0);
+            self.session = NO_SESSION;
         }
         self.user.take_if(|user| other.user.as_ref() != Some(user));
         self.key.take_if(|key| other.key != Some(*key));

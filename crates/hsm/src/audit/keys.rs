@@ -11,11 +11,12 @@ use protocol::key::{KeyClass, KeyHandle};
 /// The field of an audit record that holds its key's handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeyField {
-    /// `Priv/Secret Key Handle`
+    /// The handle is logged as `Priv/Secret Key Handle`.
     Private,
-    /// `Public Key Handle`
+    /// The handle is logged as `Public Key Handle`.
     Public,
-    /// `Public Key Handle`, for a new pair. The private key's field has the given handle.
+    /// The key is the public key of a new pair, and is logged as `Public Key Handle`. The variant holds the handle of
+    /// the private key, which is logged as `Priv/Secret Key Handle`.
     PublicOf(KeyHandle),
 }
 
@@ -55,18 +56,18 @@ impl Hsm {
 
 impl Context<'_> {
     /// Returns the field for a key that the request names, or that one of its events creates.
-    pub(super) fn field(&self, key: KeyHandle, request: &Request, events: &[Event]) -> KeyField {
-        // AWS's log uses this field even for a public key.
+    pub(super) fn key_field(&self, key: KeyHandle, request: &Request, events: &[Event]) -> KeyField {
+        // AWS's log shows a deleted key in the private key's field, even if it is a public key.
         if let Request::DeleteKey(_) = request {
             return KeyField::Private;
         }
-        let created = |event: &Event| {
+        let created_key = |event: &Event| {
             let Event::KeyCreated { handle, key, .. } = event else { return None };
             Some((*handle, key.attributes.class))
         };
-        let created: Vec<_> = events.iter().filter_map(created).collect();
-        // Only these requests create two keys, the public one first, and record them together.
-        if let (Request::GenerateKey(_) | Request::CreateKeys(_), [_, (private, _)]) =
+        let created: Vec<_> = events.iter().filter_map(created_key).collect();
+        // Only these two requests can create a pair. The public key is created first, and both keys share one record.
+        if let (Request::GenerateKey(_) | Request::CreateKeys(_), [_public, (private, _)]) =
             (request, created.as_slice())
         {
             return KeyField::PublicOf(*private);

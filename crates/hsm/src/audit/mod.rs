@@ -1,4 +1,7 @@
-//! The audit log: one record for each management command, chained by hashes.
+//! The audit log: one record for each management command, such as a login or the creation of a user or a key.
+//!
+//! Each record holds the hash of the record before it, which is called that record's *link*. Removing or altering a
+//! record therefore breaks the chain.
 
 mod command;
 mod keys;
@@ -42,8 +45,11 @@ pub struct AuditRecord {
     pub key: Option<KeyHandle>,
     /// The [`AuditRecord::link`] of the previous record, or zeros in the first.
     pub previous: [u8; 32],
-    /// The field for the handle of `key`. It is `None` if there is no key, and in records of earlier
-    /// releases.
+    /// Whether the log shows `key` as a private or secret key, or as a public key. This is `None` if there is no key,
+    /// and in records of earlier releases.
+    ///
+    /// Serde skips this field and `tally`, so that the stored format stays that of earlier releases. [`KeyRecord`] and
+    /// [`CountedRecord`] store the two fields next to the record.
     #[serde(skip)]
     pub field: Option<KeyField>,
     /// How often unauthenticated clients sent the command, and from where. It is `None` for a single command
@@ -56,13 +62,20 @@ pub struct AuditRecord {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Opcode(pub u16);
 
+/// The session in a record that belongs to no single connection of a client.
+pub(crate) const NO_SESSION: SessionId = SessionId(0);
+
+/// The opcode `CN_INIT_TOKEN`.
+const INIT_TOKEN: Opcode = Opcode(0x01);
+
 /// The opcode `CN_LOGIN`.
 pub(crate) const LOGIN: Opcode = Opcode(0x0d);
 
 /// The opcode `CN_LOGOUT`.
 pub(crate) const LOGOUT: Opcode = Opcode(0x0e);
 
-/// The position after a record in the hash chain: the end of a log or segment, and the start of the next.
+/// The position after a record in the hash chain: where a log or an exported segment of it ends, and where the next
+/// record continues. The default value is the position before the first record.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditHead {
     /// The sequence number of the last record, or 0.
@@ -75,8 +88,8 @@ impl AuditRecord {
     /// Returns the first record of a new HSM's log.
     #[must_use]
     pub fn first(now: u64) -> Self {
-        let opcode = Opcode(0x01);
-        let command = AuditedCommand { opcode, refusal: None, session: SessionId(0), user: None, key: None };
+        let command =
+            AuditedCommand { opcode: INIT_TOKEN, refusal: None, session: NO_SESSION, user: None, key: None };
         Self { sequence: 0, ..AuditHead::default().next(command, now, 0) }
     }
 
@@ -106,8 +119,8 @@ pub enum ChainError {
 
 /// Verifies that a log has no gap and no altered record, starting from its first.
 ///
-/// Truncating the log goes unnoticed only if the HSM's state, which holds the last record's hash, is altered
-/// too.
+/// This function cannot tell that records are missing from the end. To detect that, compare the last record with the
+/// head that the HSM's state holds.
 ///
 /// # Errors
 ///
@@ -143,7 +156,8 @@ impl AuditHead {
         if *self == Self::default() { 0 } else { self.sequence.saturating_add(1) }
     }
 
-    /// Creates the next record of a log that is not empty.
+    /// Creates the record that follows this head. The record's number is at least 1: record 0 comes from
+    /// [`AuditRecord::first`].
     pub(super) fn next(&self, command: AuditedCommand, now: u64, reboots: u32) -> AuditRecord {
         let AuditedCommand { opcode, refusal, session, user, key } = command;
         let (key, field) = key.unzip();
@@ -164,8 +178,9 @@ impl AuditHead {
 }
 
 impl Context<'_> {
-    /// Returns what to audit for a finished request: one command for each item, or none if it is not a
-    /// management command. `events` are the request's effects.
+    /// Returns what to audit for a finished request: one command for each of `items`, or nothing if the request is not
+    /// a management command. A batch has an item for each of its parts, and any other request has one item. `events`
+    /// are the request's effects.
     pub(super) fn audited_commands(
         &self,
         request: &Request,
@@ -174,23 +189,24 @@ impl Context<'_> {
     ) -> Vec<AuditedCommand> {
         let Some(opcode) = request.opcode() else { return Vec::new() };
         let user = request.subject().map(|(user_type, name)| (user_type, truncate_name(name)));
-        let user = user.or_else(|| self.logged_out(request));
+        let user = user.or_else(|| self.user_logging_out(request));
         let command = |BatchItem { key, refusal }: &BatchItem| AuditedCommand {
             opcode: Opcode(opcode),
             session: self.caller,
             refusal: *refusal,
             user: user.clone(),
-            key: key.or(request.key()).map(|key| (key, self.field(key, request, events))),
+            key: key.or(request.key()).map(|key| (key, self.key_field(key, request, events))),
         };
         items.iter().map(command).collect()
     }
 
     /// Returns the login that must be recorded before this command, if there is one.
     ///
-    /// The record of a command names its session, and only the session's login record tells who sent the
-    /// command. Joining a login with a ticket writes no record, so that an application's connections that only
-    /// sign cost no write. Such a session gets its login record before its first audited command instead. A
-    /// login or a logout needs no such record, because it names a user itself.
+    /// The record of a command names its session, and only the session's login record tells who sent the command. An
+    /// application's further connections *join* its login by presenting a ticket instead of the password. Joining
+    /// writes no record, so that connections that only sign cost no write. A session that has joined gets its login
+    /// record before its first audited command instead. A login or a logout needs no such record, because it names a
+    /// user itself.
     pub(super) fn unrecorded_login_before(&self, command: &AuditedCommand) -> Option<AuditedCommand> {
         let is_login_or_logout = command.opcode == LOGIN || command.opcode == LOGOUT;
         if is_login_or_logout || !self.hsm.sessions.is_join_unrecorded(self.caller) {
@@ -208,15 +224,16 @@ impl Context<'_> {
     }
 
     /// Returns the user who is logging out, whom the request does not name.
-    fn logged_out(&self, request: &Request) -> Option<(UserType, String)> {
+    fn user_logging_out(&self, request: &Request) -> Option<(UserType, String)> {
         let Request::Logout(_) = request else { return None };
         self.user().ok().map(|(_, user)| (user.user_type, user.name.as_str().to_owned()))
     }
 }
 
-/// Truncates a name for the log: a client can send one of any length.
+/// Truncates a user name for the log, because a client can send a name of any length.
 fn truncate_name(name: &str) -> String {
-    name.chars().take(64).collect()
+    const MAX_CHARACTERS: usize = 64;
+    name.chars().take(MAX_CHARACTERS).collect()
 }
 
 #[cfg(test)]

@@ -9,17 +9,20 @@ use super::{AuditRecord, Opcode};
 use protocol::Operation;
 use protocol::key::ShareKey;
 
-/// The maximum length of a record's text, unless it has a count.
+/// The bytes to reserve for a record's text. A record with a count or a long user name may need more.
 const TEXT_CAPACITY: usize = 512;
 
+/// The response code and its text in the record of a command that succeeded.
 const SUCCESS: (u32, &str) = (0, "HSM Return: SUCCESS");
 
 impl fmt::Display for AuditRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.write(f)?;
-        // AWS has one record for each command, so show the count only if it exceeds one.
-        let several = self.tally.as_ref().filter(|tally| tally.count > 1);
-        several.map_or(Ok(()), |tally| tally.fmt(f))
+        self.write_aws_lines(f)?;
+        // AWS's log has no counts, because it has one record for each command. So show a count only if it exceeds 1.
+        match &self.tally {
+            Some(tally) if tally.count > 1 => tally.fmt(f),
+            Some(_) | None => Ok(()),
+        }
     }
 }
 
@@ -34,25 +37,27 @@ impl AuditRecord {
     ///
     /// This wording can never change, or older logs would no longer verify.
     pub(super) fn hashed(&self) -> String {
-        // Allocate once: a growing string is copied, and the old buffer has to be wiped.
+        // Reserve the space at once. A string that grows is copied, and its old buffer then has to be wiped.
         let mut fields = String::with_capacity(TEXT_CAPACITY);
         // Writing to a string cannot fail.
-        let _ = self.write(&mut fields);
+        let _ = self.write_aws_lines(&mut fields);
         if let Some(tally) = &self.tally {
             let _ = write!(fields, "{tally}");
         }
-        if let Some(key) = self.key.filter(|_| self.is_share()) {
+        // AWS's text for the sharing of a key omits the handle, but the hash must cover it.
+        if let Some(key) = self.key.filter(|_| self.is_key_sharing()) {
             let _ = writeln!(fields, "Key Handle : {key}");
         }
         HEXLOWER.encode_append(&self.previous, &mut fields);
         fields
     }
 
-    fn is_share(&self) -> bool {
+    fn is_key_sharing(&self) -> bool {
         self.user.is_none() && Some(self.opcode.0) == ShareKey::OPCODE
     }
 
-    fn write(&self, to: &mut impl Write) -> fmt::Result {
+    /// Writes the lines that AWS's log has for this record.
+    fn write_aws_lines(&self, to: &mut impl Write) -> fmt::Result {
         let (code, meaning) = self.refusal.map_or(SUCCESS, |refusal| (refusal.code(), refusal.logged()));
         writeln!(to, "Time: {}, usecs:{}", clock(self.time), self.time)?;
         writeln!(to, "Sequence No : {:#x}", self.sequence)?;
@@ -64,7 +69,7 @@ impl AuditRecord {
 
         match (&self.user, self.key) {
             // AWS logs the sharing of a key like this, without naming the key.
-            (None, Some(_)) if self.is_share() => writeln!(to, "Log type : UNKNOWN_LOG_TYPE (5)"),
+            (None, Some(_)) if self.is_key_sharing() => writeln!(to, "Log type : UNKNOWN_LOG_TYPE (5)"),
             (None, Some(key)) => {
                 writeln!(to, "Log type : MGMT_KEY_DETAILS_LOG (1)")?;
                 // A record of an earlier release does not have the key's class.
@@ -161,7 +166,7 @@ mod tests {
 
     #[test]
     fn every_recorded_operation_has_a_name() {
-        // Creating a CO, generating a pair and unlocking a user have opcodes that are not in the table.
+        // `Request::OPCODES` lacks the opcodes for creating a CO, generating a pair and unlocking a user.
         let not_in_table = [0x04, 0x19, 0x1008].map(Some);
         for code in Request::OPCODES.iter().chain(&not_in_table).copied().flatten() {
             assert_ne!(Opcode(code).name(), "UNKNOWN", "{code:#x}");

@@ -1,4 +1,7 @@
-//! Enforces the restrictions of AWS's HSM types and cluster modes, for every request of every client.
+//! Enforces the restrictions of AWS's HSM types and cluster modes, for every request of every client. For example, a
+//! cluster in FIPS mode refuses to generate 3DES keys.
+//!
+//! [`RESTRICTIONS`] is the table of the restrictions, and `facts` tests a request against each row.
 
 mod facts;
 
@@ -14,11 +17,12 @@ impl Hsm {
         self.cluster_type
     }
 
-    /// Returns the restrictions, of any cluster type, that a request with these events violates.
+    /// Returns the restrictions that a request violates, whether or not this HSM's cluster type enforces them. `events`
+    /// are the changes that the request would make.
     #[must_use]
     pub fn violations(&self, request: &Request, events: &[Event]) -> Vec<&'static Restriction> {
         let facts = Facts { hsm: self, request, events };
-        RESTRICTIONS.iter().filter(|row| facts.violate(row.rule)).collect()
+        RESTRICTIONS.iter().filter(|row| facts.violates(row.rule)).collect()
     }
 
     /// Rejects a request that the HSM's cluster type does not allow.
@@ -26,7 +30,7 @@ impl Hsm {
         let facts = Facts { hsm: self, request, events };
         for row in RESTRICTIONS.iter().filter(|row| row.types.contains(&self.cluster_type)) {
             if let Checker::Hsm(refusal) = row.checker
-                && facts.violate(row.rule)
+                && facts.violates(row.rule)
             {
                 return Err(refusal);
             }

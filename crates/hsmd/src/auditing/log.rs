@@ -1,4 +1,7 @@
-//! Reads and prunes the audit log of a running or stopped HSM.
+//! Reads the audit log of a running or stopped HSM, and prunes it: deletes the oldest records once they are exported.
+//!
+//! A running HSM is asked through its control socket. The store of a stopped HSM is opened directly. A *head* is a
+//! position in the log's hash chain: a record's sequence number and hash.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,11 +13,15 @@ use crate::storage::store::{Store, StoreError};
 use files::os_error_text;
 use hsm::audit::{AuditHead, AuditRecord, ChainError};
 
+/// A sequence number that no record follows. Asking for the records after it returns only the head of the pruned
+/// records.
+const AFTER_ALL_RECORDS: u64 = u64::MAX;
+
 /// An HSM's audit log, opened for reading.
 pub struct Log {
     directory: PathBuf,
     source: Source,
-    /// The head of the pruned prefix, which the first remaining record follows.
+    /// The head after the last pruned record, which the first remaining record follows.
     pub pruned: AuditHead,
 }
 
@@ -49,15 +56,17 @@ impl Log {
     ///
     /// Fails if a running HSM does not respond, or if the data directory cannot be read.
     pub fn open(directory: &Path) -> Result<Self, LogError> {
+        // A cluster's directory holds several HSMs, each with a log of its own, so it is rejected.
         if hsm_directories(directory)?.as_slice() != [directory] {
             return Err(DirectoryError::Cluster(directory.to_owned()).into());
         }
         let directory = directory.to_owned();
-        if let Some(AuditPart { pruned, .. }) = request_records(&directory, u64::MAX)? {
+        if let Some(AuditPart { pruned, .. }) = request_records(&directory, AFTER_ALL_RECORDS)? {
             return Ok(Self { directory, source: Source::Running, pruned });
         }
         let HsmDirectory { store, hsm, .. } = HsmDirectory::open_to_read(&directory)?;
-        let part = store.audit_part(u64::MAX).map_err(|error| LogError::Store(directory.clone(), error))?;
+        let part =
+            store.audit_part(AFTER_ALL_RECORDS).map_err(|error| LogError::Store(directory.clone(), error))?;
         let source = Source::Stopped(Box::new(store), hsm.audit_head().clone());
         Ok(Self { directory, source, pruned: part.pruned })
     }
@@ -73,16 +82,17 @@ impl Log {
         mut visit: impl FnMut(&AuditRecord) -> Result<(), E>,
     ) -> Result<AuditHead, E> {
         let mut head = self.pruned.clone();
-        let mut broken = None;
+        let mut first_break = None;
         loop {
-            let mut records = self.part(head.sequence)?;
+            let mut records = self.records_after(head.sequence)?;
             // An HSM returns record 0 again when asked for the records after 0, so drop what was already
             // read.
             records.retain(|record| record.sequence >= head.next_sequence());
             for record in &records {
                 visit(record)?;
                 if let Err(reason) = head.follow(record) {
-                    broken = broken.or(Some(reason));
+                    first_break = first_break.or(Some(reason));
+                    // Resume the chain at this record, so that the remaining records are visited, too.
                     head = record.head();
                 }
             }
@@ -90,14 +100,15 @@ impl Log {
                 break;
             }
         }
-        let broken = broken.or_else(|| self.check_truncation(&head));
+        let broken = first_break.or_else(|| self.check_truncation(&head));
         match broken {
             Some(broken) => Err(LogError::Broken(self.directory.clone(), broken).into()),
             None => Ok(head),
         }
     }
 
-    fn part(&self, after: u64) -> Result<Vec<AuditRecord>, LogError> {
+    /// Returns the next batch of records after a sequence number. The batch is empty at the end of the log.
+    fn records_after(&self, after: u64) -> Result<Vec<AuditRecord>, LogError> {
         let part = match &self.source {
             Source::Running => request_records(&self.directory, after)?.unwrap_or_default(),
             Source::Stopped(store, _) => {
@@ -107,32 +118,34 @@ impl Log {
         part.records().map_err(|error| LogError::Store(self.directory.clone(), error))
     }
 
-    /// Checks a stopped HSM's log for truncation. A running HSM's log grows while it is read, so it is not
-    /// checked.
+    /// Checks that a stopped HSM's log, which was read up to `end`, ends where the HSM's state says. A running HSM's
+    /// log grows while it is read, so it is not checked.
     fn check_truncation(&self, end: &AuditHead) -> Option<ChainError> {
         match &self.source {
-            Source::Stopped(_, known) if known.next_sequence() > end.next_sequence() => {
+            Source::Stopped(_, expected) if expected.next_sequence() > end.next_sequence() => {
                 Some(ChainError::Missing(end.next_sequence()))
             }
-            Source::Stopped(_, known) if known != end => Some(ChainError::Unchained(end.sequence)),
+            Source::Stopped(_, expected) if expected != end => Some(ChainError::Unchained(end.sequence)),
             Source::Running | Source::Stopped(..) => None,
         }
     }
 }
 
-/// Deletes the records up to `to`, given the bounds of an exported segment.
+/// Deletes the records up to and including `to`. `from` and `to` are the heads at which an exported segment begins and
+/// ends.
 ///
 /// # Errors
 ///
 /// Fails if the segment is from another log, if earlier records were neither exported nor pruned, or if the
 /// log cannot be written.
 pub fn prune(directory: &Path, from: &AuditHead, to: &AuditHead) -> Result<(), LogError> {
-    let running =
+    let response =
         control::request::<Result<(), String>>(directory, &ControlRequest::Prune(from.clone(), to.clone()));
     let directory = directory.to_owned();
-    match running.map_err(|error| LogError::Running(directory.clone(), error))? {
+    match response.map_err(|error| LogError::Running(directory.clone(), error))? {
         Some(pruned) => pruned.map_err(|error| LogError::Refused(directory, error)),
         None => {
+            // The HSM is not running.
             let mut store = HsmDirectory::open(&directory)?.store;
             store.prune(from, to).map_err(|error| LogError::NotPruned(directory, error))
         }

@@ -1,7 +1,8 @@
-//! An exported segment of an audit log.
+//! Exports a segment of an audit log, which is a run of consecutive records, to a file, and verifies such files.
 //!
-//! The file has a header line with the preceding head, one line for each record, and a trailer line with the
-//! final head. A file without both is incomplete.
+//! A *head* is a position in the log's hash chain: a record's sequence number and hash. The file has a header line with
+//! the head before the first record, one line for each record, and a trailer line with the head after the last record.
+//! A file that lacks the header or the trailer is incomplete.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -18,11 +19,13 @@ use hsm::audit::{AuditHead, ChainError};
 
 /// The bounds of a segment of the audit log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct Segment {
+    /// The head before the first record.
     pub from: AuditHead,
-    /// The sequence number of the first record or, if the segment is empty, of the next one.
+    /// The sequence number of the first record. If the segment is empty, this is the number that the log's next record
+    /// will get.
     pub first: u64,
+    /// The head after the last record.
     pub to: AuditHead,
 }
 
@@ -48,6 +51,7 @@ pub enum SegmentError {
     Cut(PathBuf),
 }
 
+/// The header or the trailer of a file, with the fields of a head. `link` is the hash, in hexadecimal.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 enum Boundary {
@@ -113,7 +117,8 @@ impl Segment {
         let mut file = BufReader::new(File::open(path).map_err(unreadable(path))?);
         let mut number = 0_usize;
 
-        let mut next = || {
+        // Returns the next line and its number, or the error `Cut` at the end of the file.
+        let mut next_line = || {
             number = number.saturating_add(1);
             let in_line = |reason| unreadable(path)(AccessError::Line(number, Box::new(reason)));
             let line = read_line(&mut file).map_err(in_line)?;
@@ -121,10 +126,10 @@ impl Segment {
         };
         let not_a_line = |number| SegmentError::NotALine(path.to_owned(), number);
 
-        let (header, _) = next()?;
+        let (header, _) = next_line()?;
         let from = match serde_json::from_str(&header) {
             Ok(Boundary::From { sequence, link: hash }) => {
-                head(sequence, &hash).ok_or_else(|| not_a_line(1))?
+                parse_head(sequence, &hash).ok_or_else(|| not_a_line(1))?
             }
             Ok(Boundary::To { .. }) | Err(_) => return Err(not_a_line(1)),
         };
@@ -134,7 +139,7 @@ impl Segment {
         on_head(&to);
 
         loop {
-            let (line, number) = next()?;
+            let (line, number) = next_line()?;
             if let Some(record) = line::read(&line) {
                 first.get_or_insert(record.sequence);
                 to.follow(&record).map_err(|broken| SegmentError::Broken(path.to_owned(), number, broken))?;
@@ -142,9 +147,11 @@ impl Segment {
                 continue;
             }
 
+            // A line that is not a record must be the trailer, and must match the records that were read.
             return match serde_json::from_str(&line) {
-                Ok(Boundary::To { sequence, link }) if head(sequence, &link).as_ref() == Some(&to) => {
-                    match next() {
+                Ok(Boundary::To { sequence, link }) if parse_head(sequence, &link).as_ref() == Some(&to) => {
+                    // Nothing may follow the trailer, so here the end of the file means success.
+                    match next_line() {
                         Ok((_, number)) => Err(not_a_line(number)),
                         Err(SegmentError::Cut(_)) => Ok(Self::new(from, first, to)),
                         Err(error) => Err(error),
@@ -172,6 +179,6 @@ fn read_line(file: &mut impl BufRead) -> Result<Option<String>, AccessError> {
     }
 }
 
-fn head(sequence: u64, hash: &str) -> Option<AuditHead> {
+fn parse_head(sequence: u64, hash: &str) -> Option<AuditHead> {
     Some(AuditHead { sequence, link: parse_hash(hash)? })
 }

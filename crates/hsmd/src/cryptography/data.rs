@@ -21,8 +21,8 @@ use protocol::wrapping::WrapMechanism;
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::{authenticate, data::Unfit};
 
-/// The error for a key, mechanism and data that do not match, or for altered data. It deliberately does not
-/// say which.
+/// The error for a key, mechanism and data that do not match, or for altered data. It deliberately does not say which
+/// of these was the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the data does not fit the key and the mechanism")]
 pub struct CipherError;
@@ -42,7 +42,7 @@ pub fn encrypt(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<W
     let cipher_key = || cipher_key(mechanism.key_type(), key);
     let (cipher, context) = match mechanism {
         CipherMechanism::AesGcm(_) | CipherMechanism::RsaPkcs | CipherMechanism::RsaOaep(_) => {
-            return wrap(mechanism, key, data);
+            return encrypt_by_wrapping(mechanism, key, data);
         }
         CipherMechanism::RsaRaw => {
             return Ok(WrappedBytes {
@@ -145,7 +145,12 @@ pub fn verify(mechanism: MacMechanism, key: &[u8], data: &[u8], tag: &[u8]) -> R
     }
 }
 
-fn wrap(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedBytes, CipherError> {
+/// Encrypts with a mechanism that also wraps keys, by passing the data to `wrapping` in place of a key's value.
+fn encrypt_by_wrapping(
+    mechanism: &CipherMechanism,
+    key: &[u8],
+    data: &[u8],
+) -> Result<WrappedBytes, CipherError> {
     let (mechanism, key) = match mechanism {
         CipherMechanism::AesGcm(gcm) => (WrapMechanism::AesGcm(gcm.clone()), WrappingKey::Aes(key)),
         CipherMechanism::RsaPkcs => (WrapMechanism::RsaPkcs, WrappingKey::RsaPublic(key)),

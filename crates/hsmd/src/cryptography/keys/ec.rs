@@ -24,7 +24,7 @@ pub(in crate::cryptography) struct Group {
     pub(in crate::cryptography) verification: &'static EcdsaVerificationAlgorithm,
     /// The hash that `signing` and `verification` expect.
     pub(in crate::cryptography) hash: &'static digest::Algorithm,
-    /// The ECDH algorithm, which aws-lc-rs has for only three curves.
+    /// The ECDH algorithm, or `None` for secp256k1, for which aws-lc-rs has no ECDH.
     pub(in crate::cryptography) agreement: Option<&'static agreement::Algorithm>,
 }
 
@@ -81,28 +81,28 @@ pub(in crate::cryptography) fn curve_of_public(spki: &[u8]) -> Result<Curve, Inv
 
 /// Generates a key pair, the public key first.
 pub(super) fn pair(curve: Curve) -> Result<[PlaintextKey; 2], InvalidKeyError> {
-    let halves = if curve == Curve::P224 {
-        p224_halves(&p224::Private::generate()?)?
+    let keys = if curve == Curve::P224 {
+        both_p224_keys(&p224::Private::generate()?)?
     } else {
-        halves(curve, &EcdsaKeyPair::generate(Group::of(curve)?.signing)?)?
+        both_keys(curve, &EcdsaKeyPair::generate(Group::of(curve)?.signing)?)?
     };
-    Ok(halves.map(PlaintextKey::mark_generated))
+    Ok(keys.map(PlaintextKey::mark_generated))
 }
 
-/// Imports a private key from PKCS #8 without attributes.
+/// Imports a private key from PKCS #8 whose optional fields, such as PKCS #8 attributes, are already removed.
 pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let curve = curve_of_private(pkcs8)?;
     if curve == Curve::P224 {
-        return p224_halves(&p224::Private::parse(pkcs8)?).map(|[_, private]| private);
+        return both_p224_keys(&p224::Private::parse(pkcs8)?).map(|[_, private]| private);
     }
     let group = Group::of(curve)?;
     let pair = EcdsaKeyPair::from_pkcs8(group.signing, pkcs8)?;
-    // Rebuild the key from its components. Otherwise one imported with a compressed point would be re-encoded
-    // that way.
+    // If the input has a compressed point, aws-lc-rs would write the point compressed again. Rebuild the key from its
+    // components, so that the stored key always has an uncompressed point.
     let scalar = AsBigEndian::<EcPrivateKeyBin<'_>>::as_be_bytes(&pair.private_key())?;
     let point = pair.public_key().as_ref();
     let pair = EcdsaKeyPair::from_private_key_and_public_key(group.signing, scalar.as_ref(), point)?;
-    halves(curve, &pair).map(|[_, private]| private)
+    both_keys(curve, &pair).map(|[_, private]| private)
 }
 
 /// Imports a public key from a SubjectPublicKeyInfo.
@@ -121,7 +121,7 @@ pub(super) fn public(
     } else {
         ParsedPublicKey::new(Group::of(curve)?.verification, spki)?;
     }
-    Ok(half(KeyClass::Public, (curve, spki, point), spki))
+    Ok(key_of_pair(KeyClass::Public, (curve, spki, point), spki))
 }
 
 /// The first byte of an uncompressed point.
@@ -131,24 +131,26 @@ fn curve_of(algorithm: &AlgorithmIdentifierRef<'_>) -> Result<Curve, InvalidKeyE
     algorithm.parameters_oid().ok().and_then(crypto::curve::named).ok_or(InvalidKeyError)
 }
 
-fn halves(curve: Curve, pair: &EcdsaKeyPair) -> Result<[PlaintextKey; 2], InvalidKeyError> {
+/// Returns the public key and then the private key of a pair.
+fn both_keys(curve: Curve, pair: &EcdsaKeyPair) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(pair.public_key())?;
     let public = (curve, spki.as_ref(), pair.public_key().as_ref());
     Ok([
-        half(KeyClass::Public, public, spki.as_ref()),
-        half(KeyClass::Private, public, pair.to_pkcs8v1()?.as_ref()),
+        key_of_pair(KeyClass::Public, public, spki.as_ref()),
+        key_of_pair(KeyClass::Private, public, pair.to_pkcs8v1()?.as_ref()),
     ])
 }
 
-fn p224_halves(key: &p224::Private) -> Result<[PlaintextKey; 2], InvalidKeyError> {
+fn both_p224_keys(key: &p224::Private) -> Result<[PlaintextKey; 2], InvalidKeyError> {
     let spki = key.public().spki()?;
     let point = key.public().point();
     let public = (Curve::P224, spki.as_slice(), point.as_slice());
-    Ok([half(KeyClass::Public, public, &spki), half(KeyClass::Private, public, &key.pkcs8()?)])
+    Ok([key_of_pair(KeyClass::Public, public, &spki), key_of_pair(KeyClass::Private, public, &key.pkcs8()?)])
 }
 
-/// Returns one key of a pair, with the given value. Its attributes are derived from the public key.
-fn half(class: KeyClass, (curve, spki, point): (Curve, &[u8], &[u8]), value: &[u8]) -> PlaintextKey {
+/// Returns one key of a pair, with the given value. Both keys take their attributes from the public key, which the
+/// tuple describes. The public point is reported as the attribute `modulus`.
+fn key_of_pair(class: KeyClass, (curve, spki, point): (Curve, &[u8], &[u8]), value: &[u8]) -> PlaintextKey {
     let attributes = Attributes {
         sign: class == KeyClass::Private,
         verify: class == KeyClass::Public,

@@ -1,4 +1,4 @@
-//! Ed25519 key pairs. These use `ed25519-dalek` throughout, because aws-lc-rs has no Ed25519ph.
+//! Ed25519 key pairs. These use `ed25519-dalek` throughout, because aws-lc-rs lacks the prehashed variant, Ed25519ph.
 
 use aws_lc_rs::rand;
 use der::asn1::{BitStringRef, OctetStringRef};
@@ -26,7 +26,7 @@ pub(super) fn pair() -> Result<[PlaintextKey; 2], InvalidKeyError> {
     Ok([public_key_of(&key.verifying_key())?.mark_generated(), private_key_of(&key)?.mark_generated()])
 }
 
-/// Imports a private key from PKCS #8 without attributes.
+/// Imports a private key from PKCS #8 whose optional fields, such as PKCS #8 attributes, are already removed.
 pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     private_key_of(&signing_key(pkcs8)?)
 }
@@ -39,6 +39,7 @@ pub(super) fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
 /// Parses a private key in PKCS #8.
 pub(in crate::cryptography) fn signing_key(pkcs8: &[u8]) -> Result<SigningKey, InvalidKeyError> {
     let info = PrivateKeyInfoRef::from_der(pkcs8)?;
+    // RFC 8410 puts the seed in an OCTET STRING of its own, inside that of PKCS #8.
     let seed = <&OctetStringRef>::from_der(info.private_key.as_bytes())?;
     if info.algorithm != ALGORITHM {
         return Err(InvalidKeyError);
@@ -59,12 +60,12 @@ pub(in crate::cryptography) fn verifying_key(spki: &[u8]) -> Result<VerifyingKey
 fn private_key_of(key: &SigningKey) -> Result<PlaintextKey, InvalidKeyError> {
     let seed = Zeroizing::new(OctetStringRef::new(key.as_bytes())?.to_der()?);
     let pkcs8 = Zeroizing::new(PrivateKeyInfoRef::new(ALGORITHM, OctetStringRef::new(&seed)?).to_der()?);
-    let common = common(KeyClass::Private, &key.verifying_key())?;
+    let common = pair_attributes(KeyClass::Private, &key.verifying_key())?;
     Ok(PlaintextKey::new(Attributes { sign: true, ..common }, &pkcs8))
 }
 
 fn public_key_of(key: &VerifyingKey) -> Result<PlaintextKey, InvalidKeyError> {
-    let attributes = Attributes { verify: true, ..common(KeyClass::Public, key)? };
+    let attributes = Attributes { verify: true, ..pair_attributes(KeyClass::Public, key)? };
     Ok(PlaintextKey::new(attributes, &encode_spki(key)?))
 }
 
@@ -73,7 +74,9 @@ fn encode_spki(key: &VerifyingKey) -> Result<Vec<u8>, InvalidKeyError> {
     Ok(SubjectPublicKeyInfoRef { algorithm: ALGORITHM, subject_public_key }.to_der()?)
 }
 
-fn common(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, InvalidKeyError> {
+/// Returns the attributes that both keys of a pair share. As for other EC keys, the public point is reported as the
+/// attribute `modulus`.
+fn pair_attributes(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, InvalidKeyError> {
     Ok(Attributes {
         value_len: Curve::Ed25519.key_length(),
         kcv: pair_kcv(&encode_spki(key)?),

@@ -10,7 +10,7 @@ use super::{InvalidKeyError, ed25519};
 use protocol::key::KeyType;
 
 /// Returns the key type that an algorithm identifier denotes.
-pub(super) fn kind(oid: ObjectIdentifier) -> Result<KeyType, InvalidKeyError> {
+pub(super) fn key_type_of(oid: ObjectIdentifier) -> Result<KeyType, InvalidKeyError> {
     match oid {
         RSA => Ok(KeyType::Rsa),
         EC | ed25519::OID => Ok(KeyType::Ec),
@@ -19,11 +19,12 @@ pub(super) fn kind(oid: ObjectIdentifier) -> Result<KeyType, InvalidKeyError> {
     }
 }
 
-/// Strips PKCS #8 of its attributes and of the optional public key, which might belong to another key.
+/// Returns the type of a private key in PKCS #8, and the key without its optional fields: the PKCS #8 attributes, and
+/// the public key, which might belong to another private key.
 pub(super) fn bare_private_key(pkcs8: &[u8]) -> Result<(KeyType, Zeroizing<Vec<u8>>), InvalidKeyError> {
     let key = PrivateKeyInfoRef::from_der(pkcs8)?;
     let bare = PrivateKeyInfoRef::new(key.algorithm, key.private_key).to_der()?;
-    Ok((kind(key.algorithm.oid)?, Zeroizing::new(bare)))
+    Ok((key_type_of(key.algorithm.oid)?, Zeroizing::new(bare)))
 }
 
 /// Parses a SubjectPublicKeyInfo. Trailing bytes are an error.

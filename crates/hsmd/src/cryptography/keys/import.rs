@@ -65,9 +65,9 @@ pub fn secret(key_type: KeyType, value: &[u8]) -> Result<PlaintextKey, InvalidKe
 ///
 /// Fails if the bytes are not a valid key of `key_type`.
 pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
-    let (kind, bare) = encoding::bare_private_key(pkcs8)?;
-    match kind {
-        _ if kind != key_type => Err(InvalidKeyError),
+    let (actual_type, bare) = encoding::bare_private_key(pkcs8)?;
+    match actual_type {
+        _ if actual_type != key_type => Err(InvalidKeyError),
         KeyType::Rsa => rsa::private(&bare),
         KeyType::Ec => ed25519::private(&bare).or_else(|_| ec::private(&bare)),
         KeyType::Dsa => dsa::private(&bare),
@@ -85,7 +85,7 @@ pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<PlaintextKey, InvalidK
 /// Fails if the bytes are not a valid key of a supported type.
 pub fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let key = encoding::public_key(spki)?;
-    match encoding::kind(key.algorithm.oid)? {
+    match encoding::key_type_of(key.algorithm.oid)? {
         KeyType::Rsa => rsa::public(spki),
         KeyType::Ec => ed25519::public(spki).or_else(|_| ec::public(spki, &key)),
         KeyType::Dsa => dsa::public(&key),

@@ -1,5 +1,5 @@
-//! ML-DSA key pairs, which can be generated but not imported. These use the `ml-dsa` crate, because aws-lc-rs
-//! signs only whole messages.
+//! ML-DSA key pairs, which can be generated but not imported. These use the `ml-dsa` crate, because aws-lc-rs signs
+//! only whole messages, and not the representative µ that a caller has computed from a message.
 
 use aws_lc_rs::rand;
 use ml_dsa::pkcs8::spki::AssociatedAlgorithmIdentifier;
@@ -31,14 +31,14 @@ where
     let key = SigningKey::<P>::from_seed((&*seed).into());
     let pkcs8 = key.to_pkcs8_der().map_err(|_| InvalidKeyError)?;
     let spki = key.verifying_key().to_public_key_der().map_err(|_| InvalidKeyError)?;
-    let half = |class, value_len| Attributes {
+    let attributes = |class, value_len| Attributes {
         value_len,
         kcv: pair_kcv(spki.as_bytes()),
         sign: class == KeyClass::Private,
         verify: class == KeyClass::Public,
         ..default_attributes(class, KeyType::MlDsa)
     };
-    let public = PlaintextKey::new(half(KeyClass::Public, set.public_key_bytes()), spki.as_bytes());
-    let private = PlaintextKey::new(half(KeyClass::Private, set.private_key_bytes()), pkcs8.as_bytes());
+    let public = PlaintextKey::new(attributes(KeyClass::Public, set.public_key_bytes()), spki.as_bytes());
+    let private = PlaintextKey::new(attributes(KeyClass::Private, set.private_key_bytes()), pkcs8.as_bytes());
     Ok([public.mark_generated(), private.mark_generated()])
 }

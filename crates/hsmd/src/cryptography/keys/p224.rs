@@ -29,22 +29,22 @@ impl Private {
     pub(super) fn generate() -> Result<Self, InvalidKeyError> {
         let mut scalar = Zeroizing::new([0; BYTES]);
         rand::fill(scalar.as_mut_slice())?;
-        // A random scalar exceeds the group order with a probability of 2^-112.
+        // A random scalar exceeds the group order with a probability of only 2^-112, so a failure is not retried.
         SecretKey::from_slice(scalar.as_slice()).map(Self).map_err(|_| InvalidKeyError)
     }
 
     /// Parses a P-224 key in PKCS #8. If it embeds a curve or a public point, these must match the key.
     pub(in crate::cryptography) fn parse(pkcs8: &[u8]) -> Result<Self, InvalidKeyError> {
         let inner = EcPrivateKey::from_der(PrivateKeyInfoRef::from_der(pkcs8)?.private_key.as_bytes())?;
-        // Some encoders omit leading zeros, or add one.
+        // Some encoders omit the scalar's leading zeros, and others add a zero. Strip them all, and pad to `BYTES`.
         let digits = der::asn1::UintRef::new(inner.private_key)?.as_bytes();
         let zeros = vec![0; BYTES.checked_sub(digits.len()).ok_or(InvalidKeyError)?];
         let scalar = Zeroizing::new([&zeros, digits].concat());
         let key = SecretKey::from_slice(&scalar).map_err(|_| InvalidKeyError)?;
         let curve = inner.parameters.and_then(sec1::EcParameters::named_curve);
-        let is_own = |point| PublicKey::from_sec1_bytes(point).ok() == Some(key.public_key());
+        let is_own_point = |point| PublicKey::from_sec1_bytes(point).ok() == Some(key.public_key());
         let is_consistent = curve.is_none_or(|curve| curve == crypto::curve::oid(Curve::P224))
-            && inner.public_key.is_none_or(is_own);
+            && inner.public_key.is_none_or(is_own_point);
         if is_consistent { Ok(Self(key)) } else { Err(InvalidKeyError) }
     }
 
@@ -101,8 +101,8 @@ impl Public {
 
     /// Returns whether `signature`, in DER, is valid for a hash of [`BYTES`] bytes.
     pub(in crate::cryptography) fn verifies(&self, hash: &[u8], signature: &[u8]) -> bool {
-        let numbers = ecdsa::der_to_fixed(signature, 2 * BYTES);
-        let signature = numbers.and_then(|numbers| Signature::from_slice(&numbers).ok());
+        let r_and_s = ecdsa::der_to_fixed(signature, 2 * BYTES);
+        let signature = r_and_s.and_then(|bytes| Signature::from_slice(&bytes).ok());
         signature
             .is_some_and(|signature| VerifyingKey::from(&self.0).verify_prehash(hash, &signature).is_ok())
     }

@@ -19,13 +19,14 @@ impl PlaintextKey {
         Self { attributes, value: Zeroizing::new(value.to_vec()) }
     }
 
-    /// Marks the key as generated in the HSM. The creation template decides later whether it is extractable.
+    /// Marks the key as generated in the HSM. A secret or private key starts as `never_extractable`, which the HSM
+    /// clears later if the caller's template makes the key extractable.
     pub(in crate::cryptography) fn mark_generated(self) -> Self {
-        let is_secret = self.attributes.sensitive;
+        let is_sensitive = self.attributes.sensitive;
         let attributes = Attributes {
             local: true,
-            always_sensitive: is_secret,
-            never_extractable: is_secret,
+            always_sensitive: is_sensitive,
+            never_extractable: is_sensitive,
             ..self.attributes
         };
         Self { attributes, ..self }
@@ -64,8 +65,8 @@ pub(super) fn default_attributes(class: KeyClass, key_type: KeyType) -> Attribut
     }
 }
 
-/// Returns the check value of both keys of a pair: the first three bytes of the SHA-1 of the public key in
-/// DER, as `openssl pkey -pubout -outform DER` writes it.
+/// Returns the key check value (KCV) that both keys of a pair have: the first three bytes of the SHA-1 of the public
+/// key in DER, as `openssl pkey -pubout -outform DER` writes it.
 pub(super) fn pair_kcv(spki: &[u8]) -> Option<[u8; 3]> {
     digest(&SHA1_FOR_LEGACY_USE_ONLY, spki).as_ref().first_chunk::<3>().copied()
 }

@@ -38,9 +38,9 @@ pub(super) fn pair(bits: u32, exponent: u32) -> Result<[PlaintextKey; 2], Invali
     Ok([public_key_of(pair.public_key())?.mark_generated(), private_key_of(&pair)?.mark_generated()])
 }
 
-/// Generates a pair with a size or exponent that aws-lc-rs does not offer, using the `rsa` crate. aws-lc-rs
-/// validates the result when it parses it. RUSTSEC-2023-0071 (timing of private operations) does not affect
-/// key generation.
+/// Generates a pair with a size or exponent that aws-lc-rs does not offer, using the `rsa` crate. aws-lc-rs validates
+/// the new key while parsing it. The advisory RUSTSEC-2023-0071 against the `rsa` crate concerns the timing of private
+/// operations, and does not affect key generation.
 fn generate_with_rsa_crate(bits: u32, exponent: u32) -> Result<KeyPair, InvalidKeyError> {
     let bits = usize::try_from(bits).map_err(|_| InvalidKeyError)?;
     let key = PrivateKey::new_with_exp(&mut Random, bits, exponent.into()).map_err(|_| InvalidKeyError)?;
@@ -48,7 +48,7 @@ fn generate_with_rsa_crate(bits: u32, exponent: u32) -> Result<KeyPair, InvalidK
     Ok(KeyPair::from_pkcs8(pkcs8.as_bytes())?)
 }
 
-/// Imports a private key from PKCS #8 without attributes.
+/// Imports a private key from PKCS #8 whose optional fields, such as PKCS #8 attributes, are already removed.
 pub(super) fn private(pkcs8: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     private_key_of(&KeyPair::from_pkcs8(pkcs8)?)
 }
@@ -60,29 +60,29 @@ pub(super) fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
 
 fn private_key_of(pair: &KeyPair) -> Result<PlaintextKey, InvalidKeyError> {
     let pkcs8 = AsDer::<Pkcs8V1Der<'_>>::as_der(pair)?;
-    let common = common(KeyClass::Private, pair.public_key())?;
+    let common = pair_attributes(KeyClass::Private, pair.public_key())?;
     Ok(PlaintextKey::new(Attributes { decrypt: true, unwrap: true, sign: true, ..common }, pkcs8.as_ref()))
 }
 
 fn public_key_of(key: &PublicKey) -> Result<PlaintextKey, InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(key)?;
-    let common = common(KeyClass::Public, key)?;
+    let common = pair_attributes(KeyClass::Public, key)?;
     Ok(PlaintextKey::new(Attributes { encrypt: true, wrap: true, verify: true, ..common }, spki.as_ref()))
 }
 
 /// Returns the attributes that both keys of a pair share. Fails if the modulus or exponent is out of range.
-fn common(class: KeyClass, key: &PublicKey) -> Result<Attributes, InvalidKeyError> {
+fn pair_attributes(class: KeyClass, key: &PublicKey) -> Result<Attributes, InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(key)?;
     let modulus = key.modulus();
     let modulus = modulus.big_endian_without_leading_zero();
     let exponent = key.exponent();
     let exponent = exponent.big_endian_without_leading_zero();
-    let bits = bits(modulus)?;
-    if !BITS.contains(&bits) || !is_valid_exponent(number(exponent)?) {
+    let bits = bit_length(modulus)?;
+    if !BITS.contains(&bits) || !is_valid_exponent(parse_u32(exponent)?) {
         return Err(InvalidKeyError);
     }
     Ok(Attributes {
-        // AWS reports 512 for a 2048-bit key.
+        // AWS reports twice the length of the modulus in bytes: 512 for a 2048-bit key.
         value_len: bits / 4,
         kcv: pair_kcv(spki.as_ref()),
         modulus: Some(modulus.to_vec()),
@@ -97,13 +97,14 @@ fn is_valid_exponent(exponent: u32) -> bool {
 }
 
 /// Returns the bit length of a big-endian integer without leading zero bytes.
-fn bits(number: &[u8]) -> Result<u32, InvalidKeyError> {
+fn bit_length(number: &[u8]) -> Result<u32, InvalidKeyError> {
     let first = number.first().ok_or(InvalidKeyError)?;
     let bytes = u32::try_from(number.len()).map_err(|_| InvalidKeyError)?;
     bytes.saturating_mul(8).checked_sub(first.leading_zeros()).ok_or(InvalidKeyError)
 }
 
-fn number(bytes: &[u8]) -> Result<u32, InvalidKeyError> {
-    let digit = |number: u32, byte: &u8| number.checked_mul(256)?.checked_add(u32::from(*byte));
-    bytes.iter().try_fold(0, digit).ok_or(InvalidKeyError)
+/// Parses a big-endian integer. Fails if it does not fit in 32 bits.
+fn parse_u32(bytes: &[u8]) -> Result<u32, InvalidKeyError> {
+    let append_byte = |number: u32, byte: &u8| number.checked_mul(256)?.checked_add(u32::from(*byte));
+    bytes.iter().try_fold(0, append_byte).ok_or(InvalidKeyError)
 }
