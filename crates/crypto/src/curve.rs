@@ -19,7 +19,7 @@ pub fn oid(curve: Curve) -> ObjectIdentifier {
     }
 }
 
-/// Returns the curve with this identifier, if HSMs have it.
+/// Returns the curve with this identifier, or `None` if HSMs do not support it.
 #[must_use]
 pub fn named(identifier: ObjectIdentifier) -> Option<Curve> {
     Curve::ALL.into_iter().find(|curve| oid(*curve) == identifier)

@@ -1,4 +1,7 @@
-//! AES key wrap, with the crate `aes-kw`: aws-lc-rs supports neither 192-bit keys nor a single block.
+//! AES key wrap, as in RFC 3394 and RFC 5649. In each function, `key` is the wrapping key, and `value` is the key that
+//! is wrapped.
+//!
+//! This module uses the crate `aes-kw`, because aws-lc-rs supports neither 192-bit keys nor wrapping a single block.
 
 use aes_kw::{KeyInit, KwAes128, KwAes192, KwAes256, KwpAes128, KwpAes192, KwpAes256};
 use aws_lc_rs::error::Unspecified;
@@ -6,7 +9,7 @@ use zeroize::Zeroizing;
 
 pub use crate::deprecated::key_wrap::*;
 
-/// RFC 3394 works on blocks of 8 bytes, and adds one.
+/// The block size of RFC 3394, in bytes. A wrapped value is one block longer than its padded plaintext.
 const BLOCK: usize = 8;
 
 /// A value cannot be wrapped.
@@ -29,7 +32,7 @@ pub enum KeyWrapError {
 #[error("the key could not be unwrapped")]
 pub struct KeyUnwrapError;
 
-/// The mechanism needs another type of key, or the key's value is invalid.
+/// The mechanism needs another type of wrapping key, or that key's value is invalid.
 pub struct UnsuitableKeyError;
 
 impl From<UnsuitableKeyError> for KeyWrapError {
@@ -104,6 +107,8 @@ enum Mode {
     Kwp,
 }
 
+/// Wraps a value, which must have at least `min_len` bytes. A key of an invalid length goes to AES-256, which rejects
+/// it.
 fn wrap_as(mode: Mode, key: &[u8], value: &[u8], min_len: usize) -> Result<Vec<u8>, KeyWrapError> {
     let mut wrapped = vec![0; value.len().next_multiple_of(BLOCK).saturating_add(BLOCK)];
     let result = match (mode, key.len()) {
@@ -117,6 +122,7 @@ fn wrap_as(mode: Mode, key: &[u8], value: &[u8], min_len: usize) -> Result<Vec<u
     if result.is_ok() && value.len() >= min_len { Ok(wrapped) } else { Err(KeyWrapError::LengthUnfit) }
 }
 
+/// Reverses [`wrap_as`]. Here, `min_len` is the minimum length of the wrapped value.
 fn unwrap_as(
     mode: Mode,
     key: &[u8],

@@ -1,7 +1,8 @@
-//! Cryptography that HSMs and tools have in common.
+//! The cryptography that both the HSMs and their clients use.
 //!
-//! [`digest`] has the hash functions, and [`curve`] and [`ecdsa`] have the encodings for elliptic curves. [`key_wrap`]
-//! wraps keys with AES. [`sealing`] encrypts what an HSM decrypts so that only one client can read it.
+//! [`digest`] has the hash functions, [`oid`] has the identifiers of key algorithms, and [`curve`] and [`ecdsa`] have
+//! the encodings for elliptic curves. [`key_wrap`] wraps keys with AES. [`sealing`] encrypts the plaintext in an HSM's
+//! response, so that only the client that asked for it can read it.
 
 pub mod curve;
 mod deprecated;

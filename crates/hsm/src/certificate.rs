@@ -1,17 +1,19 @@
-//! The HSM's certificates, and the restrictions on an HSM that has no owner yet.
+//! The HSM's certificates, and the restrictions on an HSM that has no owner yet. A cluster gets its owner when it is
+//! *initialized* with a certificate that the owner's CA has signed.
 
 use super::{Accepted, Context, Decide, RuleResult};
 use protocol::certificate::{Certificate, CertificateKind, GetCertificate};
 use protocol::{Access, Refusal, Request};
 
-/// The certificates of one HSM. They are not part of its history: each decision gets them with its `Env`.
+/// The certificates of one HSM. They are not part of the HSM's state, and no event changes them. Each decision gets
+/// them in its `Env`.
 #[derive(Clone)]
 pub struct Certificates {
     /// The manufacturer's CA certificate.
     pub manufacturer_root: Certificate,
     /// This HSM's hardware certificate, issued by the manufacturer's CA.
     pub hardware: Certificate,
-    /// The cluster's certificate, issued by the hardware.
+    /// The cluster's certificate, issued with the key of the hardware certificate.
     pub cluster_by_hardware: Certificate,
     /// The owner's certificates, or `None` until the cluster is initialized.
     pub owner: Option<OwnerCertificates>,
@@ -39,7 +41,7 @@ impl Certificates {
 }
 
 impl Context<'_> {
-    /// Rejects all but public requests until the cluster is initialized.
+    /// Until the cluster is initialized, rejects all requests except the public ones, which anyone may send.
     pub(super) fn check_initialized(&self, request: &Request) -> Result<(), Refusal> {
         match (request.access(), &self.env.certificates.owner) {
             (Access::Public, _) | (_, Some(_)) => Ok(()),

@@ -1,4 +1,5 @@
-//! Computations with key values, which rules never see in plaintext.
+//! Computations with key values. The rules that decide requests have those values only in encrypted form, as
+//! [`Material`]. So a rule asks for a [`Computation`], and the request is decided again with the result.
 
 use super::{Context, Material, NewKey, RuleError, Work, WorkOutput};
 use protocol::cipher::{CipherMechanism, MacMechanism};
@@ -24,7 +25,7 @@ pub enum Computation {
     },
     /// Encrypts the caller's data with a wrapping mechanism.
     WrapHost { wrapping: Material, mechanism: WrapMechanism, data: SecretBytes },
-    /// Decrypts data with a wrapping mechanism, and encrypts it to a recipient.
+    /// Decrypts data with a wrapping mechanism, and encrypts the plaintext for `recipient`, a key of the caller.
     UnwrapHost { wrapping: Material, mechanism: WrapMechanism, wrapped: WrappedBytes, recipient: Vec<u8> },
     /// Imports a public key.
     #[doc(alias = "ImportPublic")]
@@ -37,7 +38,7 @@ pub enum Computation {
     Verify { key: Material, mechanism: SignMechanism, hash: Vec<u8>, signature: Vec<u8> },
     /// Encrypts data.
     Encrypt { key: Material, mechanism: CipherMechanism, data: SecretBytes },
-    /// Decrypts data, and encrypts it to a recipient.
+    /// Decrypts data, and encrypts the plaintext for `recipient`, a key of the caller.
     Decrypt { key: Material, mechanism: CipherMechanism, encrypted: WrappedBytes, recipient: Vec<u8> },
     /// Computes a MAC.
     Authenticate { key: Material, mechanism: MacMechanism, data: SecretBytes },
@@ -60,9 +61,11 @@ pub enum ComputationOutput {
     Key(Box<NewKey>),
     /// The result of [`Computation::UnwrapHost`] and [`Computation::Decrypt`].
     Sealed(SealedBytes),
-    /// The result of all others: a SubjectPublicKeyInfo in DER, a signature, or nothing.
+    /// The result of all other computations: a SubjectPublicKeyInfo in DER, a signature, a MAC, random bytes, or no
+    /// bytes after a successful verification.
     Bytes(Vec<u8>),
-    /// The result of [`Computation::Unwrap`] if an HSM generated the value for an RSA-AES wrap.
+    /// The result of [`Computation::Unwrap`] if the unwrapped value is the temporary AES key of an RSA-AES wrap. An HSM
+    /// recognizes the temporary keys that HSMs generate by a checksum in their value.
     TemporaryKey(Box<NewKey>),
 }
 
@@ -89,8 +92,11 @@ impl ComputationOutput {
 }
 
 impl<'a> Context<'a> {
-    /// Returns the result of a computation, or requests it. The result of a different computation is ignored,
-    /// because a handle may refer to another key by now.
+    /// Returns the result of a computation, or asks for the computation with [`RuleError::Needs`]. `extract` selects
+    /// the variant of the output that the caller expects, such as [`ComputationOutput::bytes`].
+    ///
+    /// A result counts only if it is for an equal computation, because a handle may have come to refer to another key
+    /// since the previous attempt.
     pub(super) fn computed<T>(
         &self,
         computation: Computation,

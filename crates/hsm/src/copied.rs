@@ -1,4 +1,4 @@
-//! The contents of masked objects: keys and users that are copied to other HSMs.
+//! The contents of masked objects. A *masked object* is a key or a user in encrypted form, for copying to other HSMs.
 
 use std::sync::Arc;
 
@@ -32,9 +32,11 @@ pub struct CopiedKey {
     pub material: Material,
     pub owner: (UserType, String),
     pub shared_with: Vec<(UserType, String)>,
+    /// The number of users who must approve the key's management and use; see [`Key::m_value`](crate::Key::m_value).
     pub m_value: u8,
+    /// The number of approved changes, and the key's marks; see [`Key::approved`](crate::Key::approved).
     pub approved: u32,
-    /// The key's properties, which are encoded after the key because its format predates them.
+    /// The key's properties. This struct's format predates them, so a [`CopiedObject`] encodes them after the struct.
     #[serde(skip)]
     pub properties: KeyProperties,
 }
@@ -73,6 +75,7 @@ enum Encoded {
 impl Serialize for CopiedObject {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = match self {
+            // Only this variant can hold the properties that were added in protocol version 10 or later.
             Self::Key(key) if key.properties.since() >= TENTH => {
                 EncodedRef::KeyWithProperties(key, &key.properties)
             }
@@ -103,7 +106,8 @@ impl From<Encoded> for CopiedObject {
 }
 
 impl CopiedKey {
-    /// Returns the first protocol version whose HSMs can hold the key, or `None` if all that replicate can.
+    /// Returns the first protocol version whose HSMs can hold the key. Returns `None` if that is before version 5,
+    /// because every release that replicates keys can hold such a key.
     #[must_use]
     pub fn since(&self) -> Option<u16> {
         Some(self.attributes.since().max(self.properties.since())).filter(|since| *since >= FIFTH)

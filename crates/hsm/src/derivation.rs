@@ -1,7 +1,9 @@
 //! The rule for key derivation.
 //!
-//! Only a key's owner may derive from it, so that a user who may merely use it cannot obtain keys of their
-//! own.
+//! Only a key's owner may derive from it. Otherwise a user with whom the key is merely shared could derive keys from
+//! it, and would own them.
+//!
+//! A *guarded* key is one that only trusted keys may wrap (see `trust`). A key that is derived from it is guarded too.
 
 use std::slice;
 
@@ -11,8 +13,9 @@ use protocol::attribute::Attributes;
 use protocol::derivation::{Derivation, DeriveKey, MAX_INFO};
 use protocol::key::{KeyClass, KeyHandle, Template};
 
-/// The minimum length of a key derived from a guarded one. A shorter key could be found by brute force, a
-/// byte at a time, because a derived key often begins like a shorter one.
+/// The minimum length, in bytes, of a key that is derived from a guarded key. A derived key often begins with the bytes
+/// of a shorter key from the same derivation. Without a minimum, a caller could derive keys of 1, 2, 3 and more bytes,
+/// and find each new byte by brute force.
 const MIN_GUARDED_LEN: u32 = 16;
 
 impl Decide for DeriveKey {
@@ -40,7 +43,8 @@ impl Decide for DeriveKey {
 
         let attributes = self.template.flags.apply_to(new.attributes.clone());
         let attributes = Attributes {
-            // Otherwise the owner of a guarded key could extract a secret that it shares with others.
+            // If the base key is guarded, so is the derived key. Otherwise the owner could extract a secret that the
+            // base key shares with others, such as the result of ECDH.
             wrap_with_trusted: attributes.wrap_with_trusted || is_guarded,
             always_sensitive: base.attributes.always_sensitive,
             never_extractable: base.attributes.never_extractable,

@@ -1,4 +1,8 @@
-//! The events that change an HSM. The store keeps them as an event log.
+//! The events that change an HSM. Deciding a request yields events, and applying them makes the change. The store keeps
+//! those that outlive a restart as an event log.
+//!
+//! In the names of the variants, *followed* means replicated from another HSM, and a *bare* key is a key without its
+//! properties. A *token* is a quorum token, which collects approvals.
 
 use serde::{Deserialize, Serialize};
 
@@ -33,7 +37,7 @@ pub enum Event {
     /// A user's password was changed, which resets the failure count.
     PasswordChanged {
         id: UserId,
-        /// The user's type, which changes when a PRECO becomes a CO.
+        /// The user's type. It changes when the PRECO, the initial officer, sets a password and so becomes a CO.
         user_type: UserType,
         password: PasswordHash,
     },
@@ -43,11 +47,11 @@ pub enum Event {
     LoggedIn { session: SessionId, user: UserId },
     /// A session's login ended.
     LoggedOut(SessionId),
-    /// An operation was committed under an idempotency key.
+    /// An operation was committed. The HSM remembers its ID and its reply, so that a retry gets the same reply.
     Performed(CommittedOperation),
     /// A record was appended to the audit log.
     Recorded(AuditRecord),
-    /// [`KeyCreated`](Self::KeyCreated) of earlier releases, without the key's properties.
+    /// The form of [`KeyCreated`](Self::KeyCreated) that earlier releases wrote, without the key's properties.
     BareKeyCreated { handle: KeyHandle, key: Key, session: Option<SessionId> },
     /// A key was deleted.
     KeyDeleted(KeyHandle),
@@ -57,7 +61,7 @@ pub enum Event {
     AttributeSet { handle: KeyHandle, attribute: Attribute, value: Value },
     /// A user's key for quorum approvals was replaced or removed.
     QuorumKeySet { id: UserId, key: Option<QuorumKey> },
-    /// A service's M value was set.
+    /// The number of approvals that a service, such as user management, requires was set to `m`.
     MValueSet { service: Service, m: u8 },
     /// A token was issued to a session. It ends with the session's login.
     TokenIssued {
@@ -72,23 +76,24 @@ pub enum Event {
     TokenApproved { token: u32, approver: UserId, key: PublicKey },
     /// A token was consumed or deleted, or had expired.
     TokenRemoved(u32),
-    /// A digest was issued to a session, replacing any earlier one.
+    /// A second-factor challenge was issued to a session, replacing any earlier challenge.
     ChallengeGiven { session: SessionId, challenge: Challenge },
-    /// A session's digest was used, whether or not the signature was valid.
+    /// A session's challenge was used, whether or not the signature was valid.
     ChallengeUsed(SessionId),
     /// A record that counts unauthenticated commands was appended to the audit log.
     Tallied(CountedRecord),
-    /// The owner of the HSM's directory unlocked a user.
+    /// A locked-out user was unlocked, not by a client but by the owner of the HSM's directory on its host.
     Unlocked(UserId),
-    /// [`KeyFollowed`](Self::KeyFollowed) of earlier releases, without the key's properties.
+    /// The form of [`KeyFollowed`](Self::KeyFollowed) that earlier releases wrote, without the key's properties.
     BareKeyFollowed { handle: KeyHandle, key: Option<Key>, past: History },
-    /// All HSMs of the cluster know that these keys are deleted.
+    /// All HSMs of the cluster know that these keys are deleted, so this HSM drops the keys' histories.
     DeletionsForgotten(Vec<KeyHandle>),
     /// A record about a key was appended to the audit log.
     KeyRecorded(KeyRecord),
-    /// A ticket was issued for a session's login, replacing any earlier one.
+    /// A ticket was issued for a session's login, replacing any earlier ticket. With the ticket, other sessions can
+    /// join the login without a password.
     TicketGiven { session: SessionId, hash: [u8; 32] },
-    /// A session joined the login of another one.
+    /// A session presented a ticket, and so joined the login of another session.
     LoginJoined { session: SessionId, user: UserId },
     /// An application's certificate was stored, replacing any with this ID.
     CertificateStored { id: CertificateId, certificate: Box<StoredCertificate> },
@@ -102,7 +107,7 @@ pub enum Event {
     KeyTemplatesCopied { handle: KeyHandle, templates: KeyTemplates },
     /// A certificate, or its removal, was replicated from another HSM.
     CertificateFollowed(OfferedCertificate),
-    /// The HSM enforces the restrictions of this type from now on.
+    /// The HSM enforces the restrictions of this cluster type from now on.
     TypeSet(protocol::ClusterType),
     /// A key was made unmodifiable. Only earlier releases wrote this.
     KeyFrozen(KeyHandle),
@@ -110,12 +115,13 @@ pub enum Event {
     KeyCameFrozen(KeyHandle),
     /// A key was created, or replaced by a copy of itself.
     KeyCreated {
-        /// A handle of this node or, for a copy, that of its source.
+        /// A handle from this HSM's range or, for a copy, the handle of the original key.
         handle: KeyHandle,
         /// The key, with its encrypted value and its properties.
         #[serde(with = "key_format::whole")]
         key: Key,
-        /// The session that the key ends with, or `None` for a token key.
+        /// The session that the key ends with, or `None` for a committed token key. A new token key is *provisional*,
+        /// and ends with its session, until the client commits it.
         session: Option<SessionId>,
     },
     /// A key and its history were replicated from another HSM. A `key` of `None` is a deletion.
@@ -131,21 +137,25 @@ pub enum Event {
     /// A user's sessions were closed, at this time in microseconds since the Unix epoch. Earlier logins
     /// cannot be resumed.
     SessionsClosed { user: UserId, at: u64 },
-    /// A key that this HSM lacks was changed or deleted on the others.
+    /// A key that this HSM lacks was changed or deleted on the other HSMs. A creation of the key that arrives here late
+    /// must not undo that.
     KeyFenced(protocol::search::KeyRef),
-    /// A session key or a provisional key got this handle. It is all that a store keeps of such a key.
+    /// A session key or a provisional token key got this handle. The store keeps only this event of such a key, so that
+    /// the handle is not assigned again after a restart.
     HandleAssigned(KeyHandle),
-    /// The key value with this fingerprint may protect other keys, so no guarded key with it decrypts data.
+    /// The key value with this fingerprint may protect other keys, for example because a key with this value is or was
+    /// trusted. From now on, a key with this value decrypts no data if only trusted keys may wrap it.
     ValueMarked([u8; 32]),
-    /// A user was lost on this HSM only. Unlike a deletion, that revokes nothing on the others.
+    /// A test removed a user from this HSM only. Unlike a deletion, that does not unshare any key on the other HSMs.
     UserLost(UserId),
-    /// A key was deleted, or copied here on purpose, at this time in microseconds since the Unix epoch.
+    /// A key was deleted, or deliberately copied here, at this time in microseconds since the Unix epoch. If HSMs
+    /// disagree on whether the key exists, the later time wins.
     KeyTimestamped { handle: KeyHandle, at: u64 },
 }
 
 impl Event {
-    /// Returns whether the event concerns only a session's digest. Nothing else depends on that, so it needs
-    /// neither a commit nor a copy of the HSM.
+    /// Returns whether the event concerns only a session's second-factor challenge. No other state depends on a
+    /// challenge, so the event can be applied at once, without a write to the store or a copy of the HSM.
     #[must_use]
     pub fn is_challenge(&self) -> bool {
         matches!(self, Self::ChallengeGiven { .. } | Self::ChallengeUsed(_))

@@ -13,7 +13,8 @@ use protocol::key::{
 use protocol::wrap::{UnwrapByTemplate, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
-/// The attributes of a key that is about to be created. The key has all of them from its first moment.
+/// The attributes of a key that is about to be created. They are set as part of the creation, so the key never exists
+/// without them.
 #[derive(Clone, Debug)]
 pub struct NewKey {
     /// The label, ID, usage flags and lifetime.
@@ -35,7 +36,7 @@ pub struct WrappedKey {
     pub mechanism: WrapMechanism,
     /// The ciphertext, and its IV if the mechanism keeps that separate.
     pub wrapped: WrappedBytes,
-    /// Secret or private.
+    /// The class of the wrapped key: secret or private.
     pub class: KeyClass,
     /// The type of the wrapped key.
     pub key_type: KeyType,
@@ -96,7 +97,7 @@ impl Client {
         self.run(async |connection| connection.unwrap_key(unwrapping, wrapped, new).await)
     }
 
-    /// Derives a secret key of this type and length from the key `base`.
+    /// Derives a secret key of type `key_type`, with a length of `bytes`, from the key `base`.
     ///
     /// # Errors
     ///
@@ -224,7 +225,8 @@ impl Connection {
         creation: Creation<'_>,
     ) -> Result<[Key; N], Error> {
         match self.create_at_home(inputs, creation).await {
-            // No HSM is missing, so a retry cannot help: the cluster is too small.
+            // `TooFewCopies` would suggest that an HSM is down and that a retry may help. A cluster with a single
+            // member is simply too small.
             Err(Error::TooFewCopies(_)) if self.members().len() < 2 => Err(Error::Unavailable),
             keys => keys?.try_into().map_err(|_| Error::BadResponse),
         }

@@ -17,10 +17,11 @@ use protocol::{Operation, Refusal, Secret};
 
 /// A key that is ready for use, with a copy of its attributes.
 ///
-/// Operations check the copy, so that they can fail before any data is sent. The HSM checks the current attributes.
+/// Operations check the copy of the attributes, so that they can fail before any data is sent. The copy may be out of
+/// date, so the HSM checks the current attributes too.
 #[derive(Clone, Debug)]
 pub struct LoadedKey {
-    /// The key, which has passed the availability check.
+    /// The key, which has passed [`Client::check_availability`].
     pub key: Key,
     /// The attributes as they were last read.
     pub attributes: Arc<Attributes>,
@@ -43,7 +44,7 @@ impl Client {
         self.run(Connection::connect)
     }
 
-    /// Logs a crypto user in on all connections, replacing an earlier login. [`log_out`](Self::log_out) ends it.
+    /// Logs a crypto user in on all connections, replacing an earlier login. [`log_out`](Self::log_out) ends the login.
     ///
     /// # Errors
     ///
@@ -54,7 +55,7 @@ impl Client {
         // only count towards a lockout.
         if password.is_empty() {
             tracing::warn!("The password is empty, so the login was not sent to any HSM.");
-            // Every refused login ends the earlier login.
+            // A login that an HSM refuses ends the earlier login, so this refusal must end it too.
             self.log_out();
             return Err(Error::Refused(Refusal::LoginFailure));
         }
@@ -68,12 +69,12 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// Fails if no HSM has searched.
+    /// Fails if no HSM completes the search.
     pub fn find_keys(&self, search: &SearchKeys) -> Result<Vec<Key>, Error> {
         self.run(async |connection| connection.find(search).await)
     }
 
-    /// Runs the availability check on a key, and reads its attributes.
+    /// Checks that [enough HSMs have a key](Self::check_availability), and reads its attributes.
     ///
     /// # Errors
     ///
@@ -84,7 +85,8 @@ impl Client {
         Ok(LoadedKey { key, attributes })
     }
 
-    /// Checks that enough HSMs have a token key, and records them in `key`. A key that has passed once sends no request.
+    /// Checks that enough HSMs have a token key, so that the loss of one HSM does not lose the key. Records those HSMs
+    /// in `key`, so that no request is sent for a key that has passed before.
     ///
     /// # Errors
     ///
@@ -167,7 +169,7 @@ impl Client {
         Ok(())
     }
 
-    /// Sends a request that names `keys` to one HSM, with failover.
+    /// Sends a request that uses `keys` to one HSM, and fails over to another HSM if necessary.
     pub(super) fn send<O: Operation>(&self, keys: &[&Key], operation: O) -> Result<O::Reply, Error> {
         self.run(async |connection| connection.send(keys, operation).await)
     }

@@ -1,8 +1,9 @@
 //! Typed key operations: signatures, MACs, encryption, wrapping, derivation, import and random numbers.
 //!
-//! The operations are methods of [`Client`](crate::Client), and this module has their types. They do everything between an
-//! application's data and an HSM's request: hashing, signature encodings, chaining, padding, and the fallbacks for HSMs
-//! of earlier releases. A front end only maps its own names to these types.
+//! The operations are methods of [`Client`](crate::Client), and this module has their types. The operations do
+//! everything between an application's data and an HSM's request: hashing, signature encodings, chaining, padding, and
+//! the fallbacks for HSMs of earlier releases. A front end, such as the PKCS #11 library, only maps its own names to
+//! these types.
 //!
 //! | to | call |
 //! | --- | --- |
@@ -13,8 +14,8 @@
 //! | create a key | [`generate_key`](crate::Client::generate_key), [`import_key`](crate::Client::import_key), [`unwrap_key`](crate::Client::unwrap_key), [`derive_key`](crate::Client::derive_key) |
 //! | take a key out | [`wrap_key`](crate::Client::wrap_key), [`export_key`](crate::Client::export_key) |
 //!
-//! The methods of `Client` block. [`Connection`](crate::Connection) has asynchronous forms of those that `cloudhsm-cli`
-//! needs.
+//! The methods of `Client` block the calling thread. [`Connection`](crate::Connection) has asynchronous forms of the
+//! methods that `cloudhsm-cli` needs.
 //!
 //! # Examples
 //!
@@ -31,7 +32,7 @@
 //! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
 //! # testbed.set_up("createUser CU alice crypto12")?;
 //! # let seeds = testbed.dev().ok_or("no cluster")?.dials.clone();
-//! // `Settings::of` reads the seeds from a configuration file.
+//! // The seeds are the addresses of one or more HSMs. `Settings::of` reads them from a configuration file.
 //! let client = Client::new(Settings::new(seeds));
 //! client.log_in("alice", "crypto12")?;
 //!
