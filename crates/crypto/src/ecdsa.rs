@@ -5,19 +5,20 @@ use der::{Decode, Encode};
 
 pub use crate::deprecated::ecdsa::*;
 
-/// Converts a DER signature to r and s, padded to `length` bytes together. Returns `None` if it is malformed or does
-/// not fit.
+/// Converts a DER signature to r and s, each padded with leading zeros to half of `length` bytes. Returns `None` if the
+/// signature is malformed or does not fit.
 #[must_use]
 pub fn der_to_fixed(signature: &[u8], length: usize) -> Option<Vec<u8>> {
     let numbers = Vec::<UintRef<'_>>::from_der(signature).ok()?;
     let half = length / 2;
-    let mut all = Vec::with_capacity(length);
+    let mut fixed = Vec::with_capacity(length);
     for number in &numbers {
         let number = number.as_bytes();
-        all.resize(all.len().checked_add(half.checked_sub(number.len())?)?, 0);
-        all.extend_from_slice(number);
+        let leading_zeros = half.checked_sub(number.len())?;
+        fixed.resize(fixed.len().checked_add(leading_zeros)?, 0);
+        fixed.extend_from_slice(number);
     }
-    (all.len() == length).then_some(all)
+    (fixed.len() == length).then_some(fixed)
 }
 
 /// Converts the concatenation of r and s to DER.

@@ -1,12 +1,12 @@
-//! Encrypts bytes from inside an HSM for one client. No one else can read them, not even someone who sees the
-//! connection's plaintext, for example in a log of responses.
+//! To *seal* bytes is to encrypt them inside an HSM for the one client that asked for them. There are two schemes.
 //!
-//! Both sides generate a key pair for the one response (ECDH on P-256), derive a key from the shared secret
-//! (HKDF-SHA256), and use it once (AES-256-GCM).
+//! Exported keys are sealed for a [`Recipient`]. Both sides generate a key pair for the one response (ECDH on P-256),
+//! derive a key from the shared secret (HKDF-SHA256), and use that key once (AES-256-GCM). No one else can read the
+//! bytes, not even someone who sees the connection's plaintext.
 //!
-//! That scheme is for exported keys. Decrypted application data is sealed with a [`OneTimeKey`] that the request
-//! carries, which saves four curve operations for each call. Such data stays out of a log of responses, and is
-//! otherwise protected by TLS, like the plaintext of an encryption request.
+//! Decrypted application data is sealed with a [`OneTimeKey`] that the request carries, which saves four curve
+//! operations for each call. Someone who sees only the responses, for example in a log, cannot read the data. Otherwise
+//! only TLS protects the data, as it protects the plaintext in a request to encrypt.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::agreement::{self, ECDH_P256, PrivateKey, UnparsedPublicKey};
@@ -26,8 +26,8 @@ pub struct Recipient {
     public: Vec<u8>,
 }
 
-/// The other side's public key is not a point on P-256, the bytes were altered or are for another recipient, or the
-/// library failed.
+/// Sealing or opening failed. The other side's public key is not a point on P-256, the bytes were altered or are for
+/// another recipient, or the library failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the bytes cannot be sealed or opened")]
 pub struct SealError;
@@ -62,8 +62,8 @@ impl Recipient {
     ///
     /// Fails if the response was altered, or is for another recipient.
     pub fn open(&self, sealed: &SealedBytes) -> Result<SecretBytes, SealError> {
-        open(&agree(&self.private, &sealed.sender, [&sealed.sender, &self.public])?, sealed.sealed.clone())
-            .map(|bytes| SecretBytes::new(bytes.into()))
+        let key = agree(&self.private, &sealed.sender, [&sealed.sender, &self.public])?;
+        open(&key, sealed.sealed.clone()).map(|bytes| SecretBytes::new(bytes.into()))
     }
 }
 
@@ -98,11 +98,12 @@ impl OneTimeKey {
     }
 }
 
-/// Seals application data with a [`OneTimeKey`], or as [`seal`] does for clients that send a public key.
+/// Seals application data. `recipient` is either the value of a [`OneTimeKey`] or, as for [`seal`], a public key. The
+/// length tells them apart.
 ///
 /// # Errors
 ///
-/// Fails if `recipient` is neither such a key nor a public key.
+/// Fails if `recipient` is neither a one-time key nor a public key.
 pub fn seal_data(recipient: &[u8], bytes: &[u8]) -> Result<SealedBytes, SealError> {
     if recipient.len() == ONE_TIME_KEY {
         seal_with(&aes(recipient)?, Vec::new(), bytes)
@@ -131,6 +132,7 @@ fn open(key: &LessSafeKey, mut bytes: Vec<u8>) -> Result<Vec<u8>, SealError> {
     Ok(bytes)
 }
 
+/// Encrypts `bytes`. `sender` is the HSM's ephemeral public key, or empty if `key` is a one-time key.
 fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<SealedBytes, SealError> {
     // With capacity for the tag, the vector never grows. Growing would leave a copy of the plaintext in freed memory.
     let mut sealed = Vec::with_capacity(bytes.len().saturating_add(AES_256_GCM.tag_len()));
@@ -139,11 +141,12 @@ fn seal_with(key: &LessSafeKey, sender: Vec<u8>, bytes: &[u8]) -> Result<SealedB
     Ok(SealedBytes { sender, sealed })
 }
 
-/// Derives the AES key. Both public keys go into it, which binds a response to its sender and its recipient.
-fn agree(own: &PrivateKey, other: &[u8], both: [&[u8]; 2]) -> Result<LessSafeKey, SealError> {
+/// Derives the AES key from one side's private key and the other side's public key. `public_keys` are those of the
+/// sender and the recipient, in this order. They go into the derivation, which binds a response to both sides.
+fn agree(own: &PrivateKey, other: &[u8], public_keys: [&[u8]; 2]) -> Result<LessSafeKey, SealError> {
     agreement::agree(own, UnparsedPublicKey::new(&ECDH_P256, other), SealError, |secret| {
         let secret = Salt::new(HKDF_SHA256, b"hsmd sealed answer").extract(secret);
-        Ok(LessSafeKey::new(UnboundKey::from(secret.expand(&both, &AES_256_GCM)?)))
+        Ok(LessSafeKey::new(UnboundKey::from(secret.expand(&public_keys, &AES_256_GCM)?)))
     })
 }
 

@@ -1,4 +1,4 @@
-//! The rules for the attributes of keys.
+//! The rules for reading and changing the attributes of keys.
 
 use super::{Accepted, Context, Decide, Event, Key, RuleResult};
 use protocol::Refusal;
@@ -54,34 +54,36 @@ impl Decide for SetAttribute {
             SetBy::Nobody => return Err(Refusal::AttributeReadOnly.into()),
         };
 
-        // A CO can still withdraw trust, and a client that closes a session can still delete its session
-        // keys.
+        // Two attributes can be changed even on an unmodifiable key. A CO must be able to withdraw trust, and a client
+        // that closes a session must be able to make its session keys destroyable, in order to delete them.
         let is_exempt = self.attribute == Attribute::Trusted
             || (self.attribute == Attribute::Destroyable && !key.attributes.token);
         if key.properties.unmodifiable && !is_exempt {
             return Err(Refusal::AttributeReadOnly.into());
         }
 
-        let after = apply(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
+        let after = attributes_after(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
         let handle = self.handle;
         let attribute = self.attribute;
         let value = self.value.clone();
 
         let becomes_token = after.token && !key.attributes.token;
         let is_about_trust = attribute == Attribute::Trusted && (key.attributes.trusted || after.trusted);
-        let set = if becomes_token {
-            // Store the whole key, because an earlier snapshot does not include session keys.
+        let change = if becomes_token {
+            // The store keeps no session keys, so the event must carry the whole key and not only the change.
             Event::KeyCreated { handle, key: Key { attributes: after, ..Key::clone(key) }, session: None }
         } else {
             Event::AttributeSet { handle, attribute, value }
         };
+        // When a key gains or loses trust, every key that can decrypt what it encrypts is restricted too; see `trust`.
         let guards = if is_about_trust { context.hsm.keys.guard_related(key) } else { Vec::new() };
-        Ok(Accepted::new((), [set].into_iter().chain(guards).collect()))
+        Ok(Accepted::new((), [change].into_iter().chain(guards).collect()))
     }
 }
 
-/// Returns the attributes after the change, or `None` if the value is invalid or would undo a one-way change.
-fn apply(set: &SetAttribute, before: &Attributes) -> Option<Attributes> {
+/// Returns the attributes after the change, or `None` if the value is invalid or would undo a one-way change. `Token`
+/// can never be set to false, and `WrapWithTrusted` cannot once it is true.
+fn attributes_after(set: &SetAttribute, before: &Attributes) -> Option<Attributes> {
     let is_too_long = matches!(&set.value, Value::Text(text) if text.len() > MAX_TEXT);
     let is_one_way = set.attribute == Attribute::Token
         || (set.attribute == Attribute::WrapWithTrusted && before.wrap_with_trusted);

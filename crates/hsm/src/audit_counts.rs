@@ -1,7 +1,8 @@
 //! Counts the commands of unauthenticated clients for the audit log.
 //!
-//! They get one record for many commands, because such clients can send without limit, and the log is never
-//! pruned automatically.
+//! Many such commands share one audit record, because these clients can send without limit, and the log is never pruned
+//! automatically. Commands are of the same *kind*, and can share a record, if they have the same opcode and the same
+//! outcome.
 
 use core::net::IpAddr;
 use core::time::Duration;
@@ -13,8 +14,8 @@ use super::{Event, Hsm};
 /// The minimum interval between two records of one kind.
 const RECORD_INTERVAL: Duration = Duration::from_secs(60);
 
-/// The unauthenticated commands that are not recorded yet, by opcode and refusal. Both sets are finite, so
-/// the map is bounded.
+/// The unauthenticated commands that are not recorded yet, by opcode and refusal code. There are only finitely many
+/// opcodes and refusal codes, so the map is bounded.
 #[derive(Default)]
 pub struct AuditCounts(BTreeMap<(Opcode, Option<u32>), Kind>);
 
@@ -22,7 +23,7 @@ pub struct AuditCounts(BTreeMap<(Opcode, Option<u32>), Kind>);
 #[derive(Default)]
 struct Kind {
     /// The time of the last record, in microseconds since the Unix epoch.
-    recorded: Option<u64>,
+    last_recorded: Option<u64>,
     pending: Option<CommandGroup>,
 }
 
@@ -48,13 +49,13 @@ impl AuditCounts {
         }
     }
 
-    /// Takes the commands that are due for a record: the first of a kind at once, and later ones after a
-    /// minute.
+    /// Takes the commands that are due for a record. The first command of a kind is due at once, and later commands a
+    /// minute after that kind's last record.
     pub fn take_due(&mut self, now: u64) -> Vec<CommandGroup> {
         let mut due = Vec::new();
         for kind in self.0.values_mut().filter(|kind| kind.wait(now).is_some_and(|wait| wait.is_zero())) {
             due.extend(kind.pending.take());
-            kind.recorded = Some(now);
+            kind.last_recorded = Some(now);
         }
         due
     }
@@ -64,11 +65,11 @@ impl AuditCounts {
         self.0.values_mut().filter_map(|kind| kind.pending.take()).collect()
     }
 
-    /// Returns commands that could not be recorded to the pending ones.
+    /// Makes commands pending again after their records could not be stored. They are due at once.
     pub fn put_back(&mut self, due: Vec<CommandGroup>) {
         for group in due {
             if let Some(kind) = self.0.get_mut(&group.command.kind()) {
-                kind.recorded = None;
+                kind.last_recorded = None;
             }
             self.add(group);
         }
@@ -82,15 +83,18 @@ impl AuditCounts {
 }
 
 impl Kind {
+    /// Returns the time until this kind's next record is due, or `None` if nothing is pending.
     fn wait(&self, now: u64) -> Option<Duration> {
         self.pending.as_ref()?;
-        // Setting the clock back must not extend the interval.
-        let since = self.recorded.map(|recorded| Duration::from_micros(now.abs_diff(recorded)));
+        // If the clock was set back, `now` may be long before the last record. The absolute difference keeps that from
+        // delaying the next record until the clock has caught up.
+        let since = self.last_recorded.map(|recorded| Duration::from_micros(now.abs_diff(recorded)));
         Some(since.map_or(Duration::ZERO, |since| RECORD_INTERVAL.saturating_sub(since)))
     }
 }
 
 impl CommandGroup {
+    /// Merges another group into this one. Fields in which the commands differ, such as the user, are cleared.
     fn add(&mut self, other: Self) {
         self.command.keep_common(&other.command);
         self.tally.add(other.tally);

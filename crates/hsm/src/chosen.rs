@@ -1,10 +1,12 @@
-//! The key handles and user IDs that a test has chosen, so that a script with real numbers runs on a test cluster.
+//! Lets a test choose the handles of new keys and the IDs of new users. A script that names the handles and IDs of a
+//! production cluster can then run on a test cluster.
 //!
 //! No request can choose a number, and no store holds the choices: they are an input of [`Hsm::decide_with`].
 //!
-//! A key takes its handle when an HSM creates it, also a session key. If a fault loses that response, and the client
-//! creates the key again on another HSM, the second key takes the next number. Later keys and users may continue above
-//! a chosen number, but never get it again.
+//! A chosen number is *waiting* until a new key or user *takes* it. A key, even a session key, takes its handle when an
+//! HSM creates it. If an injected fault loses that response, and the client creates the key again on another HSM, the
+//! second key takes the next number. Later keys and users may be numbered upwards from a chosen number, but never get
+//! that number again.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -31,9 +33,11 @@ pub enum Choice {
 pub struct ChosenNumbers {
     /// The numbers that nothing has taken, in the order of their use.
     waiting: Vec<Choice>,
-    /// The handles that keys have taken. The HSM whose range has such a handle may never see the key.
+    /// The handles that keys have taken. Each HSM assigns handles from a range of its own. A chosen handle may lie in
+    /// the range of an HSM that never sees the key, and that HSM must still skip the handle.
     handles: BTreeSet<KeyHandle>,
-    /// The IDs that users have taken, in ascending order. Each HSM creates a user by itself, and looks the ID up here.
+    /// The IDs that users have taken, in ascending order, each with the user's type and name. Every HSM creates a user
+    /// separately, and looks here for the ID that the user got on the first HSM.
     users: Vec<(UserId, UserType, String)>,
 }
 
@@ -60,7 +64,7 @@ impl ChosenNumbers {
     ///
     /// # Errors
     ///
-    /// Fails if it conflicts with an earlier one.
+    /// Fails if the handle has been chosen before, or if the user ID is not above all IDs chosen so far.
     pub fn add(&mut self, choice: Choice) -> Result<(), ChoiceError> {
         match choice {
             Choice::Key(handle) if self.has_handle(handle) => {
@@ -101,22 +105,23 @@ impl ChosenNumbers {
     }
 
     /// Records the numbers that a decision has taken.
-    fn take(&mut self, decision: &Decision) {
+    fn record_taken(&mut self, decision: &Decision) {
         for event in &decision.events {
             if let Event::KeyCreated { handle, .. } = event
-                && self.remove(Choice::Key(*handle))
+                && self.remove_waiting(Choice::Key(*handle))
             {
                 self.handles.insert(*handle);
             }
             if let Event::UserCreated { id, user } = event
-                && self.remove(Choice::User(*id))
+                && self.remove_waiting(Choice::User(*id))
             {
                 self.users.push((*id, user.user_type, user.name.as_str().to_owned()));
             }
         }
     }
 
-    fn remove(&mut self, choice: Choice) -> bool {
+    /// Removes a choice from the waiting numbers, and returns whether it was among them.
+    fn remove_waiting(&mut self, choice: Choice) -> bool {
         let was_waiting = self.waiting.contains(&choice);
         self.waiting.retain(|other| *other != choice);
         was_waiting
@@ -141,7 +146,7 @@ impl ChosenNumbers {
     }
 }
 
-/// Formats the directive that makes the choice.
+/// Formats the choice as a test script makes it, such as `next key 262177` or `next user 5`.
 impl fmt::Display for Choice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -171,7 +176,7 @@ impl Hsm {
         env: &Env<'_>,
     ) -> Decision {
         let decision = Context { hsm: self, caller, env, chosen: Some(chosen) }.decide_round(request, round);
-        chosen.take(&decision);
+        chosen.record_taken(&decision);
         decision
     }
 
@@ -197,7 +202,7 @@ impl Hsm {
 }
 
 impl Context<'_> {
-    /// Returns the handles for new keys: the chosen ones, and then this node's own.
+    /// Returns the handles for new keys: first the chosen handles, and then handles from this HSM's own range.
     pub(super) fn new_handles(&self, count: usize) -> Result<Vec<KeyHandle>, Refusal> {
         let Some(chosen) = self.chosen else { return self.own_handles(count) };
         let is_free = |handle: &KeyHandle| self.hsm.keys.get(*handle).is_err();
@@ -206,23 +211,25 @@ impl Context<'_> {
         Ok(handles)
     }
 
-    /// Returns the next handles of this node's range that no test has chosen.
+    /// Returns the next handles of this HSM's range that no test has chosen.
     pub(super) fn own_handles(&self, count: usize) -> Result<Vec<KeyHandle>, Refusal> {
         let Hsm { keys, identity, .. } = self.hsm;
         let Some(chosen) = self.chosen else { return keys.handles(identity.node_id, count) };
-        // A choice at the end of the range makes the node start over long before it has used all its handles.
+        // After a chosen handle at the end of the range, the HSM wraps around to the start long before it has used all
+        // its handles. It must then skip the handles of deleted keys, which would otherwise be reused early.
         let is_unused = |handle| !chosen.has_handle(handle) && !self.hsm.remembers_deletion(handle);
         keys.handles_where(identity.node_id, count, is_unused)
     }
 
-    /// Returns the ID for a new user: the one that was chosen for this user or the next, or else this HSM's own.
+    /// Returns the ID for a new user. That is the chosen ID that this user has taken on another HSM, or else the next
+    /// waiting ID, or else this HSM's lowest free ID that no other user has taken.
     pub(super) fn new_user_id(&self, user_type: UserType, name: &str) -> Result<UserId, Refusal> {
         let lowest = self.hsm.free_user_id()?;
         let Some(chosen) = self.chosen else { return Ok(lowest) };
         let taken = || chosen.users.iter().filter(|(id, ..)| *id >= lowest);
-        if let Some((id, ..)) =
-            taken().rfind(|(_, kind, known)| *kind == user_type && known.eq_ignore_ascii_case(name))
-        {
+        if let Some((id, ..)) = taken().rfind(|(_, taken_type, taken_name)| {
+            *taken_type == user_type && taken_name.eq_ignore_ascii_case(name)
+        }) {
             return Ok(*id);
         }
         if let Some(id) = chosen.waiting_ids().find(|id| *id >= lowest) {

@@ -1,8 +1,9 @@
 //! The rules for encryption and MACs of application data.
 //!
-//! A key that protects other keys (see `trust`) never decrypts for a caller. Nor does it encrypt raw blocks:
-//! AES-GCM ciphertext is the data combined with encrypted counters, so anyone who can encrypt counters can
-//! decrypt it.
+//! A key *protects other keys* if it could decrypt wrapped keys whose values must stay secret, as a trusted wrapping
+//! key could (see `trust`). Such a key never decrypts for a caller. Nor does it encrypt in ECB, CBC or CTR mode:
+//! AES-GCM ciphertext is the data combined with encrypted counter blocks, so anyone who can encrypt arbitrary blocks
+//! can decrypt a key that was wrapped with AES-GCM.
 
 use super::{Accepted, Computation, ComputationOutput, Context, Decide, Key, RuleResult};
 use protocol::cipher::{
@@ -29,8 +30,9 @@ impl Decide for EncryptMore {
 
 impl Decide for Decrypt {
     fn decide(&self, context: &Context<'_>) -> RuleResult<SealedBytes> {
-        let tag = if let CipherMechanism::AesGcm(gcm) = &self.mechanism { gcm.tag.bytes() } else { 0 };
-        check_length(self.encrypted.bytes.get(tag..).unwrap_or_default())?;
+        // The limit applies to the ciphertext without its GCM tag.
+        let tag_len = if let CipherMechanism::AesGcm(gcm) = &self.mechanism { gcm.tag.bytes() } else { 0 };
+        check_length(self.encrypted.bytes.get(tag_len..).unwrap_or_default())?;
         context.decrypt(self)
     }
 }
@@ -79,7 +81,8 @@ impl Context<'_> {
         if !key.attributes.encrypt || (protects_keys && mechanism.reveals_blocks()) {
             return Err(Refusal::KeyUnfit.into());
         }
-        // The key's attributes promise that the data can be decrypted, but that would always be rejected.
+        // This key's `decrypt` attribute suggests that it can decrypt the data again, but the HSM would always refuse
+        // that. Refusing now keeps the caller from producing ciphertext that it cannot read.
         if key.attributes.decrypt && key.attributes.class == KeyClass::Secret && protects_keys {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
@@ -104,17 +107,17 @@ impl Context<'_> {
         Ok(Accepted::read(self.computed(computation, ComputationOutput::sealed)?.clone()))
     }
 
-    /// Returns a key that the caller may use and that matches the mechanism. For RSA, it must be of class
-    /// `pair_class`.
+    /// Returns a key that the caller may use and that matches the mechanism. An RSA key must be of class `rsa_class`,
+    /// and any other key must be a secret key.
     fn cipher_key(
         &self,
         handle: KeyHandle,
         mechanism: &CipherMechanism,
-        pair_class: KeyClass,
+        rsa_class: KeyClass,
     ) -> Result<&Key, Refusal> {
         let key = self.usable_key(handle)?;
         let key_type = mechanism.key_type();
-        let class = if key_type == KeyType::Rsa { pair_class } else { KeyClass::Secret };
+        let class = if key_type == KeyType::Rsa { rsa_class } else { KeyClass::Secret };
         let fits = (key.attributes.class, key.attributes.key_type) == (class, key_type);
         if fits { Ok(key) } else { Err(Refusal::KeyUnfit) }
     }
@@ -138,7 +141,8 @@ fn check_length(data: &[u8]) -> Result<(), Refusal> {
     if data.len() <= MAX_DATA { Ok(()) } else { Err(Refusal::InvalidInput) }
 }
 
-/// Only the block modes can continue a call.
+/// Checks an [`EncryptMore`] or [`DecryptMore`], which continues data that was too long for one request. Only ECB, CBC
+/// and CTR can be continued, and those are the modes for which `reveals_blocks` is true.
 fn check_more_blocks(mechanism: &CipherMechanism, data: &[u8]) -> Result<(), Refusal> {
     if mechanism.reveals_blocks() && data.len() <= MAX_MORE_DATA {
         Ok(())

@@ -1,4 +1,8 @@
-//! The rules for comparing HSMs: fingerprints of users and keys, without their secrets.
+//! The rules for comparing the users and keys of HSMs without revealing their secrets.
+//!
+//! A *fingerprint*, or *print* for short, is a keyed hash. Equal values have equal fingerprints within a *clone
+//! family*, which is a cluster and the clusters that were made from its backups. [`PrintUsers`] and [`PrintKeys`]
+//! request fingerprints.
 
 use std::ops::Bound;
 use std::sync::{Arc, OnceLock};
@@ -14,18 +18,20 @@ use protocol::compare::{
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
 
-/// A CU gets only the names, as from `listUsers`, because keys are compared by their owners' names.
+/// A CO or the appliance user (AU) gets the fingerprints of all users. A CU gets only the IDs, types and names, as from
+/// `listUsers`. A CU needs those because keys are compared by their owners' names.
 impl Decide for PrintUsers {
     fn decide(&self, context: &Context<'_>) -> RuleResult<UserFingerprints> {
-        let compared = if context.is_co_or_au() { usize::MAX } else { 0 };
+        let max_hashes = if context.is_co_or_au() { usize::MAX } else { 0 };
         let users = || context.hsm.users.iter();
         let hashes: Vec<PasswordHash> =
-            users().take(compared).map(|(_, user)| user.password.clone()).collect();
+            users().take(max_hashes).map(|(_, user)| user.password.clone()).collect();
         let (family, prints) = match context.env.worked {
             Some(WorkOutput::Printed { of, family, prints }) if *of == hashes => (*family, prints),
             // Either no fingerprints were computed yet, or a password has changed since.
             _ => return Err(RuleError::Needs(Work::Print(hashes))),
         };
+        // For a CU there are no fingerprints, so every user's `details` are `None`.
         let mut prints = prints.iter();
         let row = |(id, user): (&UserId, &User)| UserFingerprint {
             id: *id,
@@ -50,12 +56,15 @@ impl Decide for PrintKeys {
         // Allocate once, to avoid copying a growing list.
         let mut page = Vec::with_capacity(PAGE.min(context.hsm.keys.len()));
         page.extend(keys.by_ref().take(PAGE).map(key_fingerprint));
-        // Replication fills this in, as it knows the other HSMs.
+        // `unordered` lists the keys that conflict with those of another HSM. Only the replication code knows the other
+        // HSMs, so it fills in the list later.
         let unordered = Vec::new();
         Ok(Accepted::read(KeyFingerprints { keys: page, is_last: keys.next().is_none(), unordered }))
     }
 }
 
+/// Returns a user's details. `method` is the fingerprint of the password hash's parameters, and `password` that of the
+/// whole hash.
 fn details(user: &User, (method, password): (Fingerprint, Fingerprint)) -> UserDetails {
     UserDetails {
         method,
@@ -68,7 +77,8 @@ fn details(user: &User, (method, password): (Fingerprint, Fingerprint)) -> UserD
 
 /// The fingerprints of a key, computed on first use, because the list of all keys is requested repeatedly.
 ///
-/// A clone starts empty, since it may be modified. The cache is ignored when keys are compared.
+/// Cloning gives an empty cache, because the cloned key may then be modified. All caches are equal, so that the cache
+/// has no effect on the `==` of keys.
 #[derive(Default)]
 pub struct FingerprintCache(OnceLock<CachedFingerprints>);
 
@@ -91,16 +101,18 @@ struct CachedFingerprints {
     handle: KeyHandle,
     value: Fingerprint,
     attributes: Fingerprint,
-    /// The size of the attributes and the fingerprint in a masked object.
+    /// The approximate number of bytes that the attributes and the fingerprint take in the key's masked object, which
+    /// is the encrypted form in which HSMs copy the key.
     size: usize,
 }
 
 impl CachedFingerprints {
-    /// Computes the fingerprints. `buffer` is reused, as there are many keys.
+    /// Computes the fingerprints of a key's value and of its attributes. `buffer` is scratch space, which is reused
+    /// because there are many keys.
     ///
-    /// Both include the key's own fingerprint, which only this family can compute. That of the value also
-    /// includes the handle: otherwise anyone who can create keys could find a short value by creating every
-    /// candidate.
+    /// Both hashes include `material.fingerprint`, a keyed hash of the value that only HSMs of this clone family can
+    /// compute. The hash of the value also includes the handle. Otherwise anyone who can create keys could find a short
+    /// value by creating a key for every candidate, and comparing the fingerprints.
     fn of(handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> Self {
         let fingerprint = &key.material.fingerprint;
         fill(buffer, &[b"value", &handle.0.to_be_bytes(), fingerprint]);
@@ -108,12 +120,14 @@ impl CachedFingerprints {
         fill(buffer, &[b"attributes", fingerprint]);
         // Encoding these types cannot fail.
         *buffer = postcard::to_extend(&key.attributes, std::mem::take(buffer)).unwrap_or_default();
+        // HSMs of different releases must agree on the hash. So each property is appended only if the key has it, and
+        // in the form in which the release that introduced it appended it.
         if let Some(templates) = &key.properties.templates {
             *buffer = postcard::to_extend(templates, std::mem::take(buffer)).unwrap_or_default();
         }
         buffer.extend(key.properties.unmodifiable.then_some(1));
-        if let Some(rest) = key.properties.of_list_only() {
-            *buffer = postcard::to_extend(&rest, std::mem::take(buffer)).unwrap_or_default();
+        if let Some(newer_properties) = key.properties.of_list_only() {
+            *buffer = postcard::to_extend(&newer_properties, std::mem::take(buffer)).unwrap_or_default();
         }
         Self { handle, value, attributes: short_hash(buffer), size: buffer.len() }
     }
@@ -122,12 +136,14 @@ impl CachedFingerprints {
 impl Hsm {
     fn key_fingerprint(&self, handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> KeyFingerprint {
         let cached = *key.prints.0.get_or_init(|| CachedFingerprints::of(handle, key, buffer));
-        // A key has only one handle. Under another one, the cached fingerprints would be wrong.
+        // The cached fingerprints depend on the handle. A key normally has only one handle, but if this one differs,
+        // they must be computed again.
         let cached =
             if cached.handle == handle { cached } else { CachedFingerprints::of(handle, key, buffer) };
-        let named =
-            |id: &UserId| self.users.get(id).map_or(0, |user| user.name.as_str().len().saturating_add(2));
-        let names = [&key.owner].into_iter().chain(&key.shared_with).map(named).sum::<usize>();
+        let name_size = |id: &UserId| {
+            self.users.get(id).map_or(0, |user| user.name.as_str().len().saturating_add(NAME_OVERHEAD))
+        };
+        let names = [&key.owner].into_iter().chain(&key.shared_with).map(name_size).sum::<usize>();
         let size = [cached.size, key.material.wrapped.0.len(), names, OVERHEAD].into_iter().sum::<usize>();
         KeyFingerprint {
             handle,
@@ -146,6 +162,10 @@ impl Hsm {
 /// attributes, encrypted value and fingerprint are counted separately.
 const OVERHEAD: usize = 60;
 
+/// The bytes that accompany each user's name in a masked object: one for the user's type, and one for the length.
+const NAME_OVERHEAD: usize = 2;
+
+/// Replaces the contents of `buffer` with the concatenation of `parts`.
 fn fill(buffer: &mut Vec<u8>, parts: &[&[u8]]) {
     buffer.clear();
     parts.iter().for_each(|part| buffer.extend_from_slice(part));

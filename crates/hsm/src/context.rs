@@ -1,5 +1,8 @@
-//! Decides one request: permissions, then approvals, then the operation's rule, and finally the audit
-//! records.
+//! Decides one request: checks the permissions and the quorum approvals, runs the operation's *rule* (its
+//! implementation of [`Decide`]), and adds the audit records.
+//!
+//! A request is decided in one of two rounds. A *dry run* only finds out whether the request would succeed. A *commit*
+//! also returns the events that make the change.
 
 use super::idempotency::CommittedOperation;
 use super::{
@@ -22,7 +25,7 @@ pub(super) struct Context<'a> {
     pub(super) hsm: &'a Hsm,
     pub(super) caller: SessionId,
     pub(super) env: &'a Env<'a>,
-    /// The numbers that a test has chosen, if there are any.
+    /// The key handles and user IDs that a test has chosen, if there are any.
     pub(super) chosen: Option<&'a ChosenNumbers>,
 }
 
@@ -34,14 +37,14 @@ pub(super) struct Accepted<R> {
     pub(super) reply: R,
     /// The events, to be stored and then applied in this order.
     pub(super) events: Vec<Event>,
-    /// The key for the audit record, if the request could not name it because it is created or inserted. For
-    /// a pair, this is the public key.
+    /// The key that the audit record names, if the request creates or inserts the key and so could not name it. For a
+    /// pair, this is the public key.
     pub(super) key: Option<KeyHandle>,
     /// The items of a batch, each of which gets its own audit record. `None` for a single command.
     pub(super) batch: Option<Vec<BatchItem>>,
 }
 
-/// The outcome of one item of a batch.
+/// The outcome of one item of a batch, for its audit record. A single command counts as one item.
 #[derive(Clone, Copy)]
 pub(super) struct BatchItem {
     pub(super) key: Option<KeyHandle>,
@@ -65,8 +68,8 @@ impl Context<'_> {
         }
     }
 
-    /// Decides a request without changing anything. A refusal is still audited: it ends the command for the
-    /// client, so no other record of the attempt would follow.
+    /// Decides a request without changing anything. A refusal is still audited: the client sends no commit after a
+    /// refused dry run, so the attempt would otherwise leave no record.
     fn dry_run(&self, request: &Request) -> Decision {
         match self.evaluate(request) {
             Ok(accepted) => Decision::without_events(Verdict::Reply(accepted.reply)),
@@ -84,6 +87,8 @@ impl Context<'_> {
 
     /// Decides a request, and returns the events that commit it.
     fn commit(&self, id: OperationId, request: &Request) -> Decision {
+        // A client that has lost a response sends the request again with the same ID. It gets the earlier reply, or a
+        // refusal if the ID was used for a different request.
         if let Some(earlier) = self.hsm.committed.earlier(id, request) {
             return Decision::without_events(
                 earlier.map_or_else(Verdict::Refused, |earlier| self.replay(earlier)),
@@ -101,16 +106,18 @@ impl Context<'_> {
             }
             Err(RuleError::Needs(work)) => return Decision::without_events(Verdict::Needs(work)),
         };
-        // A digest can be used only once, even if the request fails.
-        events.extend(request.is_signed().then_some(Event::ChallengeUsed(self.caller)));
+        // A second-factor challenge can be used only once, even if the request fails.
+        if request.is_signed() {
+            events.push(Event::ChallengeUsed(self.caller));
+        }
         let caller = self.user().ok().map(|(id, _)| id);
         events.extend(CommittedOperation::of(id, request, caller, &verdict, &events).map(Event::Performed));
         let commands = self.audited_commands(request, &items, &events);
         self.with_audit_records(verdict, events, commands)
     }
 
-    /// Adds the audit records to a decision. An unauthenticated command that changes nothing is only counted,
-    /// because such a client can send without limit.
+    /// Returns a decision with an audit record for each of `commands`. An unauthenticated command that changes nothing
+    /// stored gets no record and is only counted, because such a client can send without limit.
     fn with_audit_records(
         &self,
         verdict: Verdict,
@@ -121,6 +128,7 @@ impl Context<'_> {
             return Decision { verdict, events, by_stranger: commands.pop() };
         }
 
+        // A session that has joined another session's login gets its login record before its first audited command.
         if let Some(first) = commands.first()
             && let Some(login) = self.unrecorded_login_before(first)
         {
@@ -138,10 +146,14 @@ impl Context<'_> {
 
     /// Replays the reply to an operation that was already committed, if the request has the same password.
     ///
-    /// The password is compared with the one that the operation set, not with the user's current one. The
-    /// caller already knows the former, so the comparison reveals nothing.
+    /// The request's password is compared with the password that the operation set, not with the user's current
+    /// password. The caller chose the password that the operation set, so the comparison reveals nothing.
     fn replay(&self, earlier: &CommittedOperation) -> Verdict {
-        match earlier.gave.as_ref().map_or(Ok(true), |gave| self.password_matches(&gave.password)) {
+        let is_same_password = match &earlier.gave {
+            Some(credentials) => self.password_matches(&credentials.password),
+            None => Ok(true),
+        };
+        match is_same_password {
             Ok(true) => Verdict::Reply(earlier.reply.clone()),
             Ok(false) => Verdict::Refused(Refusal::OperationIdReused),
             Err(work) => Verdict::Needs(work),
@@ -164,29 +176,34 @@ impl Context<'_> {
 
     /// Runs all checks, and then the rule.
     ///
-    /// The order matters. Until a cluster has an owner, clients cannot know who receives their secrets. A
-    /// caller without permission must learn nothing about approvals, and one without approvals nothing about
-    /// the rule's result.
+    /// The order matters. Initialization is checked first, because until a cluster has an owner, clients cannot know
+    /// who receives their secrets. A caller without permission must learn nothing about approvals, and a caller without
+    /// approvals must learn nothing about the rule's result.
     fn evaluate(&self, request: &Request) -> RuleResult<Reply> {
         self.check_initialized(request)?;
         self.check_permission(request)?;
         self.check_key_refs()?;
         let tokens = self.approvals(request)?;
         let result = request.visit(self);
+        // The cluster type may forbid the request or its events. If the rule needs slow work first, there are no events
+        // yet, so the request alone is checked.
         match &result {
             Ok(accepted) => self.hsm.enforce_policy(request, &accepted.events)?,
             Err(RuleError::Needs(_)) => self.hsm.enforce_policy(request, &[])?,
             Err(RuleError::Refused(_) | RuleError::LoginFailed(..)) => {}
         }
         let mut accepted = result?;
-        // Inserting a copy that equals the existing object changes nothing, so it consumes no approvals.
-        let is_used = request.effect() != Effect::Change || !accepted.events.is_empty();
-        accepted.events.extend(tokens.into_iter().filter(|_| is_used).map(Event::TokenRemoved));
+        // A request normally consumes its quorum tokens. A change that turns out to have no events does not, such as
+        // inserting a copy that equals the existing object.
+        let consumes_tokens = request.effect() != Effect::Change || !accepted.events.is_empty();
+        if consumes_tokens {
+            accepted.events.extend(tokens.into_iter().map(Event::TokenRemoved));
+        }
         Ok(accepted)
     }
 }
 
-/// Dispatches to the rules. [`Request::visit`] does not compile unless every operation has one.
+/// Dispatches to the rules. [`Request::visit`] does not compile unless every operation has a rule.
 impl<O: Decide> Visit<O> for Context<'_> {
     type Output = RuleResult<Reply>;
 
@@ -197,7 +214,6 @@ impl<O: Decide> Visit<O> for Context<'_> {
 }
 
 impl Decision {
-    /// Returns a decision without events.
     fn without_events(verdict: Verdict) -> Self {
         Self { verdict, events: Vec::new(), by_stranger: None }
     }

@@ -9,7 +9,7 @@ use protocol::user::PASSWORD_LENGTHS;
 /// The memory that AWS reports for token objects, in bytes.
 const PUBLIC_MEMORY: u32 = 560_596;
 
-/// The share of that memory that each user takes.
+/// The bytes of `PUBLIC_MEMORY` that each user takes.
 const USER_MEMORY: u32 = 256;
 
 impl Decide for DescribeHsm {
@@ -19,8 +19,11 @@ impl Decide for DescribeHsm {
             serial_number: context.hsm.identity.serial_number.clone(),
             total_public_memory: PUBLIC_MEMORY,
             free_public_memory: PUBLIC_MEMORY.saturating_sub(users.saturating_mul(USER_MEMORY)),
-            firmware: (version(env!("CARGO_PKG_VERSION_MAJOR")), version(env!("CARGO_PKG_VERSION_MINOR"))),
-            build: version(env!("CARGO_PKG_VERSION_PATCH")),
+            firmware: (
+                parse_version_part(env!("CARGO_PKG_VERSION_MAJOR")),
+                parse_version_part(env!("CARGO_PKG_VERSION_MINOR")),
+            ),
+            build: parse_version_part(env!("CARGO_PKG_VERSION_PATCH")),
         }))
     }
 }
@@ -50,6 +53,8 @@ impl Decide for DescribePartition {
             block_delete_user_with_keys: true,
             cert_auth: context.env.certificates.owner.is_some(),
             two_key_backup: false,
+            // These zeros mean that keys are copied as masked (encrypted) objects, and that the key which encrypts
+            // backups belongs to the cluster and its clones.
             cloning_method: 0,
             kek_method: 0,
             approvers: to_u32(hsm.approvers()),
@@ -62,6 +67,6 @@ fn to_u32(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-fn version(part: &str) -> u16 {
+fn parse_version_part(part: &str) -> u16 {
     part.parse().unwrap_or_default()
 }

@@ -1,10 +1,12 @@
-//! The HSM as a state machine without I/O: [`Hsm::decide`] decides a request, and [`Hsm::apply`] applies its
-//! events.
+//! The HSM as a state machine without I/O. [`Hsm::decide`] works out the response to a request, and the [events](Event)
+//! that the request causes, without changing the HSM. The caller stores the events, and [`Hsm::apply`] then makes the
+//! change.
 //!
 //! Nothing here reads a clock, a file or a random number, hashes a password or generates a key. A decision
 //! gets outside facts from [`Env`], and requests slow work with [`Verdict::Needs`].
 //!
-//! The modules mirror those of [`protocol`]: an operation's rule is in the file of the same name.
+//! A *rule* is the code that decides one operation. The modules mirror those of [`protocol`]: an operation's rule is in
+//! the file of the same name.
 
 mod approval;
 mod attestation;
@@ -128,36 +130,45 @@ pub struct Hsm {
     identity: Identity,
     reboots: u32,
     users: OrdMap<UserId, User>,
+    /// The ID for the next user. IDs are never reused.
     next_user: u32,
     keys: Keys,
+    /// The most recent changes, so that a client's retry gets the same reply.
     committed: IdempotencyCache,
     audit: AuditHead,
+    /// The number of approvals (the M of M of N) that each quorum service, such as user management, requires.
     m_values: MValues,
     /// The version history of each key. A snapshot stores it separately, as the format of this struct
     /// predates it.
     #[serde(skip)]
     histories: Histories,
-    /// The applications' certificates. A snapshot also stores these, and the next fields, separately.
+    /// The applications' certificates. A snapshot stores this field separately too, and the following fields up to
+    /// `lost_shares`. The fields after `lost_shares` are not stored, and a restart clears them.
     #[serde(skip)]
     certificates: StoredCertificates,
     #[serde(skip)]
     mutual_tls: MutualTls,
     #[serde(skip)]
     cluster_type: ClusterType,
+    /// The deleted keys, which a late request or an old copy must not bring back.
     #[serde(skip)]
     tombstones: Tombstones,
     /// When each user's sessions were last closed, in microseconds since the Unix epoch.
     #[serde(skip)]
     sessions_closed: OrdMap<UserId, u64>,
+    /// For each key, the users that it was shared with when a test removed those users from this HSM alone.
     #[serde(skip)]
     lost_shares: LostShares,
-    /// Keys that were changed elsewhere while this HSM lacked them.
+    /// The keys that were changed or deleted on other HSMs while this HSM lacked them. A creation of such a key that
+    /// arrives late must not undo that change.
     #[serde(skip)]
     fences: Tombstones,
     #[serde(skip)]
     sessions: Sessions,
+    /// The quorum tokens, which collect approvals.
     #[serde(skip)]
     tokens: Tokens,
+    /// The challenges that sessions must sign as a second factor.
     #[serde(skip)]
     challenges: Challenges,
 }
@@ -183,7 +194,7 @@ pub struct Env<'a> {
     pub max_connections: u32,
     /// This HSM's certificates.
     pub certificates: &'a Certificates,
-    /// The result of the work that the previous attempt at this request asked for.
+    /// The result of the [`Work`] that the previous attempt to decide this request asked for, if any.
     pub worked: Option<&'a WorkOutput>,
     /// The keys that the client expects the request's handles to refer to.
     pub keys: &'a [KeyRef],
@@ -206,14 +217,15 @@ pub struct Decision {
     pub verdict: Verdict,
     /// The events, to be stored and then applied in this order.
     pub events: Vec<Event>,
-    /// An unauthenticated command that changes nothing. It is to be counted, and recorded with
+    /// The command, if it came from an unauthenticated client and changes nothing that is stored. Such a command gets
+    /// no audit record of its own. The caller must count it in [`AuditCounts`], and later record the counts with
     /// [`Hsm::tallied`].
     #[doc(alias = "unauthenticated")]
     pub by_stranger: Option<AuditedCommand>,
 }
 
 impl Hsm {
-    /// Decides a request without changing the HSM.
+    /// Decides a request without changing the HSM. `round` says whether this is the dry run or the commit.
     #[must_use]
     pub fn decide(&self, request: &Request, round: Round, caller: SessionId, env: &Env<'_>) -> Decision {
         Context { hsm: self, caller, env, chosen: None }.decide_round(request, round)
@@ -221,11 +233,12 @@ impl Hsm {
 
     /// Applies events that are already durable, in order.
     pub fn apply_all(&mut self, events: &[Event]) {
-        // Hashing a record is slow, and only the last one determines the head of the log.
+        // Applying an audit record hashes it to get the new head of the log. That is slow, and only the last record
+        // determines the head. So for earlier records, this does everything that `apply` does except the hashing.
         let is_record = |event: &Event| matches!(event, Event::Recorded(_) | Event::KeyRecorded(_));
-        let last = events.iter().rposition(is_record);
-        for (at, event) in events.iter().enumerate() {
-            if is_record(event) && Some(at) != last {
+        let last_record = events.iter().rposition(is_record);
+        for (index, event) in events.iter().enumerate() {
+            if is_record(event) && Some(index) != last_record {
                 self.histories.clear_touched();
                 self.sessions.note_login_record(event);
             } else {
@@ -258,8 +271,8 @@ impl Hsm {
                 self.histories.attribute_to(performed.id);
                 self.committed.remember(performed.clone());
             }
-            Event::Recorded(record) => self.end_log(record),
-            Event::KeyRecorded(record) => self.end_log(&record.to_record()),
+            Event::Recorded(record) => self.set_audit_head(record),
+            Event::KeyRecorded(record) => self.set_audit_head(&record.to_record()),
             Event::Unlocked(id) => self.forget_failures(*id),
             Event::Tallied(tallied) => self.audit = tallied.to_record().head(),
             Event::KeyCreated { handle, key, session } => self.apply_creation(*handle, key, *session),
@@ -302,18 +315,19 @@ impl Hsm {
         }
     }
 
-    /// Returns the state to continue from after a store failure: what the store holds, with the open
-    /// sessions.
+    /// Returns the state to continue from after a commit to the store has failed and the store was reopened. That is
+    /// the state `stored`, together with this HSM's open sessions and their keys.
     #[must_use]
     pub fn resumed(&self, stored: Self) -> Self {
         let Self { fences, sessions, tokens, challenges, .. } = self.clone();
         let keys = stored.keys.with_session_keys_of(&self.keys);
-        let same = Self { keys, fences, sessions, tokens, challenges, ..stored };
-        // If the change in doubt was committed, it may have consumed a token.
-        if same == *self {
-            same
+        let resumed = Self { keys, fences, sessions, tokens, challenges, ..stored };
+        // If the state differs from that in memory, the failed commit may have reached the disk after all. Its change
+        // may have consumed a quorum token or a challenge, so all of those are dropped.
+        if resumed == *self {
+            resumed
         } else {
-            Self { tokens: Tokens::default(), challenges: Challenges::default(), ..same }
+            Self { tokens: Tokens::default(), challenges: Challenges::default(), ..resumed }
         }
     }
 
@@ -326,7 +340,8 @@ impl Hsm {
         Ok(Self { keys: self.keys.rewrapped(rewrap)?, ..self.clone() })
     }
 
-    /// Returns a new HSM with this one's users, keys and M values, but its own history and audit log.
+    /// Returns an HSM for a clone of the cluster. The new HSM has this HSM's users, keys and quorum settings, but its
+    /// own history and audit log.
     #[must_use]
     pub fn clone_as(&self, identity: Identity) -> Self {
         let mut keys = self.keys.clone();
@@ -374,12 +389,14 @@ impl Hsm {
         &self.identity
     }
 
-    /// Makes this record the head of the audit log.
-    fn end_log(&mut self, last: &AuditRecord) {
+    /// Makes this record the head of the audit log. A record also ends a command, so the keys that were changed so far
+    /// must not be attributed to the next operation.
+    fn set_audit_head(&mut self, record: &AuditRecord) {
         self.histories.clear_touched();
-        self.audit = last.head();
+        self.audit = record.head();
     }
 
+    /// Counts a reboot, and drops everything that does not survive a restart.
     fn start(&mut self) {
         self.reboots = self.reboots.saturating_add(1);
         self.histories.clear_touched();
@@ -387,6 +404,7 @@ impl Hsm {
         self.sessions = Sessions::default();
         self.tokens = Tokens::default();
         self.challenges = Challenges::default();
+        // `None` stands for all sessions.
         self.keys.end_session(None);
     }
 }

@@ -1,5 +1,7 @@
-//! The kinds of objects that can be copied. Users are copied one at a time, because each copy may need its own
-//! approvals. Keys are copied one at a time or in batches, which HSMs of the first releases do not support.
+//! The kinds of objects that can be copied, each with its requests to extract and insert them.
+//!
+//! Users are copied one at a time, because each copy may need its own quorum approvals. Keys are copied in batches or
+//! one at a time. HSMs of the first releases do not support batches.
 
 use crate::cluster::{ServerError, ServerResult};
 use protocol::Operation;
@@ -10,7 +12,7 @@ use protocol::masked::{
 };
 use protocol::user::UserId;
 
-/// A kind of object that one HSM masks and others of its clone family insert.
+/// A kind of object that one HSM extracts in encrypted (*masked*) form, and that other HSMs insert.
 pub trait Copyable {
     /// The ID of an object on the source.
     type Id: Copy + Ord;
@@ -22,7 +24,7 @@ pub trait Copyable {
     /// Returns the request that masks these objects.
     fn extract(ids: &[Self::Id]) -> Self::Extract;
 
-    /// Returns the masked objects, in the order of the request.
+    /// Converts the source's response into one result for each of the `count` objects, in the order of the request.
     ///
     /// # Errors
     ///
@@ -35,7 +37,7 @@ pub trait Copyable {
     /// Returns the request that inserts these copies, or `None` if there are none.
     fn insert(copies: Vec<KeyCopy>) -> Option<Self::Insert>;
 
-    /// Returns the result for each copy.
+    /// Converts a destination's response into one result for each of the `count` copies.
     ///
     /// # Errors
     ///
@@ -46,10 +48,10 @@ pub trait Copyable {
     ) -> ServerResult<Rows<InsertOutcome<Self::Id>>>;
 }
 
-/// Users.
+/// Users, one at a time. Each batch must consist of exactly one user.
 pub struct User;
 
-/// Keys, one at a time. A copy has the handle of its original.
+/// Keys, one at a time. Each batch must consist of exactly one key. A copy has the handle of its original.
 pub struct Key;
 
 /// Keys in batches.
@@ -65,7 +67,7 @@ impl Copyable for User {
     }
 
     fn extracted(result: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
-        rows(result.map(|object| vec![Ok(object)]), count)
+        refusal_per_object(result.map(|object| vec![Ok(object)]), count)
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertUser> {
@@ -77,7 +79,7 @@ impl Copyable for User {
         result: ServerResult<InsertOutcome<UserId>>,
         count: usize,
     ) -> ServerResult<Rows<InsertOutcome<UserId>>> {
-        rows(result.map(|inserted| vec![Ok(inserted)]), count)
+        refusal_per_object(result.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
 
@@ -91,7 +93,7 @@ impl Copyable for Key {
     }
 
     fn extracted(result: ServerResult<MaskedObject>, count: usize) -> ServerResult<Rows<MaskedObject>> {
-        rows(result.map(|object| vec![Ok(object)]), count)
+        refusal_per_object(result.map(|object| vec![Ok(object)]), count)
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertKey> {
@@ -103,7 +105,7 @@ impl Copyable for Key {
         result: ServerResult<InsertOutcome<KeyHandle>>,
         count: usize,
     ) -> ServerResult<Rows<InsertOutcome<KeyHandle>>> {
-        rows(result.map(|inserted| vec![Ok(inserted)]), count)
+        refusal_per_object(result.map(|inserted| vec![Ok(inserted)]), count)
     }
 }
 
@@ -117,7 +119,7 @@ impl Copyable for Keys {
     }
 
     fn extracted(result: ServerResult<Rows<MaskedObject>>, count: usize) -> ServerResult<Rows<MaskedObject>> {
-        rows(result, count)
+        refusal_per_object(result, count)
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertKeys> {
@@ -128,12 +130,12 @@ impl Copyable for Keys {
         result: ServerResult<Rows<InsertOutcome<KeyHandle>>>,
         count: usize,
     ) -> ServerResult<Rows<InsertOutcome<KeyHandle>>> {
-        rows(result, count)
+        refusal_per_object(result, count)
     }
 }
 
 /// Turns the refusal of a whole request into a refusal of each of its objects.
-fn rows<R: Clone>(result: ServerResult<Rows<R>>, count: usize) -> ServerResult<Rows<R>> {
+fn refusal_per_object<R: Clone>(result: ServerResult<Rows<R>>, count: usize) -> ServerResult<Rows<R>> {
     match result {
         Err(ServerError::Refused(refusal)) => Ok(vec![Err(refusal); count]),
         result => result,

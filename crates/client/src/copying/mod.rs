@@ -1,7 +1,10 @@
-//! Copying masked objects from one HSM to others: while a batch is inserted, the next one is extracted.
+//! Copies users and keys from one HSM, the source, to other HSMs, the destinations. While one batch is inserted into
+//! the destinations, the next batch is extracted from the source.
 //!
-//! An object leaves its HSM encrypted for the clone family, with its attributes, owner and sharers. So only an HSM can tell
-//! whether a copy differs from what it holds.
+//! A user or key travels as a *masked object*: it is encrypted, together with its attributes, its owner and the users
+//! that it is shared with. Only HSMs of the same *clone family* can decrypt it, which is a cluster and the clusters
+//! that were made from its backups. So only a destination, not the client, can tell whether a copy differs from the
+//! object that is there already.
 
 mod kinds;
 
@@ -22,7 +25,7 @@ pub use crate::deprecated::copying::*;
 
 /// An HSM that gets copies, and the result so far.
 pub struct Destination<Id> {
-    /// The HSM's number.
+    /// The HSM's server number in the [`Cluster`].
     pub number: usize,
     /// The objects to copy, each with the rule for an object that exists there already.
     pub wanted: BTreeMap<Id, OnConflict>,
@@ -43,10 +46,10 @@ pub struct Destination<Id> {
 /// An object was not copied to an HSM.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CopyError {
-    /// The HSM holds a different object under this name, and has kept it.
+    /// The HSM holds a different object under this user name or key handle, and has kept that object.
     #[error("something else is there under this name")]
     Differs,
-    /// The source or the destination refused it, or was not reached.
+    /// The source or the destination refused the object, or was not reached.
     #[error(transparent)]
     Failed(#[from] ServerError),
 }
@@ -66,7 +69,7 @@ pub struct Control<'a> {
     pub after_failure: AfterFailure,
     /// The interrupt ends the copying after the batches in progress.
     pub interrupt: &'a Interrupt,
-    /// The callback gets the number of copies whose outcome has become known.
+    /// The callback is called after each response of a destination, with the number of objects in that request.
     pub progress: &'a dyn Fn(usize),
 }
 
@@ -85,7 +88,8 @@ impl<Id: Copy + Ord> Destination<Id> {
         self.lost.is_none() && (after_failure == AfterFailure::GoOn || self.failed.is_empty())
     }
 
-    fn settle(&mut self, ids: &[Id], result: ServerResult<Rows<InsertOutcome<Id>>>) {
+    /// Records the result of the request that inserted the objects `ids`.
+    fn record_result(&mut self, ids: &[Id], result: ServerResult<Rows<InsertOutcome<Id>>>) {
         let rows = match result {
             Ok(rows) => rows,
             Err(error) => {
@@ -111,7 +115,8 @@ impl<Id: Copy + Ord> Destination<Id> {
 ///
 /// # Errors
 ///
-/// Fails if a request cannot be sent to any HSM.
+/// Fails if a request cannot be prepared, for example because it is too long. A destination's errors are recorded in
+/// its [`Destination`] instead.
 pub async fn copy<K: Copyable>(
     cluster: &mut Cluster,
     source: usize,
@@ -121,21 +126,22 @@ pub async fn copy<K: Copyable>(
 ) -> Result<Option<ServerError>, PrepareError> {
     // Extraction and insertion run concurrently, so each borrows the cluster only to start or finish a call.
     let cluster = RefCell::new(cluster);
-    let (extracted, ready) = mpsc::channel(AHEAD);
-    let extracting = extract::<K>(&cluster, source, control.interrupt, batches, extracted);
-    let inserting = insert::<K>(&cluster, destinations, control, ready);
-    let (lost, inserted) = join(extracting, inserting).await;
+    let (sender, receiver) = mpsc::channel(MAX_WAITING_BATCHES);
+    let extracting = extract::<K>(&cluster, source, control.interrupt, batches, sender);
+    let inserting = insert::<K>(&cluster, destinations, control, receiver);
+    let (source_result, inserted) = join(extracting, inserting).await;
     inserted?;
-    lost
+    source_result
 }
 
 /// The number of extracted batches that may wait for the destinations.
-const AHEAD: usize = 1;
+const MAX_WAITING_BATCHES: usize = 1;
 
 /// The IDs of a batch, and the source's result for each.
 type Extracted<K> = (Vec<<K as Copyable>::Id>, Rows<MaskedObject>);
 
-/// Extracts batch after batch, until the copying is interrupted.
+/// Extracts batch after batch and passes each to `insert`, until all are extracted or the copying ends early. Returns
+/// the source's error if it stopped responding.
 async fn extract<K: Copyable>(
     cluster: &RefCell<&mut Cluster>,
     source: usize,
@@ -163,29 +169,29 @@ async fn extract<K: Copyable>(
     Ok(None)
 }
 
-/// Inserts the extracted batches. An interrupt or the failure of all destinations ends it early, which closes the
-/// channel and so ends the extraction too.
+/// Inserts the extracted batches. After an interrupt, or when all destinations are lost, this function returns early.
+/// That closes the channel, and so ends the extraction too.
 async fn insert<K: Copyable>(
     cluster: &RefCell<&mut Cluster>,
     destinations: &mut [Destination<K::Id>],
     control: &Control<'_>,
-    mut ready: mpsc::Receiver<Extracted<K>>,
+    mut extracted: mpsc::Receiver<Extracted<K>>,
 ) -> Result<(), PrepareError> {
-    while let Some(batch) = ready.recv().await {
+    while let Some(batch) = extracted.recv().await {
         if control.interrupt.is_raised() {
             break;
         }
-        let (taken, requests) = requests::<K>(destinations, control.after_failure, &batch)?;
+        let (recipients, requests) = insert_requests::<K>(destinations, control.after_failure, &batch)?;
         let calls = cluster.borrow_mut().start(&requests);
         let completed = calls.await;
         let results = cluster.borrow_mut().finish(completed);
-        for ((at, ids), result) in taken.into_iter().zip(results) {
+        for ((index, ids), result) in recipients.into_iter().zip(results) {
             let result = K::inserted(result, ids.len());
-            let is_settled = result.is_ok();
-            if let Some(destination) = destinations.get_mut(at) {
-                destination.settle(&ids, result);
+            let has_responded = result.is_ok();
+            if let Some(destination) = destinations.get_mut(index) {
+                destination.record_result(&ids, result);
             }
-            if is_settled {
+            if has_responded {
                 (control.progress)(ids.len());
             }
         }
@@ -196,19 +202,22 @@ async fn insert<K: Copyable>(
     Ok(())
 }
 
-/// The index of each destination that gets objects of a batch, with those objects, and the requests that insert them.
+/// Two lists in the same order, with an entry for each destination that gets objects of a batch. The first list has the
+/// destination's index and the IDs of those objects. The second has its server number and the request.
 type Inserts<K> =
     (Vec<(usize, Vec<<K as Copyable>::Id>)>, Vec<(usize, PreparedRequest<<K as Copyable>::Insert>)>);
 
-fn requests<K: Copyable>(
+/// Prepares a request for each destination that wants objects of this batch. An object that the source has refused to
+/// extract is recorded as failed for each destination that wants it.
+fn insert_requests<K: Copyable>(
     destinations: &mut [Destination<K::Id>],
     after_failure: AfterFailure,
     (ids, rows): &Extracted<K>,
 ) -> Result<Inserts<K>, PrepareError> {
-    let mut taken = Vec::new();
+    let mut recipients = Vec::new();
     let mut requests = Vec::new();
 
-    for (at, destination) in destinations.iter_mut().enumerate() {
+    for (index, destination) in destinations.iter_mut().enumerate() {
         if !destination.accepts_more(after_failure) {
             continue;
         }
@@ -232,11 +241,11 @@ fn requests<K: Copyable>(
 
         if let Some(insert) = K::insert(copies) {
             requests.push((destination.number, PreparedRequest::new(insert)?));
-            taken.push((at, sent));
+            recipients.push((index, sent));
         }
     }
 
-    Ok((taken, requests))
+    Ok((recipients, requests))
 }
 
 /// Groups keys of these sizes into the largest batches that fit in a request.

@@ -1,14 +1,20 @@
 //! Chaining and padding for AES and triple DES in ECB, CBC and CTR mode. An HSM keeps no state between requests and takes
 //! only whole blocks, so the client carries the IV and any incomplete block from one part to the next.
+//!
+//! A *call* is one call of the application, such as `C_EncryptUpdate`, and a *part* is the data of that call. A long
+//! part takes several requests.
 
 use crate::Error;
 use crate::input_error::{Direction, InputError};
 use protocol::Refusal;
 use protocol::cipher::{CipherMechanism, MAX_DATA, MAX_MORE_DATA};
 
-/// The size of a call's first request for padded data. AWS limits the length of a call for unpadded CBC only. An HSM
-/// cannot tell the two apart, so this request stays within that limit.
-const PADDED_CHUNK: usize = 16_272;
+/// The most bytes in a call's first request if the data is padded.
+///
+/// AWS limits a call to this length for unpadded AES-CBC only, and an HSM checks the limit on the call's first request.
+/// The HSM cannot tell padded data from unpadded data, because the client does the padding. So the first request for
+/// padded data must stay within the limit.
+const MAX_FIRST_PADDED: usize = 16_272;
 
 /// The padding of a block cipher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +32,7 @@ pub(super) struct BlockCipher {
     mechanism: CipherMechanism,
     padding: Padding,
     direction: Direction,
+    /// The input that has not been sent yet: an incomplete block, or a last block that may contain padding.
     buffered: Vec<u8>,
     /// The number of blocks until the counter overflows.
     blocks_left: u128,
@@ -34,9 +41,9 @@ pub(super) struct BlockCipher {
 /// The position of a request among those of one call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Position {
-    /// AWS's limit for the call applies to this request.
+    /// The first request. The HSM checks AWS's limit on the length of a call against this request.
     First,
-    /// The request may be longer. It needs protocol version 12.
+    /// A later request, which is exempt from that limit and may be longer. It needs protocol version 12.
     More,
 }
 
@@ -48,7 +55,10 @@ impl BlockCipher {
         Self { mechanism, padding, direction, buffered: Vec::new(), blocks_left: u128::MAX }
     }
 
-    /// Starts AES-CTR. HSMs count in all 128 bits, which gives the same blocks as a shorter counter until that overflows.
+    /// Starts AES-CTR with the counter block `first`, of which the low `bits` are the counter.
+    ///
+    /// HSMs always increment all 128 bits. That gives the same blocks as a shorter counter until the shorter counter
+    /// overflows, so the client only has to refuse data beyond that point.
     pub(super) fn counter(first: [u8; 16], bits: u8, direction: Direction) -> Result<Self, InputError> {
         let blocks_left = match bits {
             128 => u128::MAX,
@@ -87,8 +97,10 @@ impl BlockCipher {
     /// Processes the blocks that this part completes, and buffers the rest.
     pub(super) fn update(&mut self, part: &[u8], transform: Transform<'_>) -> Result<Vec<u8>, Error> {
         let length = self.update_len(part.len());
-        // This path avoids copying bulk data.
-        if let (true, Some((whole, rest))) = (self.buffered.is_empty(), part.split_at_checked(length)) {
+        // If nothing is buffered, the blocks are taken straight from `part`, which avoids copying bulk data.
+        if self.buffered.is_empty()
+            && let Some((whole, rest)) = part.split_at_checked(length)
+        {
             self.buffered = rest.to_vec();
             return self.process(whole, transform);
         }
@@ -103,6 +115,7 @@ impl BlockCipher {
         let mut rest = std::mem::take(&mut self.buffered);
         let block = self.mechanism.block();
         match (self.padding, self.direction) {
+            // CTR is the only mode whose last block may be incomplete.
             (Padding::None, _) if matches!(self.mechanism, CipherMechanism::AesCtr(_)) => {
                 self.process(&rest, transform)
             }
@@ -128,29 +141,28 @@ impl BlockCipher {
 
         // The spare capacity is for the final block, which the caller may append.
         let mut output = Vec::with_capacity(blocks.len().saturating_add(self.mechanism.block()));
-        let first_len = if self.padding == Padding::Pkcs7 { PADDED_CHUNK } else { MAX_DATA };
+        let first_len = if self.padding == Padding::Pkcs7 { MAX_FIRST_PADDED } else { MAX_DATA };
         let mut position = Position::First;
-        let mut later = Position::More;
+        let mut next_position = Position::More;
         let mut rest = blocks;
 
         while !rest.is_empty() {
             let length = if position == Position::First { first_len } else { MAX_MORE_DATA };
             let (chunk, after) = rest.split_at(length.min(rest.len()));
             match transform(self.mechanism.clone(), chunk, position) {
+                // The HSM is too old for `More`. Send this data again, and all that follows, as `First` requests.
                 Err(Error::Refused(Refusal::OlderRelease)) if position == Position::More => {
-                    later = Position::First;
+                    next_position = Position::First;
                 }
                 transformed => {
                     let transformed = transformed?;
-                    advance(
-                        &mut self.mechanism,
-                        if self.direction == Direction::Encrypt { &transformed } else { chunk },
-                    );
+                    let ciphertext = if self.direction == Direction::Encrypt { &transformed } else { chunk };
+                    advance(&mut self.mechanism, ciphertext);
                     output.extend(transformed);
                     rest = after;
                 }
             }
-            position = later;
+            position = next_position;
         }
 
         Ok(output)
@@ -175,6 +187,7 @@ fn advance(mechanism: &mut CipherMechanism, ciphertext: &[u8]) {
     }
 }
 
+/// Removes the PKCS #7 padding from the last block, or returns `None` if the padding is invalid.
 fn unpad(mut block: Vec<u8>) -> Option<Vec<u8>> {
     let padding = block.last().copied().filter(|padding| *padding != 0)?;
     let length = block.len().checked_sub(usize::from(padding))?;

@@ -14,8 +14,8 @@ use protocol::wrapping::Gcm;
 /// The length of an AES-GCM IV, in bytes.
 pub const GCM_IV_LEN: usize = 12;
 
-/// The most additional data that AES-GCM encrypts with, in bytes. With more, the request to decrypt the result might not
-/// fit in a frame.
+/// The maximum length of the additional authenticated data (AAD) for encrypting with AES-GCM, in bytes. With more, the
+/// request to decrypt the result might not fit in one frame of the protocol.
 pub const MAX_AAD: usize = 47 * 1024;
 
 /// An encryption algorithm with its parameters.
@@ -29,7 +29,7 @@ pub enum CipherAlgorithm {
     AesCtr {
         /// The first counter block.
         counter: [u8; 16],
-        /// How many of the block's low bits count: 1 to 128. An overflow is an error.
+        /// How many of the block's low bits are the counter: 1 to 128. An overflow of the counter is an error.
         counter_bits: u8,
     },
     /// AES-GCM with a separate IV. The tag follows the ciphertext.
@@ -49,11 +49,12 @@ pub enum CipherAlgorithm {
     RsaRaw,
     /// RSA with PKCS #1 v1.5 padding.
     RsaPkcs,
-    /// RSA-OAEP with an empty label. The mask uses the same hash function.
+    /// RSA-OAEP with this hash function, also for MGF1, and an empty label.
     RsaOaep(Hash),
 }
 
-/// An encryption or decryption in progress. ECB, CBC and CTR take any number of parts, and the other modes one.
+/// An encryption or decryption in progress. ECB, CBC and CTR take the data in any number of parts. The other algorithms
+/// are single-part only.
 #[derive(Clone)]
 pub struct Cipher {
     key: Key,
@@ -77,10 +78,14 @@ enum Mode {
     Rsa { mechanism: CipherMechanism, modulus_len: usize },
 }
 
+/// The source of an AES-GCM IV.
 #[derive(Clone, Copy)]
 enum GcmIv {
+    /// For encryption: the HSM generates the IV, and the caller gets it separately.
     Generated,
+    /// For decryption: the caller has passed the IV separately.
     Given([u8; GCM_IV_LEN]),
+    /// The IV is in front of the ciphertext. For encryption, the HSM generates it.
     Prefixed,
 }
 
@@ -89,7 +94,8 @@ impl LoadedKey {
     ///
     /// # Errors
     ///
-    /// Fails if a parameter is invalid, if the algorithm needs another type of key, or if the key lacks the usage.
+    /// Fails if a parameter is invalid, if the algorithm needs another type of key, or if the key's attributes do not
+    /// permit this direction.
     pub fn cipher(&self, algorithm: CipherAlgorithm, direction: Direction) -> Result<Cipher, InputError> {
         let modulus_len = self.attributes.modulus.as_ref().map_or(0, Vec::len);
         let mode = Mode::new(algorithm, direction, modulus_len)?;
@@ -214,6 +220,7 @@ impl Client {
     ///
     /// See [`encrypt`](Self::encrypt) and [`decrypt`](Self::decrypt).
     pub fn finish_cipher(&self, cipher: Cipher, last: &[u8]) -> Result<CipherOutput, Error> {
+        // This rejects input of an invalid length before anything is sent.
         cipher.output_len(last.len())?;
         let Cipher { key, direction, mode } = cipher;
         let transform =
@@ -224,11 +231,10 @@ impl Client {
                 output.extend(blocks.finish(&transform)?);
                 output
             }
-            Mode::Rsa { mechanism: CipherMechanism::RsaRaw, modulus_len } => transform(
-                CipherMechanism::RsaRaw,
-                &left_pad(last, modulus_len).ok_or(InputError::DataLength)?,
-                Position::First,
-            )?,
+            Mode::Rsa { mechanism: CipherMechanism::RsaRaw, modulus_len } => {
+                let padded = left_pad(last, modulus_len).ok_or(InputError::DataLength)?;
+                transform(CipherMechanism::RsaRaw, &padded, Position::First)?
+            }
             Mode::Rsa { mechanism, .. } => transform(mechanism, last, Position::First)?,
             Mode::Gcm(gcm, iv) => return self.finish_gcm(&key, direction, gcm, iv, last),
         };
@@ -312,6 +318,7 @@ fn gcm_overhead(gcm: &Gcm, iv: GcmIv) -> usize {
 fn rsa_overhead(mechanism: &CipherMechanism) -> usize {
     match mechanism {
         CipherMechanism::RsaPkcs => PKCS1_PADDING,
+        // RFC 8017, section 7.1.1.
         CipherMechanism::RsaOaep(hash) => hash.bytes().saturating_mul(2).saturating_add(2),
         _ => 0,
     }

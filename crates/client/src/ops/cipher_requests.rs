@@ -9,7 +9,9 @@ use protocol::wrap::WrappedBytes;
 use protocol::{Refusal, SecretBytes};
 
 impl Client {
-    /// Encrypts or decrypts with a mechanism for which the HSM generates no IV.
+    /// Encrypts or decrypts `data` in one request. Only the bytes are returned, so this does not suit AES-GCM, for
+    /// which the HSM also generates an IV. `position` says whether the request begins an application's call or
+    /// continues it.
     pub(super) fn transform(
         &self,
         key: &Key,
@@ -22,12 +24,13 @@ impl Client {
         match (direction, position) {
             (Direction::Encrypt, Position::First) => Ok(self.send_encrypt(key, mechanism, data)?.bytes),
             (Direction::Encrypt, Position::More) => {
-                Ok(self.send(&[key], EncryptMore(encrypt(key, mechanism, data)))?.bytes)
+                Ok(self.send(&[key], EncryptMore(encrypt_request(key, mechanism, data)))?.bytes)
             }
             (Direction::Decrypt, Position::First) => self.send_decrypt(key, &mechanism, &encrypted()),
             (Direction::Decrypt, Position::More) => {
                 let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
-                let request = DecryptMore(decrypt(key, mechanism, encrypted(), one_time_key.expose()));
+                let request =
+                    DecryptMore(decrypt_request(key, mechanism, encrypted(), one_time_key.expose()));
                 one_time_key.open(self.send(&[key], request)?).map_err(|_| Error::BadResponse)
             }
         }
@@ -39,10 +42,11 @@ impl Client {
         mechanism: CipherMechanism,
         data: &[u8],
     ) -> Result<WrappedBytes, Error> {
-        self.send(&[key], encrypt(key, mechanism, data))
+        self.send(&[key], encrypt_request(key, mechanism, data))
     }
 
-    /// The HSM seals the plaintext for this one request; see [`crypto::sealing`].
+    /// Decrypts data in one request. The request carries a fresh key, with which the HSM encrypts (*seals*) the
+    /// plaintext in its response; see [`crypto::sealing`].
     pub(super) fn send_decrypt(
         &self,
         key: &Key,
@@ -50,7 +54,7 @@ impl Client {
         encrypted: &WrappedBytes,
     ) -> Result<Vec<u8>, Error> {
         let send = |recipient: &[u8]| {
-            self.send(&[key], decrypt(key, mechanism.clone(), encrypted.clone(), recipient))
+            self.send(&[key], decrypt_request(key, mechanism.clone(), encrypted.clone(), recipient))
         };
         let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
         let plaintext = match send(one_time_key.expose()) {
@@ -65,10 +69,15 @@ impl Client {
     }
 }
 
-fn encrypt(key: &Key, mechanism: CipherMechanism, data: &[u8]) -> Encrypt {
+fn encrypt_request(key: &Key, mechanism: CipherMechanism, data: &[u8]) -> Encrypt {
     Encrypt { key: key.handle, mechanism, data: SecretBytes::new(data.to_vec().into()) }
 }
 
-fn decrypt(key: &Key, mechanism: CipherMechanism, encrypted: WrappedBytes, recipient: &[u8]) -> Decrypt {
+fn decrypt_request(
+    key: &Key,
+    mechanism: CipherMechanism,
+    encrypted: WrappedBytes,
+    recipient: &[u8],
+) -> Decrypt {
     Decrypt { key: key.handle, mechanism, encrypted, recipient: recipient.to_vec() }
 }

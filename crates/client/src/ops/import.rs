@@ -1,7 +1,10 @@
 //! Importing and exporting keys in plaintext.
 //!
-//! Secret and private keys leave an HSM only by wrapping, so an export uses a *transport key*: an AES session key with
-//! which the HSM also decrypts the value for the client. HSMs before protocol version 12 need one for imports, too.
+//! An HSM returns the value of a secret or private key only in wrapped form. An export therefore uses a *transport
+//! key*, which is an AES session key: the HSM wraps the key with it, and then decrypts the result for the client.
+//!
+//! HSMs before protocol version 12 need a transport key for imports, too: the HSM encrypts the value with it, and then
+//! unwraps the result.
 
 use std::sync::PoisonError;
 
@@ -63,10 +66,10 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// Fails if the key's attributes forbid wrapping it with an untrusted key, or if no HSM has it.
+    /// Fails if the key is not extractable, if only trusted keys may wrap it, or if no HSM has it.
     pub fn export_key(&self, key: &Key) -> Result<Zeroizing<Vec<u8>>, Error> {
         let flags = Flags { wrap: true, decrypt: true, destroyable: true, ..Flags::default() };
-        // A session key exists on one HSM only, so the transport key must be generated there.
+        // If `key` is a session key, it exists on one HSM only, so the transport key must be generated on that HSM.
         let transport_key =
             self.run(async |connection| generate_transport_key(connection, &[key], flags).await)?;
         let value = self
@@ -81,6 +84,7 @@ impl Client {
         value
     }
 
+    /// Imports a key through a transport key, for HSMs before protocol version 12.
     fn import_by_unwrapping(
         &self,
         class: KeyClass,
@@ -94,7 +98,8 @@ impl Client {
             let mechanism = WrapMechanism::AesGcm(Gcm::default());
             self.unwrap_key(&transport_key, WrappedKey { mechanism, wrapped, class, key_type }, new)
         };
-        // The first attempt gives up on a slow HSM, because the second can use another one.
+        // The transport key exists on one HSM only. The first attempt marks it as replaceable, and so gives up if that
+        // HSM is slow. The second attempt generates a new transport key, which may be on another HSM.
         match self.import_transport_key().and_then(|key| import(key.replaceable(), new.clone())) {
             Err(Error::Refused(Refusal::InvalidHandle) | Error::Unreachable(_) | Error::TooFewCopies(_)) => {
                 import(self.renew_import_transport_key()?, new)
@@ -103,10 +108,11 @@ impl Client {
         }
     }
 
-    /// Returns the transport key of this login's imports. Generates one if there is none, or if its HSM is unreachable or
-    /// no longer gets the client's session keys.
+    /// Returns the transport key that the imports of this login share. Generates a new key if this login has none, if
+    /// the key's HSM is unreachable, or if the client now creates its session keys on another HSM.
     fn import_transport_key(&self) -> Result<Key, Error> {
         let cached = self.transport_key.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        // The epoch changes whenever a login ends, and a session key ends with its login.
         if let Some((epoch, key)) = cached
             && epoch == self.login_epoch()
             && self
@@ -117,7 +123,8 @@ impl Client {
         self.renew_import_transport_key()
     }
 
-    /// The key cannot decrypt and cannot be extracted, so it reveals nothing about earlier imports.
+    /// Generates a transport key for imports, and caches it. The key stays for the rest of the login, but it cannot
+    /// decrypt and cannot be extracted, so it reveals nothing about earlier imports.
     fn renew_import_transport_key(&self) -> Result<Key, Error> {
         let epoch = self.login_epoch();
         let flags = Flags { encrypt: true, unwrap: true, ..Flags::default() };
@@ -127,10 +134,10 @@ impl Client {
     }
 }
 
-/// Generates a transport key on an HSM that has the keys `beside`.
+/// Generates a transport key on an HSM that has the keys `other_keys`.
 async fn generate_transport_key(
     connection: &mut Connection,
-    beside: &[&Key],
+    other_keys: &[&Key],
     flags: Flags,
 ) -> Result<Key, Error> {
     let template = KeyTemplate {
@@ -141,5 +148,5 @@ async fn generate_transport_key(
         lifetime: Lifetime::Session,
     };
     let generate = GenerateByTemplate { spec: KeySpec::Aes { bytes: 32 }, templates: vec![template] };
-    connection.create_one(beside, KeySource::Generate(generate), Vec::new()).await
+    connection.create_one(other_keys, KeySource::Generate(generate), Vec::new()).await
 }

@@ -28,9 +28,10 @@ pub enum SignatureAlgorithm {
     /// The data is a digest that the caller has computed with this function.
     Prehashed(SignScheme, Hash),
     /// The data is signed as it is: a DigestInfo or other bytes for PKCS #1 v1.5, a number for raw RSA, a digest of any
-    /// length for ECDSA, the message for Ed25519 and ML-DSA, or the µ of ML-DSA.
+    /// length for ECDSA, the message for Ed25519 and ML-DSA, or the 64-byte message representative µ of ML-DSA (FIPS
+    /// 204).
     Raw(SignScheme),
-    /// A MAC of at most 16 KiB, in any number of parts.
+    /// A MAC over at most 16 KiB of data, in any number of parts.
     Mac(MacMechanism),
 }
 
@@ -71,7 +72,8 @@ impl Message {
         Ok(())
     }
 
-    /// Adds the last part. `signature_len` gives the size of the key.
+    /// Adds the last part, and returns the input for the HSM. `signature_len` is the length of the key's signatures,
+    /// from which the size of an RSA modulus or of a curve's order follows.
     pub(super) fn finish(self, last: &[u8], signature_len: usize) -> Result<Payload, InputError> {
         match self {
             Self::Hashing(mechanism, mut context) => {
@@ -82,7 +84,7 @@ impl Message {
                 Ok(Payload::Signature(mechanism, last.to_vec()))
             }
             Self::Prehashed(_) => Err(InputError::DataLength),
-            Self::Raw(scheme) => raw(scheme, last, signature_len),
+            Self::Raw(scheme) => raw_payload(scheme, last, signature_len),
             Self::Mac(mechanism, mut data) => {
                 append(&mut data, last)?;
                 Ok(Payload::Mac(mechanism, SecretBytes::new(data)))
@@ -104,20 +106,23 @@ fn append(data: &mut Vec<u8>, part: &[u8]) -> Result<(), InputError> {
     Ok(())
 }
 
-/// Every request names a hash function. The HSM ignores it if the scheme takes no digest.
-fn raw(scheme: SignScheme, data: &[u8], signature_len: usize) -> Result<Payload, InputError> {
-    let payload = |hash, data| Payload::Signature(SignMechanism { scheme, hash }, data);
+/// Returns the input for [`SignatureAlgorithm::Raw`].
+///
+/// The caller has named no hash function, but every request must name one. If the scheme takes no digest, the HSM
+/// ignores the hash function, so the choice here is arbitrary. Only Ed25519ph requires SHA-512.
+fn raw_payload(scheme: SignScheme, data: &[u8], signature_len: usize) -> Result<Payload, InputError> {
+    let with_hash = |hash, data| Payload::Signature(SignMechanism { scheme, hash }, data);
     let payload = match scheme {
         SignScheme::Ecdsa => ecdsa_digest(data, signature_len / 2),
         SignScheme::RsaPkcs | SignScheme::RsaPkcsAny => {
-            (data.len().saturating_add(PKCS1_PADDING) <= signature_len).then(|| digest_info(data))
+            (data.len().saturating_add(PKCS1_PADDING) <= signature_len).then(|| pkcs1_payload(data))
         }
-        SignScheme::RsaRaw => left_pad(data, signature_len).map(|number| payload(Hash::Sha256, number)),
+        SignScheme::RsaRaw => left_pad(data, signature_len).map(|number| with_hash(Hash::Sha256, number)),
         SignScheme::Ed25519 | SignScheme::MlDsa => {
-            (data.len() <= MAX_MESSAGE).then(|| payload(Hash::Sha512, data.to_vec()))
+            (data.len() <= MAX_MESSAGE).then(|| with_hash(Hash::Sha512, data.to_vec()))
         }
         SignScheme::MlDsaMu | SignScheme::Ed25519ph => {
-            (data.len() == Hash::Sha512.bytes()).then(|| payload(Hash::Sha512, data.to_vec()))
+            (data.len() == Hash::Sha512.bytes()).then(|| with_hash(Hash::Sha512, data.to_vec()))
         }
         SignScheme::RsaPss | SignScheme::RsaPssWithSalt(_) | SignScheme::Dsa => {
             return Err(InputError::Parameter("this signature scheme needs a hash function"));
@@ -126,20 +131,24 @@ fn raw(scheme: SignScheme, data: &[u8], signature_len: usize) -> Result<Payload,
     payload.ok_or(InputError::DataLength)
 }
 
-/// Converts a digest of any length to a length that HSMs know.
+/// Converts a digest of any length to the length of a hash function that HSMs know. Returns `None` if the digest is
+/// empty, or if no hash function fits. `order_len` is the length of the curve's order in bytes.
 ///
-/// ECDSA reads as many of the leftmost bits as the curve's order has, as a number. So neither leading zeros nor
-/// truncation to the order change the signature.
+/// ECDSA takes the leftmost bits of the digest, as many as the curve's order has, and reads them as a number. So
+/// neither leading zeros nor truncation to the order's length change the signature. For P-256, a digest of 48 bytes is
+/// cut to 32 and labelled SHA-256, and a digest of 16 bytes is padded to 20 and labelled SHA-1.
 fn ecdsa_digest(digest: &[u8], order_len: usize) -> Option<Payload> {
     let number = digest.get(..order_len).unwrap_or(digest);
+    // The table is ordered by length, so this finds the shortest hash that holds the number and fits in the order.
     let mut hashes = DIGEST_INFO_PREFIXES.iter().map(|(hash, _)| *hash);
     let hash = hashes.find(|hash| (number.len()..=order_len).contains(&hash.bytes()))?;
     let padded = left_pad(number, hash.bytes()).filter(|_| !digest.is_empty())?;
     Some(Payload::Signature(SignMechanism { scheme: SignScheme::Ecdsa, hash }, padded))
 }
 
-/// Extracts the digest from a DigestInfo. HSMs also sign other bytes, but more slowly.
-fn digest_info(data: &[u8]) -> Payload {
+/// Returns the input for a PKCS #1 v1.5 signature of `data`. If `data` is a DigestInfo, only its digest is sent. Other
+/// data is sent whole, with the scheme `RsaPkcsAny`, which HSMs sign more slowly.
+fn pkcs1_payload(data: &[u8]) -> Payload {
     let extract = |(hash, prefix): &(Hash, &[u8])| {
         let digest = data.strip_prefix(*prefix).filter(|digest| digest.len() == hash.bytes())?;
         Some(Payload::Signature(SignMechanism { scheme: SignScheme::RsaPkcs, hash: *hash }, digest.to_vec()))

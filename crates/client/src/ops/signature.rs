@@ -1,4 +1,5 @@
-//! Signatures and MACs.
+//! Computes and verifies signatures and MACs. A [`Signer`] or [`Verifier`] collects the data in the client, and an HSM
+//! then gets one request.
 
 use super::keys::LoadedKey;
 use super::message::{Message, Payload, SignatureAlgorithm};
@@ -73,7 +74,8 @@ impl Signer {
         self.0.message.update(part)
     }
 
-    /// Returns the length of the signature or MAC in bytes; for ECDSA, that of [`EcdsaFormat::Fixed`].
+    /// Returns the length of the signature or MAC in bytes. For ECDSA, this is the length in
+    /// [`EcdsaFormat::Fixed`].
     #[must_use]
     pub fn signature_len(&self) -> usize {
         self.0.signature_len
@@ -96,7 +98,8 @@ impl Verifier {
         self.0.message.update(part)
     }
 
-    /// Returns the length of a valid signature or MAC in bytes; for ECDSA, that of [`EcdsaFormat::Fixed`].
+    /// Returns the length of a valid signature or MAC in bytes. For ECDSA, this is the length in
+    /// [`EcdsaFormat::Fixed`].
     #[must_use]
     pub fn signature_len(&self) -> usize {
         self.0.signature_len
@@ -140,7 +143,8 @@ impl Connection {
             }
         };
 
-        // `RsaPss` signs faster. Verification cannot use it, because it accepts any salt length.
+        // `RsaPss` uses a salt as long as the hash, and signs faster than `RsaPssWithSalt`. Verification cannot make
+        // this substitution, because `RsaPss` accepts any salt length there.
         if matches!(mechanism.scheme, SignScheme::RsaPssWithSalt(salt) if usize::from(salt) == mechanism.hash.bytes())
         {
             mechanism.scheme = SignScheme::RsaPss;
@@ -148,7 +152,8 @@ impl Connection {
 
         let request = Sign { handle: key.handle, mechanism, hash };
         let order_len = signature_len / 2;
-        // The rule against weak hashes applies only if the caller has named a hash function.
+        // In FIPS mode, ECDSA must not use a hash that is weaker than the curve. That rule applies only if the caller
+        // has named a hash function. Raw data is padded to a longer hash, so that an HSM does not apply the rule.
         let request = if is_raw {
             request.into_raw_ecdsa(order_len)
         } else {
@@ -174,7 +179,8 @@ impl Connection {
         let payload = message.finish(last, signature_len)?;
 
         let has_valid_len = match payload {
-            // DER adds a few bytes or drops leading zeros. A much longer signature would not fit in a request.
+            // These signatures may be in DER, which adds a few bytes or drops leading zeros, so their length varies.
+            // The generous limit only rejects a signature so long that it might not fit in a request.
             Payload::Signature(SignMechanism { scheme: SignScheme::Ecdsa | SignScheme::Dsa, .. }, _) => {
                 signature.len() <= signature_len.saturating_mul(2)
             }
@@ -209,12 +215,16 @@ impl State {
             SignatureAlgorithm::Mac(mac) => mac.accepts(attributes.key_type).then(|| mac.bytes()),
             SignatureAlgorithm::Hashed(scheme, _)
             | SignatureAlgorithm::Prehashed(scheme, _)
-            | SignatureAlgorithm::Raw(scheme) => signature_len(attributes).filter(|_| {
-                attributes.key_type == scheme.key_type() && attributes.is_ed25519() == scheme.is_ed25519()
-            }),
+            | SignatureAlgorithm::Raw(scheme) => {
+                // Ed25519 and ECDSA keys have the same key type, so the curve must match too.
+                let is_suitable = attributes.key_type == scheme.key_type()
+                    && attributes.is_ed25519() == scheme.is_ed25519();
+                if is_suitable { signature_len(attributes) } else { None }
+            }
         };
         let signature_len = signature_len.ok_or(InputError::KeyType)?;
-        // An unrestricted cluster can hold a public key whose `sign` attribute is true.
+        // The usage flag alone is not enough: a cluster without AWS's restrictions can hold a public key whose `sign`
+        // attribute is true.
         if !usage.fits_class(attributes.class) {
             return Err(InputError::NotPermitted(usage));
         }
@@ -224,7 +234,8 @@ impl State {
     }
 }
 
-/// Returns the length of a key's signatures: that of an RSA modulus, or twice that of a curve's order.
+/// Returns the length of a key's signatures in bytes, or `None` for a secret key. For RSA, that is the length of the
+/// modulus. For an EC key, it is twice the length of the curve's order.
 fn signature_len(key: &Attributes) -> Option<usize> {
     if key.class == KeyClass::Secret {
         return None;
@@ -237,6 +248,7 @@ fn signature_len(key: &Attributes) -> Option<usize> {
             ParameterSet::MlDsa87 => 4627,
         });
     }
+    // For an EC key, `modulus_bits` is the size of the curve.
     let bytes = usize::try_from(key.modulus_bits?).ok()?.div_ceil(8);
     Some(if key.key_type == KeyType::Ec { bytes.saturating_mul(2) } else { bytes })
 }
