@@ -21,10 +21,13 @@ pub struct Shared {
     pub hsm_id: String,
     /// The TLS acceptor, with the cluster's certificate and key.
     pub tls: Acceptor,
+    /// The owner of the HSM's state, which decides requests.
     pub engine: Engine,
+    /// The runner of slow work, such as hashing a password or generating a key.
     pub worker: Worker,
+    /// The timeouts for the phases of a connection.
     pub limits: Limits,
-    /// One permit for each connection.
+    /// The semaphore that limits the number of connections. Each open connection holds one of its permits.
     pub connections: Arc<Semaphore>,
     pub max_connections: usize,
     /// The connections that have no login.
@@ -37,7 +40,9 @@ pub struct Shared {
     /// The rate limit for logging client errors, which anyone can cause.
     #[doc(alias = "error_log_throttle")]
     pub troubles: Throttle,
+    /// The counters of the requests served.
     pub requests: Requests,
+    /// The injected faults that are in effect on this HSM.
     pub(crate) gate: Gate,
     /// The state of key replication.
     #[doc(alias = "replication")]

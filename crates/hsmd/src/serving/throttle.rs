@@ -11,11 +11,13 @@ pub struct Throttle(Mutex<State>);
 struct State {
     /// The start of the current period.
     period_start: Option<Instant>,
+    /// The number of lines logged in the current period.
     lines: u32,
+    /// The number of lines suppressed since the last logged line, in whatever period.
     suppressed: u64,
 }
 
-/// The number of lines suppressed before this one.
+/// The number of lines that were suppressed between the last logged line and the line that may now be logged.
 #[derive(Clone, Copy)]
 pub(super) struct Suppressed(u64);
 
@@ -25,7 +27,7 @@ const PERIOD: Duration = Duration::from_secs(60);
 const MAX_LINES: u32 = 10;
 
 impl Throttle {
-    /// Accounts for one line. Returns `None` if it must be suppressed.
+    /// Asks for permission to log one line. Returns `None` if the caller must suppress the line.
     pub(super) fn take(&self) -> Option<Suppressed> {
         self.take_at(Instant::now())
     }

@@ -8,10 +8,13 @@ use std::path::Path;
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::must_take_writes;
 
-/// The number of bytes that must fit, which is more than a few commits need.
+/// The number of bytes that [`check_writable`] writes. This is more than a few commits need.
 const PROBE_SIZE: usize = 256 * 1024;
 
-/// Checks that the store could grow, by writing past its length in a temporary file.
+/// Checks that the store's file could grow, without touching that file.
+///
+/// The check writes to a temporary file in the same directory. It starts at the offset where the store ends, so that it
+/// detects a limit on the size of files as well as a full disk.
 ///
 /// # Errors
 ///
@@ -27,7 +30,7 @@ pub fn check_writable(store: &Path) -> io::Result<()> {
 /// Rewrites a file in place and syncs it.
 ///
 /// After a failed sync, Linux keeps the unwritten pages in its cache and marks them clean: reads return them,
-/// but no later sync writes them.
+/// but no later sync writes them. Writing the same bytes again marks the pages dirty, so that they reach the disk.
 pub(super) fn rewrite(file: &fs::File) -> io::Result<()> {
     let mut buffer = vec![0; CHUNK];
     let zeros = vec![0; CHUNK];
@@ -36,7 +39,7 @@ pub(super) fn rewrite(file: &fs::File) -> io::Result<()> {
         let length = file.read_at(&mut buffer, offset)?;
         match buffer.get(..length).unwrap_or_default() {
             [] => return file.sync_data(),
-            // Keep holes sparse: the disk may be nearly full.
+            // A chunk of zeros may be a hole in a sparse file. Writing it would take space, and the disk may be full.
             chunk if chunk == zeros => {}
             chunk => file.write_all_at(chunk, offset)?,
         }
@@ -44,5 +47,6 @@ pub(super) fn rewrite(file: &fs::File) -> io::Result<()> {
     }
 }
 
-/// The chunk size, which is longer than any run of zeros in a stored value.
+/// The number of bytes that [`rewrite`] handles at a time. No stored value has a run of zeros this long, so a chunk
+/// that is all zeros is not part of a value, and can be skipped.
 const CHUNK: usize = 64 * 1024;

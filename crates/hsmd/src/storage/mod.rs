@@ -1,7 +1,8 @@
 //! Storage on disk, and the cryptography that protects it.
 //!
 //! An HSM's [`directory`] holds its [`settings`], its history in a [`store`], and the secrets of its
-//! [`vault`]. [`private_files`] writes those files, and [`password`] hashes passwords.
+//! [`vault`], which encrypts the values of keys. [`private_files`] writes those files, and [`password`] hashes
+//! passwords.
 
 pub mod directory;
 pub mod disk;

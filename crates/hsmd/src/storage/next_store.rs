@@ -1,4 +1,7 @@
 //! Prepares a replacement store with a new state and the same audit log.
+//!
+//! This is needed when an HSM is zeroized (erased), and when it rejoins its cluster with another member's users and
+//! keys.
 
 use std::fs;
 use std::io;
@@ -18,8 +21,10 @@ pub enum NextStoreError {
     Store(#[from] StoreError),
 }
 
-/// Writes the new store beside the old one, and returns its path. The caller renames it to put it into
-/// effect.
+/// Writes a new store beside the old `store`, and returns the new file's path. The caller puts the new store into
+/// effect by renaming it over the old file.
+///
+/// The new store has the state `hsm`, and the old audit log followed by `record`.
 pub(crate) fn create_next_store(
     directory: &Path,
     store: &Store,

@@ -1,6 +1,10 @@
-//! Gives what root adds to a cluster to the user who runs its HSMs, which could not read it otherwise.
+//! Changes the owner of the files that root adds to a cluster's directory.
 //!
-//! That user can rename what is in the cluster's directories, so owners are changed only through open files.
+//! Root may run a command on a cluster whose HSMs run as another user. That user could not read the private files that
+//! root creates, so this module makes the user their owner.
+//!
+//! That user can also rename the entries of the cluster's directories, and so could put a link to any other file in
+//! place of a new file. An owner is therefore changed only through an open file, never through a path.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -15,7 +19,8 @@ use tempfile::NamedTempFile;
 use super::private_files::{WriteError, replace};
 use files::os_error_text;
 
-/// The user and the group that new files get. Only root can give files away, so for others this changes nothing.
+/// The user ID and the group ID that new files get, or `None` to leave their owner unchanged. Only root can change the
+/// owner of a file, so this is `None` in the process of any other user.
 #[derive(Clone, Copy)]
 pub(crate) struct HsmOwner(Option<(u32, u32)>);
 
@@ -28,7 +33,7 @@ impl HsmOwner {
         }
     }
 
-    /// Works like [`replace`], but a new file gets this owner. An existing one keeps its own.
+    /// Works like [`replace`], but a new file gets this owner. An existing file keeps its owner.
     pub(crate) fn replace(self, path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
         if self.0.is_none() || path.symlink_metadata().is_ok() {
             return replace(path, bytes);
@@ -36,13 +41,15 @@ impl HsmOwner {
         self.create(path, bytes).map_err(|error| WriteError::Unwritable(path.to_owned(), error))
     }
 
-    /// Gives away a file, or a directory of files, that this process has just created. A failure is only a warning.
+    /// Sets this owner on a file, or on a directory and its files, that this process has just created. A failure is
+    /// only logged as a warning.
     pub(crate) fn give(self, path: &Path) {
         if self.0.is_some() {
             warn_on_failure(path, self.try_to_give(path));
         }
     }
 
+    /// Creates a file atomically and durably. The file has this owner before it gets its final name.
     fn create(self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let directory = path.with_file_name(".");
         let mut new = NamedTempFile::new_in(&directory)?;
@@ -62,7 +69,7 @@ impl HsmOwner {
             }
         }
 
-        // A directory comes last, because its new owner can replace its entries.
+        // Change a directory's owner last, because the new owner could replace entries that are still to be changed.
         self.change_owner(&created)
     }
 
@@ -71,7 +78,8 @@ impl HsmOwner {
     }
 }
 
-/// Refuses a symbolic or a hard link, which this process cannot have created.
+/// Opens a file or directory that this process has just created. Refuses a symbolic link, and a file with several hard
+/// links: this process creates no links, so someone else must have put the link there.
 fn open_without_link(directory: impl AsFd, path: &Path) -> io::Result<File> {
     let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let file = File::from(openat(directory, path, flags, Mode::empty())?);

@@ -18,8 +18,8 @@ const HASH_LENGTH: usize = 32;
 #[derive(Clone)]
 pub struct Hasher(Params);
 
-/// Reusable working memory for hashing. If it were allocated for each hash, the allocator would retain some
-/// of it for every thread.
+/// Reusable working memory for hashing. If each hash allocated its own memory, the allocator would keep some of
+/// the freed memory for every thread that has ever hashed.
 #[derive(Default)]
 pub struct Memory(Vec<Block>);
 
@@ -63,7 +63,8 @@ impl Hasher {
     }
 }
 
-/// Hashes a password with the parameters of `hash`, and compares the two. Returns `None` if hashing fails.
+/// Hashes a password with the parameters of `hash`, and compares the result with `hash`. Returns `None` if hashing
+/// fails.
 fn rehash_and_compare(hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> Option<bool> {
     let hash = phc::PasswordHash::new(&hash.0).ok()?;
     let algorithm = Algorithm::try_from(hash.algorithm.as_str()).ok()?;
@@ -75,6 +76,7 @@ fn rehash_and_compare(hash: &PasswordHash, password: &Secret, memory: &mut Memor
 }
 
 impl Memory {
+    /// Computes a hash in this memory, and wipes the memory afterwards, even if hashing has failed.
     fn hash(
         &mut self,
         algorithm: Algorithm,
@@ -95,6 +97,7 @@ impl Memory {
         Output::new(output).ok()
     }
 
+    /// Returns this many blocks, and grows the memory if necessary. Returns `None` if the allocation fails.
     fn reserve(&mut self, blocks: usize) -> Option<&mut [Block]> {
         let missing = blocks.saturating_sub(self.0.len());
         self.0.try_reserve_exact(missing).ok()?;

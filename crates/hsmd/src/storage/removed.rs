@@ -1,7 +1,10 @@
 //! `removed.json`: the members that were removed from a cluster's directory.
 //!
-//! The other HSMs' directories keep their names, so this file distinguishes a gap from a lost directory. It
-//! also prevents the reuse of node IDs: a node ID is part of the handle of every key that its HSM generated.
+//! When a member is removed, the other members' directories keep their names: without `hsm1`, a cluster has `hsm0` and
+//! `hsm2`. This file distinguishes that gap from a directory that was lost.
+//!
+//! The file also keeps a new member from getting the node ID (the number within the cluster) of a removed member. The
+//! node ID is part of the handle of every key that an HSM generates, so it must not be reused.
 
 use std::path::Path;
 
@@ -40,8 +43,8 @@ impl Removed {
         (0..u32::MAX).map(|number| format!("hsm{number}")).filter(|name| self.find(name).is_none())
     }
 
-    /// Returns the members that were not removed, in the order of their directories. An HSM's list has
-    /// removed members only after an interrupted removal.
+    /// Takes the `members` from an HSM's settings, and returns those that were not removed, in the order of their
+    /// directories. The settings still list a removed member only if the removal was interrupted.
     pub(crate) fn remaining(&self, mut members: Vec<Member>) -> Vec<Member> {
         members.retain(|member| self.0.iter().all(|entry| entry.member.node_id != member.node_id));
         members.sort_by_key(|member| member.node_id);

@@ -9,8 +9,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use files::config::{self, Warning};
 use protocol::device::Member;
 
-/// The contents of `hsmd.json`. Unknown keys are errors, and so are missing ones, except those added by later
-/// releases.
+/// The contents of `hsmd.json`. Unknown keys are errors, and so are missing keys. The exception is a key that the
+/// first release did not have: it gets a default, so that an old file stays valid.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
@@ -18,8 +18,8 @@ pub struct Settings {
     pub listen: SocketAddr,
     /// All HSMs of the cluster, including this one, at the addresses that clients use.
     pub members: Vec<Member>,
-    /// The CA (PEM, X.509 version 3) that must have issued client certificates. With `null`, none is
-    /// required.
+    /// The CA (PEM, X.509 version 3) that must have issued client certificates. With `null`, this setting
+    /// requires no client certificate.
     pub client_ca: Option<PathBuf>,
     /// The maximum number of concurrent connections. Further clients wait until one closes.
     #[serde(deserialize_with = "at_most::<10_000, _>")]
@@ -27,10 +27,11 @@ pub struct Settings {
     /// Limits for connections without a login.
     #[serde(default)]
     pub without_login: WithoutLogin,
-    /// The idle time after which a session and its login end. With `null`, operators can leave consoles open.
+    /// The idle time after which a session and its login end. With `null`, there is no limit.
     #[serde(default, deserialize_with = "at_most_or_none::<86_400, _>")]
     pub max_idle_seconds: Option<u32>,
-    /// The interval at which an HSM pulls missed keys from another member. `null` turns replication off.
+    /// The interval of key replication, in which an HSM fetches the keys that it has missed from another member. `null`
+    /// turns replication off.
     #[serde(default = "default_replication_interval", deserialize_with = "at_most_or_none::<86_400, _>")]
     pub follow_keys_seconds: Option<u32>,
     /// The cost of hashing new passwords.
@@ -44,7 +45,7 @@ pub struct Settings {
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct WithoutLogin {
-    /// The maximum number of such connections. A further one evicts the oldest.
+    /// The maximum number of connections without a login. To admit a further connection, the HSM closes an old one.
     #[serde(deserialize_with = "at_most::<10_000, _>")]
     pub max_connections: u32,
     /// The maximum number from one IPv4 address or one IPv6 /64 network.
@@ -97,8 +98,8 @@ impl Settings {
     }
 }
 
-/// Returns the default replication interval. Each member contacts all others within a quarter of an hour,
-/// even in a cluster of 32.
+/// Returns the default replication interval, in seconds. A member contacts one other member in each interval, so it
+/// reaches them all in about a quarter of an hour, even in a cluster of 32.
 #[expect(clippy::unnecessary_wraps, reason = "serde wants the field's type")]
 fn default_replication_interval() -> Option<u32> {
     Some(30)

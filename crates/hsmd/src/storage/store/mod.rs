@@ -1,11 +1,12 @@
 //! An HSM's history on disk: an event log with snapshots.
 //!
-//! The store is one redb file with these tables:
+//! When the HSM decides a request that changes something, the result is a list of events, called a *decision*. Stored
+//! decisions are numbered from 1. The store is one redb file with these tables:
 //!
 //! * `history`: decision number → the events of that decision.
 //! * `snapshots`: number of the last decision included → the whole HSM.
 //! * `audit`: sequence number → audit record.
-//! * `pruned`: the head of the audit log's pruned prefix, if any.
+//! * `pruned`: the sequence number and hash of the last audit record that was pruned (deleted after an export), if any.
 //!
 //! Replaying the history on top of the newest snapshot gives the HSM. Each value is a format byte followed by
 //! postcard. [`Event::read_stored`] and [`Hsm::read_snapshot`] decode the first two tables, and [`audit`] the
@@ -36,7 +37,9 @@ pub struct Store {
     mode: Mode,
     /// The file's path, or `None` for other backends.
     path: Option<PathBuf>,
+    /// The number of the last decision that was committed.
     last: u64,
+    /// The number of decisions after the newest snapshot.
     since_snapshot: u64,
 }
 
@@ -45,7 +48,7 @@ pub struct Store {
 enum Mode {
     ReadOnly,
     ReadWrite,
-    /// Like `ReadWrite`, for a store that is not reopened after a crash.
+    /// Like `ReadWrite`, but without two-phase commits, for a store that is not reopened after a crash.
     Temporary,
 }
 
@@ -100,7 +103,7 @@ impl Store {
         self.mode == Mode::Temporary
     }
 
-    /// Skips the second sync of each commit.
+    /// Makes each commit sync once instead of twice, for a store that is not reopened after a crash.
     #[deprecated(note = "start the HSM with `RunningHsm::start_temporary`, which never syncs")]
     pub fn set_temporary(&mut self) {
         if self.mode == Mode::ReadWrite {
@@ -175,8 +178,9 @@ impl Store {
 
 /// Begins a two-phase transaction.
 ///
-/// After a crash, redb treats a last commit with wrong checksums as unfinished, and drops it. With two
-/// phases, which cost a second sync, it knows that the commit had finished, and reports the corruption.
+/// After a crash, redb may find that the last commit has wrong checksums. If that commit had one phase, redb takes it
+/// for unfinished and silently drops it, although it may have been finished and then damaged. If the commit had two
+/// phases, which costs a second sync, redb knows that it had finished, and reports the corruption.
 fn begin_two_phase(database: &Database) -> Result<WriteTransaction, StoreError> {
     let mut transaction = database.begin_write().map_err(failed)?;
     transaction.set_durability(Durability::Immediate).map_err(failed)?;
@@ -188,7 +192,7 @@ fn failed(error: impl Into<redb::Error>) -> StoreError {
     StoreError::Failed(Box::new(error.into()))
 }
 
-/// Appends the rows of one decision.
+/// Appends the rows of one decision: one history row with this number, and an audit row for each audit record.
 fn add_rows(rows: &mut Vec<Row>, number: u64, events: &[Event]) -> Result<(), StoreError> {
     // Session state, such as a token or a session key, ends with the session and is not stored.
     let lasting: Vec<&Event> = events.iter().filter(|event| event.is_lasting()).collect();

@@ -1,4 +1,7 @@
 //! The tables of a store, and how rows are written to them.
+//!
+//! Every table maps a number to a value. A value is a *format byte*, which says how to decode the rest, followed by
+//! postcard. The parent module describes what each table holds.
 
 use bytes::Bytes;
 use redb::{ReadOnlyTable, ReadTransaction, TableDefinition, TableError, WriteTransaction};
@@ -11,7 +14,7 @@ pub(super) const HISTORY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new
 pub(super) const SNAPSHOTS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("snapshots");
 pub(super) const AUDIT: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("audit");
 
-/// A row of the tables.
+/// A row of the `history` or the `audit` table. Rows are deserialized only from an earlier release's journal.
 #[derive(Deserialize)]
 pub(super) struct Row {
     pub(super) table: Table,
@@ -65,8 +68,9 @@ pub(super) fn insert<T: Serialize + ?Sized>(
     Ok(())
 }
 
+/// Encodes a value as the format byte followed by postcard.
 pub(super) fn encode<T: Serialize + ?Sized>(format: u8, value: &T) -> postcard::Result<Vec<u8>> {
-    // Allocate the exact size: a growing vector is copied, and the old buffer has to be wiped.
+    // Allocate the exact size. A vector that grows is copied, and its old buffer would then have to be wiped.
     let size = postcard::experimental::serialized_size(value)?;
     let mut bytes = Vec::with_capacity(size.saturating_add(1));
     bytes.push(format);

@@ -1,4 +1,4 @@
-//! A store's file without syncs.
+//! A redb backend that reads and writes a store's file, but ignores redb's requests to sync it.
 
 use std::fs::File;
 use std::io;
