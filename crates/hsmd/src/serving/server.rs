@@ -1,4 +1,7 @@
-//! Accepts connections for one HSM.
+//! Accepts connections for one HSM, runs their TLS handshakes, and hands each connection to the module `session`.
+//!
+//! Each open connection holds a *permit* of a semaphore, which limits the number of connections. Each connection also
+//! registers with the HSM's *gate*, which has the faults that a test has injected.
 
 use std::io;
 use std::net::SocketAddr;
@@ -29,38 +32,38 @@ use wire::keepalive;
 pub(crate) use super::listener::bind;
 pub use super::listener::{accept, close, listen};
 
-/// How long requests in progress may take once the HSM is stopping. This is less than service managers wait
-/// before they kill.
+/// How long requests in progress may take once the HSM is stopping. This is less than a service manager waits
+/// before it kills the process.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a client whose handshake failed may take to read the alert.
+/// How long a client whose handshake failed may take to read the TLS alert.
 const LINGER: Duration = Duration::from_millis(500);
 
 /// The number of connections accepted before yielding to other tasks.
 ///
-/// A flood fills the backlog, and then the kernel drops every client's packets, which are retransmitted only
-/// after a second. So the backlog has to be drained in one go.
+/// A flood of connections fills the listen backlog. The kernel then drops the connection attempts of all clients,
+/// which try again only after a second. The batch is therefore large enough to drain the backlog in one go.
 const ACCEPT_BATCH: u32 = 1024;
 
 /// How long to wait for a permit before evicting another unauthenticated connection.
 const EVICTION_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Serves until `stop`, then finishes the requests in progress.
+/// Serves until `stop` is cancelled, then finishes the requests in progress.
 pub fn serve(
     listener: TcpListener,
     shared: Arc<Shared>,
     stop: CancellationToken,
 ) -> impl Future<Output = ()> {
-    // Register with the gate before the task first runs: a fault may be injected immediately.
+    // Register with the gate outside the future, because a fault may be injected before the future is first polled.
     let listener = Listener::new(listener, &shared.gate);
-    // Opt out of tokio's cooperative budget: see `ACCEPT_BATCH`.
+    // Opt out of tokio's cooperative budget, which would make the loop yield long before `ACCEPT_BATCH` connections.
     unconstrained(accept_all(listener, shared, stop))
 }
 
 async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: CancellationToken) {
     let tasks = TaskTracker::new();
     let abandon = CancellationToken::new();
-    let warnings = Throttle::default();
+    let warning_throttle = Throttle::default();
     let mut accepted = 0_u32;
 
     while let Some((tcp, client)) = listener.accept(&stop).await {
@@ -72,7 +75,7 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
         // Take the permit before TLS begins, because the handshake is the most expensive part of a
         // connection.
         let permit = tokio::select! {
-            permit = permit(&shared, &warnings) => permit,
+            permit = acquire_permit(&shared, &warning_throttle) => permit,
             () = stop.cancelled() => break,
         };
         let tracked = shared.strangers.admit(client.ip());
@@ -82,7 +85,7 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
         let stop = stop.clone();
         let abandon = abandon.clone();
         tasks.spawn(async move {
-            let connection = connection(tcp, client, tracked, &admission, &shared, &stop);
+            let connection = serve_connection(tcp, client, tracked, &admission, &shared, &stop);
             tokio::select! { () = connection => {}, () = abandon.cancelled() => {} }
             drop(permit);
         });
@@ -97,9 +100,11 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
     }
 }
 
-/// Acquires a permit for one more connection. If none is free, evicts an unauthenticated connection, or waits
-/// with a warning if there is none.
-async fn permit(shared: &Shared, warnings: &Throttle) -> Option<OwnedSemaphorePermit> {
+/// Acquires a permit for one more connection. Returns `None` if the semaphore is closed.
+///
+/// If no permit is free, this function evicts (closes) a connection that has no login, and waits for its permit. If
+/// there is no connection to evict, it logs a warning and keeps waiting.
+async fn acquire_permit(shared: &Shared, warning_throttle: &Throttle) -> Option<OwnedSemaphorePermit> {
     let mut has_evicted = false;
     let mut has_warned = false;
     loop {
@@ -114,7 +119,7 @@ async fn permit(shared: &Shared, warnings: &Throttle) -> Option<OwnedSemaphorePe
             Err(TryAcquireError::Closed) => return None,
         }
 
-        if !has_evicted && !has_warned && warnings.take().is_some() {
+        if !has_evicted && !has_warned && warning_throttle.take().is_some() {
             has_warned = true;
             tracing::warn!(
                 hsm_id = %shared.hsm_id,
@@ -131,7 +136,8 @@ async fn permit(shared: &Shared, warnings: &Throttle) -> Option<OwnedSemaphorePe
     }
 }
 
-async fn connection(
+/// Runs the TLS handshake and then the session of one connection, and logs any failure.
+async fn serve_connection(
     tcp: TcpStream,
     client: SocketAddr,
     mut tracked: TrackedConnection,
@@ -176,10 +182,11 @@ async fn connection(
     }
 }
 
-/// The result of a TLS handshake. On failure, it includes the TCP stream.
+/// The result of a TLS handshake. An error includes the TCP stream, so that the caller can [`linger`] on it.
 type Handshake = Result<TlsStream<TcpStream>, (io::Error, TcpStream)>;
 
-/// Runs the TLS handshake, subject to the connection fault. Returns `None` if the fault ends the connection.
+/// Runs the TLS handshake, or misbehaves as an injected connection fault demands. Returns `None` if the fault ends the
+/// connection, and `Elapsed` if the handshake times out.
 async fn start_tls(
     tcp: TcpStream,
     tracked: &TrackedConnection,
@@ -203,6 +210,7 @@ async fn start_tls(
     Some(timeout(shared.limits.handshake, handshake(tcp, tracked, &tls)).await)
 }
 
+/// Waits for the client's first bytes, records that the connection is no longer silent, and then runs the handshake.
 async fn handshake(tcp: TcpStream, tracked: &TrackedConnection, tls: &TlsAcceptor) -> Handshake {
     if let Err(error) = tcp.readable().await {
         return Err((error, tcp));
@@ -211,8 +219,8 @@ async fn handshake(tcp: TcpStream, tracked: &TrackedConnection, tls: &TlsAccepto
     tls.accept(tcp).into_fallible().await
 }
 
-/// Logs a client's error, subject to rate limiting. `log` receives the number of lines suppressed before this
-/// one.
+/// Logs a client's error, subject to rate limiting. `log` receives the number of lines that were suppressed
+/// since the last logged line, or `None` if there were none. The log shows that number as the field `more`.
 fn report(shared: &Shared, log: impl FnOnce(Option<u64>)) {
     if let Some(suppressed) = shared.troubles.take() {
         log(suppressed.get());
@@ -225,7 +233,8 @@ fn set_options(tcp: &TcpStream) -> io::Result<()> {
     keepalive::enable(tcp)
 }
 
-/// Gives the client time to read the alert: closing a socket with unread input sends a reset, which discards it.
+/// Gives the client time to read the TLS alert after a failed handshake. Closing a socket with unread input would send
+/// a TCP reset, which makes the client discard the alert, so this function reads until the client closes its side.
 async fn linger(mut tcp: TcpStream) {
     let drain = async {
         tcp.shutdown().await?;

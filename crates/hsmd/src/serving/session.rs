@@ -1,4 +1,11 @@
 //! Serves one client's connection, from its first frame to its last.
+//!
+//! After the TLS handshake, the client sends a hello with its protocol version, and the HSM replies with a welcome.
+//! The client then sends *calls*, each of which has one request and gets one response. A change takes two calls: a dry
+//! run (`Round::Rehearse`), and then the commit (`Round::Perform`). If the hello comes from another member of the
+//! cluster, the connection serves key replication instead.
+//!
+//! The HSM's *gate*, `shared.gate`, has the faults that a test has injected. It may delay, drop or damage a call.
 
 use std::io;
 use std::net::IpAddr;
@@ -75,21 +82,24 @@ struct Client {
     has_certificate: bool,
 }
 
-/// The maximum number of attempts at one request. Slow work is repeated if its input, such as a password
-/// hash, changed meanwhile.
+/// The maximum number of times that [`execute`] lets the engine decide one request. The engine asks for slow work again
+/// if the input of that work, such as a password hash, has changed while the work was running.
 const MAX_ATTEMPTS: usize = 8;
 
 /// Serves a connection until either side closes it or the HSM stops. A request in progress gets its response.
+///
+/// `hang_up` is cancelled when an injected fault closes the connection.
 pub(super) async fn serve(
     stream: TlsStream<TcpStream>,
-    client: IpAddr,
+    client_address: IpAddr,
     tracked: &mut TrackedConnection,
     hang_up: &CancellationToken,
     shared: &Shared,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
     tracked.set_stage(Stage::Waiting);
-    let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+    let (_, tls_connection) = stream.get_ref();
+    let chain = tls_connection.peer_certificates().unwrap_or_default();
     let has_certificate = shared.tls.clients.trusts(chain);
     let is_anonymous = !has_certificate && !shared.tls.is_member(chain);
 
@@ -106,28 +116,28 @@ pub(super) async fn serve(
         return served.await.unwrap_or(Ok(()));
     };
 
-    let Some(session) = shared.engine.open(client).await else { return Ok(()) };
-    let clients = shared.engine.trusted_clients();
+    let Some(session) = shared.engine.open(client_address).await else { return Ok(()) };
+    let mutual_tls = shared.engine.trusted_clients();
     let served = tokio::select! {
         biased;
         () = hang_up.cancelled() => Ok(()),
-        () = clients.enforced(), if is_anonymous => Err(SessionError::NoCertificate),
+        () = mutual_tls.enforced(), if is_anonymous => Err(SessionError::NoCertificate),
         () = evicted.cancelled() => Err(SessionError::Evicted),
         served = serve_calls(&mut frames, tracked, shared, Client { session, version, has_certificate }, stop) => served,
     };
     shared.engine.close(session).await;
 
-    // A failing server sends no `close_notify`.
+    // An injected fault imitates a failing server, which would send no TLS `close_notify`.
     if hang_up.is_cancelled() || matches!(served, Err(SessionError::Fault)) {
         return Ok(());
     }
-    // The client may already be gone, or may not be reading.
+    // The client may already be gone, or may not be reading, so the shutdown has a timeout and its result is ignored.
     let shutdown = timeout(shared.limits.hello, frames.close());
     tokio::select! { _ = shutdown => {}, () = evicted.cancelled() => {} }
     served
 }
 
-/// Serves another HSM of the cluster.
+/// Serves key replication to another HSM, once that HSM has proved that it is a member of the cluster.
 async fn serve_member(
     frames: &mut Frames<TlsStream<TcpStream>>,
     tracked: &mut TrackedConnection,
@@ -143,6 +153,7 @@ async fn serve_member(
         () = evicted.cancelled() => return Err(SessionError::Evicted),
     };
 
+    // The proof of membership counts as a login, so the connection can no longer be evicted.
     tracked.logged_in();
     tokio::select! {
         served = replication::serve_peer(frames, &replica, member) => Ok(served?),
@@ -151,6 +162,10 @@ async fn serve_member(
     }
 }
 
+/// Reads the hello, and sends the welcome. `FIRST`, `NINTH` and `TENTH` are protocol versions, and `VERSION` is the
+/// newest. Another member of the cluster sends `replication::PEER` in place of a version.
+///
+/// A client of an unknown version also gets a welcome before this function fails, so that it learns the HSM's version.
 async fn exchange_hello(
     frames: &mut Frames<TlsStream<TcpStream>>,
     shared: &Shared,
@@ -166,6 +181,7 @@ async fn exchange_hello(
     };
     let welcome = Welcome { version, hsm_id: shared.hsm_id.clone() };
     let cluster_type = shared.engine.cluster_type();
+    // Versions 9 and 10 each append a value to the welcome. A client gets only the values that it can read.
     let welcome = match hello.version {
         TENTH..=VERSION => frame::encode(&(welcome, cluster_type, Some(shared.part.cluster_id())))?,
         NINTH if cluster_type != ClusterType::Unrestricted => frame::encode(&(welcome, cluster_type))?,
@@ -181,6 +197,7 @@ async fn exchange_hello(
     }
 }
 
+/// Responds to a client's calls, one at a time, until the connection ends or the HSM stops.
 async fn serve_calls(
     frames: &mut Frames<TlsStream<TcpStream>>,
     tracked: &mut TrackedConnection,
@@ -188,9 +205,10 @@ async fn serve_calls(
     Client { session, version, has_certificate }: Client,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
+    // This connection's recent password hashes. The more it has had, the longer it waits in the queue for hashing.
     let mut hashes = RecentHashes::default();
-    let mut reserved = None;
-    let mut listed = ListedMembers::default();
+    let mut reservation = None;
+    let mut listed_members = ListedMembers::default();
 
     loop {
         let frame = tokio::select! {
@@ -202,20 +220,24 @@ async fn serve_calls(
         let fault = trigger_fault(frames, &terms, shared).await?;
         let may_close = damage::may_close_after(&call.request, &terms);
 
+        // A login raises the size limit of frames, but only `InsertKeys` may use the extra room.
         if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
             return Err(frame::MessageError.into());
         }
         let name = call.request.name();
-        // Clients of the second version announce version 1. Their requests show what they support.
+        // Some clients of version 2 announce version 1. A client that sends a request supports at least the version
+        // that added the request.
         let version = version.max(call.request.since());
 
         tracked.set_stage(Stage::Calling);
         let mut response = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
             Err(Refusal::ClientCertificateNeeded)
         } else {
-            execute_with_reservation((call, terms), shared, session, tracked, &mut hashes, &mut reserved)
+            execute_with_reservation((call, terms), shared, session, tracked, &mut hashes, &mut reservation)
                 .await
         };
+        // `PrintKeys` lists fingerprints of keys. Only replication knows which of those keys it cannot merge with
+        // another member's copy, so that information is added here.
         if let (Ok(Some(Reply::PrintKeys(page))), Some(replication)) =
             (&mut response, shared.part.peer_group())
         {
@@ -228,16 +250,17 @@ async fn serve_calls(
         let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
 
-        let response = listed.encode(&as_known_to(version, response), version, &shared.engine)?;
-        // Decide this before the client can act on the response, for example by injecting the next fault.
-        let closes = fault.is_none() && may_close && shared.gate.closes_after_response();
-        let fault = if closes { Some(Fault::ClosesBefore) } else { fault };
+        let response = listed_members.encode(&as_known_to(version, response), version, &shared.engine)?;
+        // The fault `ClosesBefore` closes the connection before the next request, that is, right after this response.
+        // Ask the gate before responding, because the client may react to the response by injecting the next fault.
+        let closes_after = fault.is_none() && may_close && shared.gate.closes_after_response();
+        let fault = if closes_after { Some(Fault::ClosesBefore) } else { fault };
         let sent = timeout(shared.limits.call, respond(frames, response, fault)).await;
         sent.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     }
 }
 
-/// Applies the limits for connections with or without a login, if the response has changed that.
+/// After a successful login or logout, records the connection's new state, and sets the matching size limit of frames.
 fn track_login(
     response: &Response,
     frames: &mut Frames<TlsStream<TcpStream>>,
@@ -256,21 +279,25 @@ fn track_login(
     }
 }
 
-/// Counts a request toward an injected fault. Returns the fault that will corrupt its response, or fails if
-/// the fault drops the request.
+/// Counts a request toward an injected fault that is due after a number of requests. If the fault is now due, this
+/// function fails if the fault drops the request, and otherwise returns the fault, for [`respond`] to apply.
 async fn trigger_fault(
     frames: &mut Frames<TlsStream<TcpStream>>,
     terms: &Terms,
     shared: &Shared,
 ) -> Result<Option<Fault>, SessionError> {
-    let triggered = damage::is_counted(terms).then(|| shared.gate.count_request());
-    let Some(fault) = triggered.flatten() else { return Ok(None) };
+    if !damage::is_counted(terms) {
+        return Ok(None);
+    }
+    let Some(fault) = shared.gate.count_request() else { return Ok(None) };
     if fault == Fault::Dies {
         shared.gate.die().await;
     }
     if damage::loses_request(fault, frames).await { Err(SessionError::Fault) } else { Ok(Some(fault)) }
 }
 
+/// Sends a response, as an injected fault alters it. Fails with [`SessionError::Fault`] if the fault ends the
+/// connection.
 async fn respond(
     frames: &mut Frames<TlsStream<TcpStream>>,
     frame: Bytes,
@@ -291,7 +318,7 @@ async fn respond(
     }
 }
 
-/// Waits for the next request.
+/// Waits for the next request. Returns `None` if the client has closed the connection.
 ///
 /// A logged-in session may stay idle unless `max_idle_seconds` is set, as operators leave their consoles
 /// open. An unauthenticated session, or a partly received request, times out.
@@ -302,19 +329,22 @@ async fn next_call(
 ) -> Result<Option<Bytes>, SessionError> {
     let idle_since = Instant::now();
     loop {
-        let left = tracked.time_left(shared.without_login);
-        if left.is_some_and(|left| left.is_zero()) {
+        let login_time_left = tracked.time_left(shared.without_login);
+        if login_time_left.is_some_and(|left| left.is_zero()) {
             tracked.timed_out();
             return Err(SessionError::NoLogin(shared.without_login));
         }
 
-        let max_idle = shared.max_idle.filter(|_| left.is_none());
-        let idle_left = max_idle.map(|limit| limit.saturating_sub(idle_since.elapsed()));
-        if let (Some(limit), Some(Duration::ZERO)) = (max_idle, idle_left) {
+        let max_idle = if tracked.is_logged_in() { shared.max_idle } else { None };
+        let idle_time_left = max_idle.map(|limit| limit.saturating_sub(idle_since.elapsed()));
+        if let (Some(limit), Some(Duration::ZERO)) = (max_idle, idle_time_left) {
             return Err(SessionError::Idle(limit));
         }
 
-        let limit = [left, idle_left].into_iter().flatten().fold(shared.limits.call, Duration::min);
+        // Wait until the nearest deadline, but at most for the timeout of a call. If a part of a frame had arrived
+        // before this wait, a timeout ends the connection. Otherwise, the loop checks the deadlines again.
+        let limit =
+            [login_time_left, idle_time_left].into_iter().flatten().fold(shared.limits.call, Duration::min);
         let has_begun = frames.has_begun();
         match timeout(limit, frames.next()).await {
             Ok(Some(frame)) => {
@@ -337,31 +367,38 @@ fn ignore_unclean_close(frame: io::Result<Bytes>) -> Result<Option<Bytes>, Sessi
     }
 }
 
-/// Executes a request, taking, redeeming or releasing the connection's reservation. Any request ends the
-/// previous reservation.
+/// Executes a request, and updates the connection's `reservation`.
+///
+/// A reservation is a short lease on what a change affects, such as one key. The dry run of the change takes it, and
+/// the commit *redeems* it, which keeps it from expiring while the commit runs. The reservation normally ends with the
+/// connection's next call, whether or not that call is the commit.
 async fn execute_with_reservation<'a>(
     (call, mut terms): (Call, Terms),
     shared: &'a Shared,
     session: SessionId,
     tracked: &TrackedConnection,
     hashes: &mut RecentHashes,
-    reserved: &mut Option<ReservationGuard<'a>>,
+    reservation: &mut Option<ReservationGuard<'a>>,
 ) -> Response {
     // Unauthenticated clients must not be able to block others with reservations, or to end theirs.
-    let is_logged_in = tracked.time_left(shared.without_login).is_none();
+    let is_logged_in = tracked.is_logged_in();
     if is_logged_in {
+        // Tell key replication what is about to change, so that it discards an older copy that is on its way.
         shared.engine.reservations.announce(&call.request);
     } else {
         terms.reservation = None;
     }
     shared.gate.throttle(&call.request)?;
 
-    let before = reserved.take().filter(|_| call.round != Round::Rehearse);
-    let now = match (before.filter(|before| before.is_for(&call.request)), terms.reservation) {
-        (Some(before), _) => match before.redeem() {
-            Ok(()) => Some(before),
+    // Only a commit of the reserved resource can use the previous reservation. Any other call drops and so releases it.
+    let is_commit = call.round != Round::Rehearse;
+    let previous = reservation.take().filter(|previous| is_commit && previous.is_for(&call.request));
+    let held = match (previous, terms.reservation) {
+        (Some(previous), _) => match previous.redeem() {
+            Ok(()) => Some(previous),
             Err(refusal) => {
-                *reserved = Some(before);
+                // Keep the reservation: if it has merely expired, the client can confirm the commit by repeating it.
+                *reservation = Some(previous);
                 return Err(refusal);
             }
         },
@@ -373,15 +410,19 @@ async fn execute_with_reservation<'a>(
     };
 
     if is_logged_in {
+        // A request that copies a user or a key out of the HSM waits for any change of it that is in progress.
         shared.engine.wait_if_extraction(&call.request).await?;
     }
     let response = execute(call, &terms.keys, shared, session, hashes).await;
-    *reserved = now.filter(|_| response == Ok(None));
+    let passed_dry_run = response == Ok(None);
+    if passed_dry_run {
+        *reservation = held;
+    }
     response
 }
 
-/// Executes a request. If the decision needs slow work, does that outside the engine, and decides again with
-/// its result.
+/// Lets the engine decide a request. If the decision needs slow work, such as hashing a password, the worker does that
+/// outside the engine, and the engine decides again with the result. A dry run that passes returns `Ok(None)`.
 async fn execute(
     call: Call,
     keys: &[KeyRef],
@@ -391,11 +432,16 @@ async fn execute(
 ) -> Response {
     let Call { round, request } = call;
     let request = Arc::new(request);
-    let mut worked = None;
+    let mut work_result = None;
 
     for _ in 0..MAX_ATTEMPTS {
-        let attempt =
-            Attempt { request: Arc::clone(&request), round, keys: keys.to_vec(), caller: session, worked };
+        let attempt = Attempt {
+            request: Arc::clone(&request),
+            round,
+            keys: keys.to_vec(),
+            caller: session,
+            worked: work_result,
+        };
         match (shared.engine.decide(attempt).await, round) {
             (Verdict::Refused(refusal), _) => return Err(refusal),
             (Verdict::Reply(_), Round::Rehearse) => return Ok(None),
@@ -405,17 +451,19 @@ async fn execute(
             (Verdict::Reply(reply), Round::Perform(_)) => return Ok(Some(reply)),
             (Verdict::Needs(work), Round::Rehearse | Round::Perform(_)) => {
                 let done = shared.worker.run(work, &request, hashes).await;
-                worked = Some(done.ok_or(Refusal::OutOfResources)?);
+                work_result = Some(done.ok_or(Refusal::OutOfResources)?);
             }
         }
     }
 
-    // The password changed during every comparison.
+    // In every attempt, the user's password changed while the worker was comparing it.
     Err(Refusal::LoginFailure)
 }
 
-/// Returns whether a dry run needs this work too, because the work determines whether a change is rejected. A
-/// dry run of a login compares no passwords, because wrong ones would not be counted.
+/// Returns whether a dry run must do this work, and not leave it to the commit.
+///
+/// The check of a password can make the HSM refuse a change, so the dry run of a change does that check. The dry run of
+/// a login does not, because a wrong password in a dry run would not count as a failed login.
 fn is_needed_in_dry_run(work: &Work, request: &Request) -> bool {
     matches!(work, Work::CheckPassword(_)) && request.effect() == Effect::Change
 }

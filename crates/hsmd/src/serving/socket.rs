@@ -1,6 +1,8 @@
-//! A Unix socket in a directory that only its owner can reach.
+//! The control socket, through which a command reaches a running server on the same machine. This module has the
+//! server's side and the client's.
 //!
-//! Each connection carries one request, which ends when the client shuts down its side, and one response.
+//! The socket is a Unix socket in a directory that only its owner can enter. Each connection carries one request,
+//! which ends when the client shuts down its side, and one response. Both messages are encoded with postcard.
 
 use std::fs::File;
 use std::future::Future;
@@ -41,8 +43,8 @@ pub struct Socket {
 }
 
 impl Socket {
-    /// Listens in a directory that this process has locked. The lock makes it safe to replace the socket of a
-    /// killed predecessor.
+    /// Listens in a directory that this process has locked. The lock proves that an existing socket file is
+    /// left over from a process that was killed, so it is safe to replace that file.
     pub fn listen(directory: &Path) -> io::Result<Self> {
         let path = directory.join(FILE_NAME);
         match std::fs::remove_file(&path) {
@@ -53,8 +55,8 @@ impl Socket {
         Ok(Self { listener: with_socket_path(directory, UnixListener::bind)?, path })
     }
 
-    /// Serves requests until `stop`. If `handler` returns `None`, the connection is closed without a
-    /// response.
+    /// Serves requests until `stop` is cancelled. `handler` gets a decoded request, and returns a response from
+    /// [`encode`]. If it returns `None`, the connection is closed without a response.
     pub async fn serve<Q, A>(self, handler: impl Fn(Q) -> A + Clone + Send + 'static, stop: CancellationToken)
     where
         Q: DeserializeOwned + Send,
@@ -138,8 +140,8 @@ pub fn request<T: DeserializeOwned>(
     }
 }
 
-/// Returns the error for a peer of another release, which is common after an upgrade without a restart. Such
-/// a peer closes the connection on an unknown request, or misreads it.
+/// Returns the error for a server of another release, which is common after an upgrade without a restart. That
+/// server either closes the connection because it does not know the request, or misreads the request.
 fn version_mismatch() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "it is stopping, or of another release; restart hsmd")
 }
@@ -155,8 +157,8 @@ fn connect(directory: &Path) -> io::Result<Option<net::UnixStream>> {
     }
 }
 
-/// Calls `open_socket` with the socket's path. On Linux, a path that is too long is replaced by one through
-/// `/proc/self/fd`.
+/// Calls `open_socket` with the socket's path. If that path is too long for a socket, then on Linux this function
+/// opens the directory, and passes a short equivalent such as `/proc/self/fd/7/control.sock`.
 fn with_socket_path<T>(
     directory: &Path,
     open_socket: impl FnOnce(PathBuf) -> io::Result<T>,
@@ -165,8 +167,8 @@ fn with_socket_path<T>(
     if path.as_os_str().len() <= MAX_PATH || !cfg!(target_os = "linux") {
         return open_socket(path);
     }
-    let open = File::open(directory)?;
-    open_socket(PathBuf::from(format!("/proc/self/fd/{}/{FILE_NAME}", open.as_raw_fd())))
+    let open_directory = File::open(directory)?;
+    open_socket(PathBuf::from(format!("/proc/self/fd/{}/{FILE_NAME}", open_directory.as_raw_fd())))
 }
 
 fn exchange(

@@ -1,4 +1,7 @@
-//! The TLS configuration of an HSM.
+//! The TLS configuration of an HSM: the certificate that it presents, and the client certificates that it accepts.
+//!
+//! All HSMs of a cluster share one key. A cluster is *initialized* once its owner's CA has issued a certificate for
+//! that key. Until then, an HSM presents a certificate that leads to the manufacturer's CA.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -53,7 +56,8 @@ fn renewal_advice(error: &TrustError) -> &'static str {
 pub(super) struct Tls {
     provider: Arc<CryptoProvider>,
     presented: CertifiedKey,
-    /// The cluster's certificate, which identifies its other members.
+    /// The cluster's certificate, which the other members present when they connect. `None` until the cluster is
+    /// initialized.
     cluster: Option<CertificateDer<'static>>,
     client_ca: Option<ClientCas>,
 }
@@ -63,6 +67,7 @@ pub struct Acceptor {
     /// The acceptor, with the cluster's certificate and key.
     pub(crate) tls: TlsAcceptor,
     pub(super) clients: Arc<ClientVerifier>,
+    /// The cluster's certificate, or `None` until the cluster is initialized.
     cluster: Option<CertificateDer<'static>>,
 }
 
@@ -74,8 +79,8 @@ impl Acceptor {
 }
 
 impl Tls {
-    /// Loads the certificates. rustls cannot parse X.509 version 1 and so does not check that the certificate
-    /// matches the key; that is done here.
+    /// Loads the certificates, and checks that the HSM's certificate matches `key`. That check is not left to rustls,
+    /// because the certificate may be of X.509 version 1, which rustls cannot parse.
     pub(super) fn new(
         directory: &Path,
         key: &PrivateKeyDer<'_>,
@@ -84,17 +89,19 @@ impl Tls {
     ) -> Result<Self, TlsError> {
         let provider = crypto_provider();
         let chain = chain(directory, certificates)?;
+        let is_initialized = certificates.owner.is_some();
         if !chain.first().is_some_and(|leaf| certificate::matches_private_key(leaf, key)) {
-            let leaf = if certificates.owner.is_some() { CERTIFICATE } else { HARDWARE_SIGNED };
-            return Err(TlsError::OtherKey(leaf));
+            let leaf_file = if is_initialized { CERTIFICATE } else { HARDWARE_SIGNED };
+            return Err(TlsError::OtherKey(leaf_file));
         }
         let key = provider.key_provider.load_private_key(key.clone_key())?;
-        let cluster = chain.first().filter(|_| certificates.owner.is_some()).cloned();
-        let client_ca = client_ca.map(|file| load_clients(file, Arc::clone(&provider))).transpose()?;
+        let cluster = if is_initialized { chain.first().cloned() } else { None };
+        let client_ca = client_ca.map(|file| load_client_cas(file, Arc::clone(&provider))).transpose()?;
         Ok(Self { provider, presented: CertifiedKey::new(chain, key), cluster, client_ca })
     }
 
-    /// Builds a TLS 1.3 acceptor that also trusts the currently registered client CAs.
+    /// Builds a TLS 1.3 acceptor. Besides the client CAs from the settings, it trusts those that a crypto officer has
+    /// `registered` in the HSM at the time of each handshake.
     pub(super) fn acceptor(self, registered: TrustedClients) -> Result<Acceptor, TlsError> {
         let Self { provider, presented, cluster, client_ca } = self;
         let clients = Arc::new(ClientVerifier::new(registered, client_ca, Arc::clone(&provider)));
@@ -105,13 +112,13 @@ impl Tls {
         let config = ServerConfig::builder_with_provider(provider).with_protocol_versions(&[&TLS13])?;
         let resolver = Arc::new(SingleCertAndKey::from(presented));
         let mut config = config.with_client_cert_verifier(verifier).with_cert_resolver(resolver);
-        // Disable tickets: a resumed session would give the client no certificate to check.
+        // Disable session tickets: in a resumed session, the HSM would present no certificate for the client to check.
         config.send_tls13_tickets = 0;
         Ok(Acceptor { tls: TlsAcceptor::from(Arc::new(config)), clients, cluster })
     }
 }
 
-fn load_clients(ca: &Path, provider: Arc<CryptoProvider>) -> Result<ClientCas, TlsError> {
+fn load_client_cas(ca: &Path, provider: Arc<CryptoProvider>) -> Result<ClientCas, TlsError> {
     let mut roots = RootCertStore::empty();
     let certificates = pem_file::load_chain(ca)?;
     for certificate in certificates.clone() {
@@ -131,7 +138,8 @@ fn chain(directory: &Path, certificates: &Certificates) -> Result<Vec<Certificat
     let now = time::OffsetDateTime::now_utc().unix_timestamp();
     let anchor = Anchor::load(&directory.join(CA)).map_err(DirectoryError::from)?;
     anchor.check(&owner.cluster.0, now).map_err(TlsError::NotEndorsed)?;
-    // Clients that have only the root need the intermediate CAs.
+    // The owner's CA file has any intermediate CAs, and then the root. If there are intermediate CAs, present the whole
+    // file too, because a client may have only the root.
     let issuers = if anchor.chain().len() > 1 { anchor.chain() } else { &[] };
     Ok([der(&owner.cluster)].into_iter().chain(issuers.iter().cloned().map(CertificateDer::from)).collect())
 }

@@ -1,11 +1,16 @@
-//! Limits the number of connections without a login, and chooses which to evict.
+//! Limits the number of connections without a login, and chooses which of them to evict (close).
 //!
 //! An unauthenticated connection costs an attacker nothing, so a new one is always admitted, and evicts
 //! another if a limit is reached. A logged-in session is never evicted.
 //!
-//! The victim comes from a crowded address if there is one, so that a flood affects only the clients that
-//! share its address. It is the oldest connection in the most populated stage, so that silent connections do
-//! not evict one that is logging in, even if all are behind the same router.
+//! The *victim*, which is the connection to evict, is chosen in three steps:
+//!
+//! 1. If the new connection's address has reached its own limit, only the connections of that address are candidates.
+//!    Otherwise, if any address is *crowded*, that is, has more than a quarter of the allowed connections, only the
+//!    connections of crowded addresses are. A flood thus affects only the clients that share its address.
+//! 2. The candidates are grouped by their *stage*, which is their progress toward a login, and the largest group is
+//!    chosen. A flood of silent connections thus does not evict a client that is logging in, even from its own address.
+//! 3. The victim is the oldest connection of that group.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem;
@@ -37,7 +42,7 @@ struct Counts {
     timed_out: AtomicU64,
 }
 
-/// An address is crowded if it has more than one in this many of the allowed connections.
+/// An address is crowded if it has more than `max_connections / CROWDED_DIVISOR` connections, such as 150 of 600.
 const CROWDED_DIVISOR: u32 = 4;
 
 /// The progress of a connection toward a login.
@@ -56,13 +61,16 @@ pub(super) enum Stage {
 /// All unauthenticated connections. Admission must stay cheap under a flood, so no operation scans the table.
 #[derive(Default)]
 struct Table {
+    /// The connections by ID.
     entries: HashMap<u64, Entry>,
+    /// The IDs of all connections.
     all: Stages,
+    /// The IDs of each address's connections.
     addresses: HashMap<IpAddr, Stages>,
-    /// The addresses with more than `max` connections.
+    /// The addresses with more than `crowded_above` connections.
     crowded: BTreeSet<IpAddr>,
-    max: usize,
-    next: u64,
+    crowded_above: usize,
+    next_id: u64,
 }
 
 struct Entry {
@@ -90,8 +98,8 @@ impl UnauthenticatedConnections {
     /// Creates an empty table with these limits.
     #[must_use]
     pub fn new(limits: WithoutLogin) -> Self {
-        let max = to_usize(limits.max_connections / CROWDED_DIVISOR);
-        let table = Mutex::new(Table { max, ..Table::default() });
+        let crowded_above = to_usize(limits.max_connections / CROWDED_DIVISOR);
+        let table = Mutex::new(Table { crowded_above, ..Table::default() });
         Self { limits, table, counts: Counts::default(), warnings: Throttle::default() }
     }
 
@@ -130,9 +138,9 @@ impl UnauthenticatedConnections {
     /// Evicts one unauthenticated connection, and returns whether there was any.
     pub(super) fn evict_one(&self) -> bool {
         let mut table = self.table();
-        let before = table.entries.len();
+        let count_before = table.entries.len();
         self.evict_any(&mut table);
-        table.entries.len() < before
+        table.entries.len() < count_before
     }
 
     fn insert(&self, address: IpAddr, stage: Stage, evicted: &CancellationToken) -> u64 {
@@ -142,7 +150,7 @@ impl UnauthenticatedConnections {
         if same_address
             .is_some_and(|same_address| same_address.len() >= to_usize(max_connections_per_address))
         {
-            let victim = same_address.and_then(|same_address| victim(&[same_address]));
+            let victim = same_address.and_then(|same_address| choose_victim(&[same_address]));
             self.evict(&mut table, victim);
         } else if table.entries.len() >= to_usize(max_connections) {
             self.evict_any(&mut table);
@@ -150,10 +158,11 @@ impl UnauthenticatedConnections {
         table.insert(Entry { address, stage, evicted: evicted.clone() })
     }
 
+    /// Evicts a connection of a crowded address, or of any address if none is crowded.
     fn evict_any(&self, table: &mut Table) {
         let crowded: Vec<&Stages> =
             table.crowded.iter().filter_map(|address| table.addresses.get(address)).collect();
-        let victim = if crowded.is_empty() { victim(&[&table.all]) } else { victim(&crowded) };
+        let victim = if crowded.is_empty() { choose_victim(&[&table.all]) } else { choose_victim(&crowded) };
         self.evict(table, victim);
     }
 
@@ -176,12 +185,12 @@ impl UnauthenticatedConnections {
 
 impl Table {
     fn insert(&mut self, entry: Entry) -> u64 {
-        let id = self.next;
-        self.next = id.saturating_add(1);
+        let id = self.next_id;
+        self.next_id = id.saturating_add(1);
         self.all.insert(entry.stage, id);
         let same_address = self.addresses.entry(entry.address).or_default();
         same_address.insert(entry.stage, id);
-        if same_address.len() > self.max {
+        if same_address.len() > self.crowded_above {
             self.crowded.insert(entry.address);
         }
         self.entries.insert(id, entry);
@@ -193,21 +202,21 @@ impl Table {
         self.all.remove(entry.stage, id);
         let same_address = self.addresses.get_mut(&entry.address)?;
         same_address.remove(entry.stage, id);
-        let left = same_address.len();
-        if left <= self.max {
+        let remaining = same_address.len();
+        if remaining <= self.crowded_above {
             self.crowded.remove(&entry.address);
         }
-        if left == 0 {
+        if remaining == 0 {
             self.addresses.remove(&entry.address);
         }
         Some(entry)
     }
 
-    fn advance(&mut self, id: u64, stage: Stage) {
+    fn set_stage(&mut self, id: u64, stage: Stage) {
         let Some(entry) = self.entries.get_mut(&id) else { return };
-        let before = mem::replace(&mut entry.stage, stage);
+        let previous_stage = mem::replace(&mut entry.stage, stage);
         for stages in [Some(&mut self.all), self.addresses.get_mut(&entry.address)].into_iter().flatten() {
-            stages.remove(before, id);
+            stages.remove(previous_stage, id);
             stages.insert(stage, id);
         }
     }
@@ -230,7 +239,7 @@ impl Stages {
         self.0.values().map(BTreeSet::len).sum()
     }
 
-    fn at(&self, stage: Stage) -> usize {
+    fn count_at(&self, stage: Stage) -> usize {
         self.0.get(&stage).map_or(0, BTreeSet::len)
     }
 
@@ -239,11 +248,12 @@ impl Stages {
     }
 }
 
-/// Returns the oldest connection in the most populated stage. Ties go to the earliest stage, where silent
-/// connections are.
-fn victim(among: &[&Stages]) -> Option<u64> {
-    let at = |stage: &Stage| among.iter().map(|stages| stages.at(*stage)).sum::<usize>();
-    let stage = Stage::ALL.into_iter().rev().max_by_key(at)?;
+/// Returns the ID of the oldest connection in the stage that has the most connections. If stages tie, the earliest
+/// stage is chosen, so that silent connections go first.
+fn choose_victim(among: &[&Stages]) -> Option<u64> {
+    let count_at = |stage: &Stage| among.iter().map(|stages| stages.count_at(*stage)).sum::<usize>();
+    // `max_by_key` returns the last of several maxima, so the stages are reversed.
+    let stage = Stage::ALL.into_iter().rev().max_by_key(count_at)?;
     among.iter().filter_map(|stages| stages.oldest(stage)).min()
 }
 
@@ -251,6 +261,10 @@ impl TrackedConnection {
     /// Returns a token that is cancelled when this connection is evicted.
     pub(super) fn eviction_token(&self) -> CancellationToken {
         self.evicted.clone()
+    }
+
+    pub(super) fn is_logged_in(&self) -> bool {
+        self.id.is_none()
     }
 
     /// Returns the time left to log in, or `None` if the connection is logged in.
@@ -261,15 +275,21 @@ impl TrackedConnection {
     /// Records the connection's stage. Does nothing while it is logged in.
     pub(super) fn set_stage(&self, stage: Stage) {
         let Some(id) = self.id else { return };
-        self.connections.table().advance(id, stage);
+        self.connections.table().set_stage(id, stage);
     }
 
+    /// Records a login, after which the connection cannot be evicted.
     pub(super) fn logged_in(&mut self) {
+        self.leave_table();
+    }
+
+    fn leave_table(&mut self) {
         if let Some(id) = self.id.take() {
             self.connections.table().remove(id);
         }
     }
 
+    /// Records a logout. The connection returns to the table as its newest entry, and its time to log in starts again.
     pub(super) fn logged_out(&mut self) {
         if self.id.is_none() {
             self.since = Instant::now();
@@ -277,6 +297,7 @@ impl TrackedConnection {
         }
     }
 
+    /// Counts this connection among those that did not log in in time.
     pub(super) fn timed_out(&self) {
         self.connections.counts.timed_out.fetch_add(1, Ordering::Relaxed);
     }
@@ -284,12 +305,12 @@ impl TrackedConnection {
 
 impl Drop for TrackedConnection {
     fn drop(&mut self) {
-        self.logged_in();
+        self.leave_table();
     }
 }
 
-/// Returns the key that limits are counted by: an IPv4 address, or an IPv6 /64 network, since one host can
-/// use all of its addresses.
+/// Returns the address under which a client's connections are counted. An IPv4 address stands for itself. An IPv6
+/// address counts as its /64 network, because one host can use all addresses of that network.
 fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V4(address) => IpAddr::V4(address),

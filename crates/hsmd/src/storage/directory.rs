@@ -1,4 +1,10 @@
 //! The layout of HSM and cluster directories, and opening an HSM's directory.
+//!
+//! An HSM's directory has the files of one HSM. A cluster's directory has one HSM directory for each member, named
+//! `hsm0`, `hsm1` and so on, and the files that clients need.
+//!
+//! The *owner* of a cluster is whoever runs the CA that certifies the cluster's key. The cluster is *initialized* once
+//! it has that certificate.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -30,7 +36,7 @@ pub const KEY: &str = "cluster.key";
 pub const CERTIFICATE: &str = "cluster.crt";
 /// The file in an HSM's directory that holds its master key, which encrypts the keys in the store.
 pub const MASTER: &str = "master.key";
-/// The file in an HSM's directory that holds the ID and masking key of its clone family.
+/// The file in an HSM's directory that holds the ID and masking key of its clone family. See [`Family`].
 pub const FAMILY: &str = "family.key";
 /// The signing request for [`CERTIFICATE`]. An HSM's directory has it only until the cluster is initialized.
 pub const CSR: &str = "cluster.csr";
@@ -42,7 +48,7 @@ pub const HARDWARE: &str = "hardware.crt";
 pub const HARDWARE_SIGNED: &str = "cluster.hardware.crt";
 /// The file that names the cluster of an HSM that was added later. See [`read_cluster_name`].
 pub const CLUSTER_NAME: &str = "cluster.name";
-/// An empty file that marks an HSM as zeroized until it is initialized again.
+/// An empty file that marks an HSM as zeroized (erased) until it is initialized again.
 pub const ZEROIZED: &str = "zeroized";
 /// The owner's CA certificate, in both HSM and cluster directories.
 pub const CA: &str = "customerCA.crt";
@@ -96,7 +102,8 @@ pub enum DirectoryError {
     Anchor(#[from] AnchorError),
 }
 
-/// Names the command that removes a member, if what is missing is a member's directory.
+/// Returns the advice to remove a member, if `missing` is the name of a member's directory, such as `hsm1`. Returns an
+/// empty string if `missing` names a file.
 fn removal_advice(cluster: &Path, missing: &str) -> String {
     if member_number(missing).is_none() {
         return String::new();
@@ -123,19 +130,21 @@ pub fn hsm_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
         return Err(DirectoryError::HalfMade(path.to_owned(), SETTINGS.to_owned()));
     }
     let removed = read_removed(path)?;
-    let count =
-        present.iter().filter(|hsm| !removed.0.iter().any(|entry| hsm.ends_with(&entry.directory))).count();
-    if count == 0 {
+    let is_removed = |hsm: &Path| removed.0.iter().any(|entry| hsm.ends_with(&entry.directory));
+    let present_count = present.iter().filter(|hsm| !is_removed(hsm)).count();
+    if present_count == 0 {
         return Err(DirectoryError::Foreign(path.to_owned()));
     }
+    // If the last member's directory is lost, the numbers show no gap. The first member's settings list all members,
+    // so they tell how many directories there must be.
     let first = removed.directories().next().map(|name| path.join(name)).filter(|first| first.is_dir());
-    let listed = first.map(|first| read_settings(&first)).transpose()?;
-    let expected = listed.map_or(0, |settings| removed.remaining(settings.members).len());
-    let existing = |name: String| {
+    let first_settings = first.map(|first| read_settings(&first)).transpose()?;
+    let listed_count = first_settings.map_or(0, |settings| removed.remaining(settings.members).len());
+    let require_directory = |name: String| {
         let directory = path.join(&name);
         if directory.is_dir() { Ok(directory) } else { Err(DirectoryError::HalfMade(path.to_owned(), name)) }
     };
-    removed.directories().take(count.max(expected)).map(existing).collect()
+    removed.directories().take(present_count.max(listed_count)).map(require_directory).collect()
 }
 
 /// Returns the entries of a directory that are named `hsmN`, in numerical order.
@@ -167,10 +176,11 @@ pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, DirectoryError> {
     }
 }
 
-/// Reads the bytes that distinguish an HSM's cluster from every other, clones included.
+/// Reads the name of an HSM's cluster: bytes that distinguish the cluster from every other, even from a clone that was
+/// created from its backup.
 ///
-/// HSMs that were created together share their manufacturer certificate. Any other HSM has a file with the
-/// name.
+/// HSMs that were created together share their manufacturer's certificate, which serves as the name by default. The
+/// file [`CLUSTER_NAME`] overrides that default, for example in an HSM that joined the cluster later.
 ///
 /// # Errors
 ///
@@ -202,9 +212,10 @@ impl HsmDirectory {
         Self::open_with(path, Store::open_to_read)
     }
 
+    /// Like [`open`](Self::open), but opens the store with `open_store`.
     pub(crate) fn open_with(
         path: &Path,
-        open: impl FnOnce(&Path) -> Result<(Store, Hsm), StoreError>,
+        open_store: impl FnOnce(&Path) -> Result<(Store, Hsm), StoreError>,
     ) -> Result<Self, DirectoryError> {
         if hsm_directories(path)?.as_slice() != [path] {
             return Err(DirectoryError::Cluster(path.to_owned()));
@@ -217,7 +228,7 @@ impl HsmDirectory {
         let certificates = read_certificates(path)?;
         let vault = open_vault(path)?;
         let file = path.join(STORE);
-        let (store, hsm) = open(&file).map_err(|error| DirectoryError::Store(file, error))?;
+        let (store, hsm) = open_store(&file).map_err(|error| DirectoryError::Store(file, error))?;
         Ok(Self { settings, store, hsm, key, certificates, vault })
     }
 }
@@ -227,16 +238,17 @@ fn open_vault(directory: &Path) -> Result<Vault, DirectoryError> {
         let path = directory.join(name);
         files::read_regular(&path, files::limit::CONFIG).map(Zeroizing::new).map_err(unreadable(&path))
     };
-    let bad = |name| DirectoryError::BadKey(directory.join(name));
+    let bad_key = |name| DirectoryError::BadKey(directory.join(name));
     let master = read(MASTER)?;
     let family = read(FAMILY)?;
-    let master = <[u8; 32]>::try_from(master.as_slice()).map_err(|_| bad(MASTER))?;
-    let family = Family::from_bytes(&family).ok_or_else(|| bad(FAMILY))?;
-    Vault::new(&Zeroizing::new(master), &family).map_err(|_| bad(MASTER))
+    let master = <[u8; 32]>::try_from(master.as_slice()).map_err(|_| bad_key(MASTER))?;
+    let family = Family::from_bytes(&family).ok_or_else(|| bad_key(FAMILY))?;
+    Vault::new(&Zeroizing::new(master), &family).map_err(|_| bad_key(MASTER))
 }
 
 fn read_certificates(directory: &Path) -> Result<Certificates, DirectoryError> {
-    let owner = if directory.join(CSR).exists() { None } else { Some(read_owner(directory)?) };
+    let is_initialized = !directory.join(CSR).exists();
+    let owner = if is_initialized { Some(read_owner(directory)?) } else { None };
     Ok(Certificates {
         manufacturer_root: read_certificate(&directory.join(MANUFACTURER_ROOT))?,
         hardware: read_certificate(&directory.join(HARDWARE))?,
@@ -290,6 +302,7 @@ fn check_files(directory: &Path, names: &[&str]) -> Result<(), DirectoryError> {
     Ok(())
 }
 
+/// Checks that a file or directory grants no permission to its group or to other users.
 fn check_private(path: &Path) -> Result<(), DirectoryError> {
     let metadata = fs::metadata(path).map_err(unreadable(path))?;
     let mode = metadata.permissions().mode() & 0o777;

@@ -1,7 +1,7 @@
 //! Writes files and directories that only their owner may read, atomically and durably.
 //!
 //! The mode is set at creation, not afterwards, so that no other user can open the file in between. The umask
-//! can only restrict it further.
+//! can only restrict the mode further.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, BufWriter, Write};
@@ -60,7 +60,10 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
     fs::create_dir_all(parent).map_err(unwritable)?;
     let name = dir.file_name().ok_or_else(|| unwritable(io::ErrorKind::InvalidInput.into()))?;
     let destination = parent.canonicalize().map_err(unwritable)?.join(name);
-    if fs::read_dir(&destination).map_or(destination.exists(), |mut entries| entries.next().is_some()) {
+    // The new directory may replace an empty directory, but nothing else.
+    let is_occupied =
+        fs::read_dir(&destination).map_or(destination.exists(), |mut entries| entries.next().is_some());
+    if is_occupied {
         return Err(WriteError::NotEmpty(dir.to_owned()).into());
     }
     let private = Permissions::from_mode(0o700);
@@ -85,7 +88,8 @@ pub fn create_subdirectory(path: &Path) -> Result<(), WriteError> {
     DirBuilder::new().mode(0o700).create(path).map_err(unwritable(path))
 }
 
-/// Writes a file while [`create_directory`] is populating a directory. That function syncs it.
+/// Writes a file while [`create_directory`] is populating a directory. The file is not synced here, because
+/// `create_directory` syncs everything at the end.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
     file.and_then(|mut file| file.write_all(bytes)).map_err(unwritable(path))
@@ -101,6 +105,7 @@ pub fn replace_json(path: &Path, value: &impl Serialize) -> Result<(), WriteErro
     replace(path, &json(value).map_err(unwritable(path))?)
 }
 
+/// Formats a value as JSON, indented by four spaces and with a final newline.
 pub(super) fn json(value: &impl Serialize) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
     let indent = serde_json::ser::PrettyFormatter::with_indent(b"    ");
@@ -155,6 +160,7 @@ impl Write for NewFile {
     }
 }
 
+/// Renames a synced temporary file to `path`, and syncs the directory. Fails if `path` exists.
 fn persist(file: NamedTempFile, path: &Path) -> Result<(), WriteError> {
     file.persist_noclobber(path).map_err(|error| match error.error.kind() {
         io::ErrorKind::AlreadyExists => WriteError::Exists(path.to_owned()),
@@ -168,8 +174,10 @@ pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
     replace_for(Readers::Owner, path, bytes)
 }
 
-/// Like [`replace`], for a file without secrets. An existing one keeps its mode, because clients may be reading it.
+/// Like [`replace`], for a file without secrets. A new file is private too, but an existing file keeps its mode,
+/// because clients that run as other users may be reading it.
 pub(crate) fn replace_shared(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
+    // With `Readers::Everybody`, an existing file's permissions stay as they are.
     replace_for(if path.exists() { Readers::Everybody } else { Readers::Owner }, path, bytes)
 }
 
@@ -195,6 +203,7 @@ fn temporary(path: &Path, bytes: &[u8]) -> io::Result<NamedTempFile> {
     Ok(file)
 }
 
+/// Returns the directory that contains `path`. For a bare file name, that is `.`.
 fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }
@@ -207,9 +216,9 @@ fn sync_tree(path: &Path) -> io::Result<()> {
     sync(path)
 }
 
-/// Makes a directory's entries durable, which syncing a file does not do.
-fn sync(directory: &Path) -> io::Result<()> {
-    File::open(directory)?.sync_all()
+/// Syncs a file or a directory. A file's name is durable only after its directory has been synced too.
+fn sync(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
 }
 
 fn unwritable(path: &Path) -> impl Fn(io::Error) -> WriteError + Copy {

@@ -1,4 +1,4 @@
-//! A least-recently-used cache of parsed signing keys.
+//! A least-recently-used cache of parsed signing keys, which saves decrypting and parsing a key for each signature.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,15 +8,16 @@ use crate::cryptography::signing::SigningKey;
 /// The capacity: enough for an application's working set, at a few kilobytes a key.
 const CAPACITY: usize = 256;
 
-/// Parsed private keys, indexed by the fingerprints of their values.
+/// Parsed private keys, indexed by the fingerprints (keyed hashes) of their values.
 #[derive(Default)]
 pub(super) struct SigningKeyCache(Mutex<Table>);
 
 #[derive(Default)]
 struct Table {
-    /// Each key, with the value of `uses` at its last use.
+    /// Each key, with the value of `clock` at its last use.
     keys: BTreeMap<[u8; 32], (u64, Arc<SigningKey>)>,
-    uses: u64,
+    /// A counter that advances with every access to the table.
+    clock: u64,
 }
 
 impl SigningKeyCache {
@@ -36,20 +37,23 @@ impl SigningKeyCache {
         Ok(key)
     }
 
+    /// Returns the cached key with this fingerprint, if any, and marks it as the most recently used. If `new` is given,
+    /// that key is inserted first.
     fn touch(&self, fingerprint: [u8; 32], new: Option<Arc<SigningKey>>) -> Option<Arc<SigningKey>> {
         let mut table = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        table.uses = table.uses.saturating_add(1);
-        let now = table.uses;
+        table.clock = table.clock.saturating_add(1);
+        let now = table.clock;
         if let Some(key) = new {
             table.keys.insert(fingerprint, (now, key));
         }
         if table.keys.len() > CAPACITY
-            && let Some(oldest) = table.keys.iter().min_by_key(|(_, (used, _))| *used).map(|(key, _)| *key)
+            && let Some(oldest) =
+                table.keys.iter().min_by_key(|(_, (last_use, _))| *last_use).map(|(oldest, _)| *oldest)
         {
             table.keys.remove(&oldest);
         }
-        let (used, key) = table.keys.get_mut(&fingerprint)?;
-        *used = now;
+        let (last_use, key) = table.keys.get_mut(&fingerprint)?;
+        *last_use = now;
         Some(Arc::clone(key))
     }
 }

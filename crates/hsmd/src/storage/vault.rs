@@ -1,8 +1,14 @@
-//! An HSM's key protection: generates keys, keeps their values encrypted, and masks them for the clone
-//! family.
+//! An HSM's key protection: generates keys, keeps their values encrypted, and encrypts copies for other HSMs.
+//!
+//! A *clone* is a cluster that was created from another cluster's backup. A cluster and its clones form a *clone
+//! family*. A user or a key travels between the HSMs of a family as a *masked object*, which is a copy that is
+//! encrypted under a key that only the family has.
 //!
 //! The vault has two secrets, each in its own file. The HSM's master key encrypts the key values in the
 //! store, and the clone family's masking key encrypts masked objects.
+//!
+//! A *fingerprint* is a keyed hash of a secret. Equal secrets have equal fingerprints within a family, so HSMs can be
+//! compared without revealing their secrets.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, Nonce, RandomizedNonceKey};
 use aws_lc_rs::{hmac, rand};
@@ -37,10 +43,11 @@ pub type MasterKey = Zeroizing<[u8; 32]>;
 pub struct Vault {
     master: RandomizedNonceKey,
     masking: RandomizedNonceKey,
+    /// The key for the fingerprints of key values.
     fingerprint: hmac::Key,
     /// The key for password salts and password fingerprints.
     passwords: hmac::Key,
-    family: [u8; 16],
+    family_id: [u8; 16],
     signing_keys: SigningKeyCache,
 }
 
@@ -51,6 +58,9 @@ pub struct CryptoError;
 
 /// The first bytes of a masked object. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMOBJ1";
+
+/// The additional authenticated data with which a key's value is encrypted.
+const VALUE_AAD: &[u8] = b"value";
 
 /// The length of an AES-GCM nonce.
 const NONCE_LEN: usize = 12;
@@ -108,7 +118,7 @@ impl Vault {
             masking: key(&family.masking_key)?,
             fingerprint: derived_key(family, b"hsmd key fingerprints"),
             passwords: derived_key(family, b"hsmd passwords"),
-            family: family.id,
+            family_id: family.id,
             signing_keys: SigningKeyCache::default(),
         })
     }
@@ -138,13 +148,16 @@ impl Vault {
             SigningKey::new(value, mechanism.scheme.key_type()).map_err(|_| Refusal::KeyUnfit)
         })?;
         signing_key.sign(mechanism, hash).map_err(|_| match mechanism.scheme {
-            // Every RSA key supports these schemes, so the input or the salt must be too large.
+            // Every RSA key supports these schemes, so the failure means that the input or the salt is too large.
             SignScheme::RsaRaw | SignScheme::RsaPssWithSalt(_) => Refusal::InvalidInput,
             _ => Refusal::KeyUnfit,
         })
     }
 
     /// Creates a masked object: a user or a key, encrypted for the clone family.
+    ///
+    /// The object consists of a magic number, the family's ID, and the encrypted copy. Inside the copy, a key's value
+    /// is encrypted under the masking key too, instead of this HSM's master key.
     ///
     /// # Errors
     ///
@@ -154,13 +167,13 @@ impl Vault {
             user @ CopiedObject::User(_) => user,
             CopiedObject::Key(key) => {
                 let value = self.value(&key.material)?;
-                let wrapped = Wrapped(seal(&self.masking, b"value", &value)?);
+                let wrapped = Wrapped(seal(&self.masking, VALUE_AAD, &value)?);
                 let material = Material { wrapped, ..key.material };
                 CopiedObject::Key(CopiedKey { material, ..key })
             }
         };
-        let header = [MAGIC.as_slice(), &self.family].concat();
-        // Allocate the exact size: a growing vector is copied, and the old buffer has to be wiped.
+        let header = [MAGIC.as_slice(), &self.family_id].concat();
+        // Allocate the exact size. A vector that grows is copied, and its old buffer would then have to be wiped.
         let size = postcard::experimental::serialized_size(&copied).map_err(|_| CryptoError)?;
         let plaintext = postcard::to_extend(&copied, Vec::with_capacity(size)).map_err(|_| CryptoError)?;
         let sealed = seal(&self.masking, &header, &Zeroizing::new(plaintext))?;
@@ -180,16 +193,16 @@ impl Vault {
     /// Fails if the input is not a masked object, was altered, or belongs to another family.
     pub fn unmask(&self, object: &[u8]) -> Result<CopiedObject, Refusal> {
         let damaged = Refusal::MaskedObjectInvalid;
-        let (header, sealed) = object.split_at_checked(MAGIC.len() + self.family.len()).ok_or(damaged)?;
-        let family = header.strip_prefix(MAGIC.as_slice()).ok_or(damaged)?;
-        if family != self.family {
+        let (header, sealed) = object.split_at_checked(MAGIC.len() + self.family_id.len()).ok_or(damaged)?;
+        let family_id = header.strip_prefix(MAGIC.as_slice()).ok_or(damaged)?;
+        if family_id != self.family_id {
             return Err(Refusal::MaskedObjectForeign);
         }
         let plaintext = open(&self.masking, header, sealed).ok_or(damaged)?;
         match postcard::from_bytes(&plaintext).map_err(|_| damaged)? {
             CopiedObject::User(user) => Ok(CopiedObject::User(user)),
             CopiedObject::Key(key) => {
-                let value = open(&self.masking, b"value", &key.material.wrapped.0).ok_or(damaged)?;
+                let value = open(&self.masking, VALUE_AAD, &key.material.wrapped.0).ok_or(damaged)?;
                 let material = self.encrypt_value(&value).map_err(|_| damaged)?;
                 Ok(CopiedObject::Key(CopiedKey { material, ..key }))
             }
@@ -199,23 +212,26 @@ impl Vault {
     /// Returns the ID of the clone family.
     #[must_use]
     pub fn family(&self) -> [u8; 16] {
-        self.family
+        self.family_id
     }
 
     /// Returns the salt for a user's password.
     ///
     /// The salt is the same on all HSMs of the family, so that they can compare hashes, and is unknown
-    /// outside it. A PRECO uses the salt of a CO, because setting its password makes it one.
+    /// outside it. A PRECO (the initial user of a new cluster) uses the salt of a CO (crypto officer), because
+    /// setting its password turns the PRECO into a CO.
     #[must_use]
     pub fn salt(&self, user_type: UserType, name: &str) -> [u8; 16] {
         let user_type = if user_type == UserType::PreCo { UserType::Co } else { user_type };
         self.password_mac(format!("salt {user_type} {}", name.to_ascii_lowercase()).as_bytes())
     }
 
-    /// Returns two fingerprints of a password hash: one of its parameters, and one of the whole hash. Without
-    /// the family's key they reveal nothing, even under a dictionary attack.
+    /// Returns two fingerprints of a password hash. The first covers only the method, that is, the algorithm, the cost
+    /// and the salt. The second covers the whole hash. Without the family's key, the fingerprints reveal nothing, even
+    /// under a dictionary attack.
     #[must_use]
     pub fn password_fingerprints(&self, PasswordHash(hash): &PasswordHash) -> (Fingerprint, Fingerprint) {
+        // The hash is a PHC string: `$argon2id$v=19$m=19456,t=2,p=1$SALT$OUTPUT`.
         let method = hash.rsplit_once('$').map_or("", |(method, _)| method);
         (
             self.password_mac(format!("method {method}").as_bytes()),
@@ -223,6 +239,7 @@ impl Vault {
         )
     }
 
+    /// Returns the first 16 bytes of an HMAC under the key for passwords.
     fn password_mac(&self, bytes: &[u8]) -> Fingerprint {
         hmac::sign(&self.passwords, bytes).as_ref().first_chunk().copied().unwrap_or_default()
     }
@@ -233,7 +250,7 @@ impl Vault {
     ///
     /// Fails if another HSM encrypted the value.
     pub fn value(&self, material: &Material) -> Result<Zeroizing<Vec<u8>>, CryptoError> {
-        open(&self.master, b"value", &material.wrapped.0).ok_or(CryptoError)
+        open(&self.master, VALUE_AAD, &material.wrapped.0).ok_or(CryptoError)
     }
 
     /// Encrypts a key's value under this HSM's master key.
@@ -244,7 +261,7 @@ impl Vault {
     pub fn encrypt_value(&self, value: &Zeroizing<Vec<u8>>) -> Result<Material, CryptoError> {
         let tag = hmac::sign(&self.fingerprint, value);
         Ok(Material {
-            wrapped: Wrapped(seal(&self.master, b"value", value)?),
+            wrapped: Wrapped(seal(&self.master, VALUE_AAD, value)?),
             fingerprint: <[u8; 32]>::try_from(tag.as_ref()).map_err(|_| CryptoError)?,
         })
     }
@@ -257,7 +274,7 @@ fn derived_key(family: &Family, purpose: &[u8]) -> hmac::Key {
     hmac::Key::new(hmac::HMAC_SHA256, hmac::sign(&masking, purpose).as_ref())
 }
 
-/// Encrypts with a key that is used for nothing else.
+/// Encrypts with AES-256-GCM under a key that is not in a vault, such as the key of a backup.
 ///
 /// # Errors
 ///
@@ -281,6 +298,7 @@ fn seal(key: &RandomizedNonceKey, aad: &[u8], plaintext: &[u8]) -> Result<Vec<u8
     Ok([nonce.as_ref().as_slice(), &sealed].concat())
 }
 
+/// Decrypts the output of [`seal`]. Returns `None` if it does not authenticate.
 fn open(key: &RandomizedNonceKey, aad: &[u8], sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
     let (nonce, rest) = sealed.split_at_checked(NONCE_LEN)?;
     let nonce = Nonce::try_assume_unique_for_key(nonce).ok()?;

@@ -1,4 +1,8 @@
 //! Reads and prunes the audit log in a store. The log is read in parts, because it may not fit in memory.
+//!
+//! The log is a hash chain. A *head* is a position in that chain: the sequence number and the hash of one record. A
+//! *segment* is a run of records that was exported to a file. *Pruning* deletes the oldest records once they are in a
+//! segment, and keeps only the head of the last deleted record, so that the remaining chain can still be verified.
 
 use redb::{TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
@@ -31,6 +35,7 @@ const PART_SIZE: usize = 4096;
 pub struct AuditPart {
     /// The head of the pruned prefix, which the log's first record follows.
     pub pruned: AuditHead,
+    /// The sequence number and the stored value of each record.
     rows: Vec<(u64, Vec<u8>)>,
 }
 
@@ -41,7 +46,7 @@ impl AuditPart {
     ///
     /// Fails if a record is damaged, or was written by a later release.
     pub fn records(&self) -> Result<Vec<AuditRecord>, StoreError> {
-        self.rows.iter().map(|(number, value)| record(*number, value)).collect()
+        self.rows.iter().map(|(number, value)| decode_record(*number, value)).collect()
     }
 }
 
@@ -58,7 +63,8 @@ pub enum PruneError {
 }
 
 impl Store {
-    /// Returns the next records after a sequence number, oldest first. If `after` is 0, record 0 is included.
+    /// Returns one part of the records whose sequence numbers are greater than `after`, oldest first. As an exception,
+    /// an `after` of 0 reads from the start of the log, including record 0.
     ///
     /// # Errors
     ///
@@ -69,7 +75,7 @@ impl Store {
             None => AuditHead::default(),
             Some(table) => match table.get(0).map_err(failed)? {
                 None => AuditHead::default(),
-                Some(head) => decode(0, head.value())?,
+                Some(head) => decode_plain(0, head.value())?,
             },
         };
         let next = if after == 0 { 0 } else { after.saturating_add(1) };
@@ -83,9 +89,15 @@ impl Store {
         Ok(AuditPart { pruned, rows })
     }
 
+    /// Returns the head of the last pruned record, or the default head if nothing was pruned.
+    fn pruned_head(&self) -> Result<AuditHead, StoreError> {
+        // No record follows this number, so the part has only the head.
+        Ok(self.audit_part(u64::MAX)?.pruned)
+    }
+
     /// Copies the audit log to another store.
     pub(super) fn copy_audit(&self, into: &WriteTransaction) -> Result<(), StoreError> {
-        insert(into, PRUNED, 0, (PLAIN, &self.audit_part(u64::MAX)?.pruned))?;
+        insert(into, PRUNED, 0, (PLAIN, &self.pruned_head()?))?;
         if let Some(table) = read_table(&self.begin_read()?, AUDIT)? {
             let mut copy = into.open_table(AUDIT).map_err(failed)?;
             for row in table.range(0..).map_err(failed)? {
@@ -96,18 +108,19 @@ impl Store {
         Ok(())
     }
 
-    /// Deletes the records up to and including `to`, given an exported segment that spans `from` to `to`.
+    /// Deletes all records up to the end of an exported segment. `from` is the head before the segment's first record,
+    /// and `to` is the head of its last record. Pruning the same segment twice in a row is not an error.
     ///
     /// # Errors
     ///
     /// Fails if the segment is from another log or leaves a gap, or if the store cannot be written.
     pub fn prune(&mut self, from: &AuditHead, to: &AuditHead) -> Result<(), PruneError> {
-        let pruned = self.audit_part(u64::MAX)?.pruned;
+        let pruned = self.pruned_head()?;
         if from.next_sequence() > pruned.next_sequence() {
             return Err(PruneError::Gap(pruned.next_sequence(), from.sequence));
         }
-        let last = self.audit_part(to.sequence.saturating_sub(1))?.records()?;
-        let last = last.iter().find(|record| record.sequence == to.sequence);
+        let records = self.audit_part(to.sequence.saturating_sub(1))?.records()?;
+        let last = records.iter().find(|record| record.sequence == to.sequence);
         let is_in_log = last.is_some_and(|record| record.head() == *to);
         if !is_in_log {
             return if *to == pruned { Ok(()) } else { Err(PruneError::OfAnother) };
@@ -145,7 +158,8 @@ fn encoded(event: &Event) -> Option<(u64, postcard::Result<Vec<u8>>)> {
     Some((record.sequence(), encode(KEY_RECORD, record)))
 }
 
-fn record(number: u64, value: &[u8]) -> Result<AuditRecord, StoreError> {
+/// Decodes an audit record in any of the three formats.
+fn decode_record(number: u64, value: &[u8]) -> Result<AuditRecord, StoreError> {
     match value.split_first() {
         Some((&TALLIED, value)) => {
             deserialize::<CountedRecord>(number, value).map(|tallied| tallied.to_record())
@@ -153,11 +167,13 @@ fn record(number: u64, value: &[u8]) -> Result<AuditRecord, StoreError> {
         Some((&KEY_RECORD, value)) => {
             deserialize::<KeyRecord>(number, value).map(|record| record.to_record())
         }
-        Some(_) | None => decode(number, value),
+        Some(_) | None => decode_plain(number, value),
     }
 }
 
-fn decode<T: DeserializeOwned>(number: u64, value: &[u8]) -> Result<T, StoreError> {
+/// Decodes a value in the format [`PLAIN`]. No release writes the format byte 0, so that byte means damage. Any other
+/// unknown format is taken to come from a later release.
+fn decode_plain<T: DeserializeOwned>(number: u64, value: &[u8]) -> Result<T, StoreError> {
     match value.split_first() {
         Some((&PLAIN, value)) => deserialize(number, value),
         Some((0, _)) | None => Err(StoreError::Record(number)),

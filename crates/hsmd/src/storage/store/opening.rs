@@ -1,6 +1,7 @@
 //! Creates and opens stores. The newest snapshot and the history after it give the HSM.
 //!
-//! Every store is first verified through an overlay, so a rejected store stays unchanged, byte for byte.
+//! redb writes to every file that it opens. An existing store is therefore first verified through an `Overlay`, which
+//! keeps those writes in memory, so that a rejected store stays unchanged, byte for byte.
 
 use std::cell::Cell;
 use std::fs::{self, File, TryLockError};
@@ -65,7 +66,8 @@ impl Store {
         transaction.commit().map_err(failed)
     }
 
-    /// Creates the successor of this store: only the new state, and this audit log with one more record.
+    /// Creates a store that is to replace this store. The new store has a snapshot of `hsm` and no history. Its audit
+    /// log is a copy of this store's log, followed by `record`.
     ///
     /// # Errors
     ///
@@ -94,13 +96,15 @@ impl Store {
         verifier.set_repair_callback(move |_| repaired.set(true));
         Self::verify(&verifier, file.try_clone()?, path)?;
         if was_repaired.get() {
-            // The store was not closed cleanly, perhaps because a sync failed.
+            // redb had to repair the store, so it was not closed cleanly, perhaps because a sync failed. Some of its
+            // pages may then exist only in the kernel's cache, so write them all again.
             disk::rewrite(&file)?;
         }
         let file = FileBackend::new(file).map_err(unreadable)?;
         prefer_newest_commit(&file)?;
         let database = builder().create_with_backend(file);
         let opened = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
+        // If an earlier release has left a journal file, `load` has moved its changes into the store.
         match fs::remove_file(journal::path(path)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
             Ok(()) | Err(_) => Ok(opened),
@@ -141,7 +145,7 @@ impl Store {
         Self::load(database, None, Mode::ReadWrite)
     }
 
-    /// Checks every page of a locked file, and replays it.
+    /// Checks every page of a locked file, and replays it. The returned store is read-only, and the file is unchanged.
     fn verify(builder: &Builder, file: File, path: &Path) -> Result<(Self, Hsm), StoreError> {
         if file.metadata()?.len() == 0 {
             return Err(StoreError::Unreadable("the file is empty".to_owned()));
@@ -149,8 +153,10 @@ impl Store {
         let opened = panic::catch_unwind(panic::AssertUnwindSafe(|| {
             let overlay = Overlay::over(file.try_clone()?)?;
             if prefer_newest_commit(&overlay)? {
-                // The other slot also looks newer if the current one's transaction ID is damaged, and redb
-                // would now roll back to it. With the header unchanged, redb reports that damage.
+                // redb's header describes two commits. The one that is not marked as current looks newer, so the
+                // overlay now lets redb choose by checksums. But the cause may be a damaged transaction ID in the
+                // current commit, and redb would then silently roll back. So first open the file with its header
+                // unchanged, which makes redb report that damage.
                 builder.create_with_backend(Overlay::over(file)?).map_err(unreadable)?;
             }
             let mut database = builder.create_with_backend(overlay).map_err(unreadable)?;
@@ -164,12 +170,17 @@ impl Store {
         }
     }
 
+    /// Rebuilds the HSM from an open database. If an earlier release has left a journal file beside `path`, its changes
+    /// are moved into the tables first.
     fn load(database: Database, path: Option<&Path>, mode: Mode) -> Result<(Self, Hsm), StoreError> {
         // A write transaction creates missing tables, so the code below need not handle their absence.
         let transaction = begin_two_phase(&database)?;
-        let journal = path.map_or(Ok(None), |path| Journal::migrate(path, &transaction))?;
-        let (snapshot, mut hsm) = newest_snapshot(&transaction)?;
-        let last = replay(&transaction, snapshot, &mut hsm)?;
+        let journal = match path {
+            Some(path) => Journal::migrate(path, &transaction)?,
+            None => None,
+        };
+        let (last_in_snapshot, mut hsm) = newest_snapshot(&transaction)?;
+        let last = replay(&transaction, last_in_snapshot, &mut hsm)?;
         if let Some(journal) = journal {
             journal.verify(&transaction, &hsm)?;
             transaction.commit().map_err(failed)?;
@@ -177,11 +188,13 @@ impl Store {
             transaction.abort().map_err(failed)?;
         }
         let path = path.map(Path::to_owned);
-        Ok((Self { database, mode, path, last, since_snapshot: last.saturating_sub(snapshot) }, hsm))
+        let since_snapshot = last.saturating_sub(last_in_snapshot);
+        Ok((Self { database, mode, path, last, since_snapshot }, hsm))
     }
 }
 
-/// Returns the newest snapshot, and the number of the last decision that it includes.
+/// Returns the newest snapshot, and the number of the last decision that it includes. Without a snapshot, returns 0 and
+/// an empty HSM.
 fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Hsm), StoreError> {
     let snapshots = tables.open_table(SNAPSHOTS).map_err(failed)?;
     let Some((number, value)) = snapshots.last().map_err(failed)? else { return Ok((0, Hsm::default())) };
@@ -215,7 +228,8 @@ fn write_first(transaction: &WriteTransaction, hsm: &Hsm, record: &Event) -> Res
     write_snapshot(transaction, 1, hsm)
 }
 
-/// Creates an empty store. It is of no use before it is complete, so it is synced only then.
+/// Creates an empty database whose commits are not synced. A new store is of no use before it is complete, so the
+/// caller syncs the file once, at the end.
 fn create_file(path: &Path) -> Result<Database, StoreError> {
     match File::options().read(true).write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(StoreError::Exists),
@@ -230,7 +244,8 @@ fn sync(path: &Path) -> Result<(), StoreError> {
 fn builder() -> Builder {
     let mut builder = Builder::new();
     builder.set_cache_size(CACHE_SIZE);
-    // The check reads the whole file, and writes to it. After a crash, redb runs it anyway.
+    // redb's integrity check reads the whole file and writes to it, so `verify` runs that check on an overlay instead.
+    // After a crash, redb runs the check regardless of this setting.
     builder.set_check_integrity_on_open(false);
     builder
 }

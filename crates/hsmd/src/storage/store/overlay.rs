@@ -17,10 +17,13 @@ pub(super) struct Overlay {
 
 #[derive(Debug)]
 struct State {
+    /// The length that redb sees, which may differ from that of the file.
     length: u64,
-    /// The length of the file's prefix that was never truncated.
+    /// The number of bytes at the start of the file that are still visible. If redb truncates the view and extends it
+    /// again, the bytes beyond the cut must read as zeros, although the file still has them.
     visible: u64,
-    /// The offsets and bytes written, oldest first. There are few: a repair, and at most one migration.
+    /// The offsets and bytes written, oldest first. A list is enough, because there are few writes: mainly redb's
+    /// repair of the file, and the migration of an earlier release's journal.
     writes: Vec<(u64, Vec<u8>)>,
 }
 
@@ -48,16 +51,21 @@ impl StorageBackend for Overlay {
         let (in_file, beyond) = out.split_at_mut(distance(offset, state.visible).min(out.len()));
         self.file.read_exact_at(in_file, offset)?;
         beyond.fill(0);
+        // Lay each write over the result, as far as their ranges overlap. A write that starts before `offset` loses
+        // its first bytes, and a write that starts after `offset` lands further into `out`.
         for (start, written) in &state.writes {
-            let mut from = written.get(distance(*start, offset)..).unwrap_or_default();
-            io::Read::read(&mut from, out.get_mut(distance(offset, *start)..).unwrap_or_default())?;
+            let mut source = written.get(distance(*start, offset)..).unwrap_or_default();
+            let target = out.get_mut(distance(offset, *start)..).unwrap_or_default();
+            // Reading from a slice copies as many bytes as the shorter of the two slices has.
+            io::Read::read(&mut source, target)?;
         }
         Ok(())
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
         let mut state = self.state();
-        (state.length, state.visible) = (length, state.visible.min(length));
+        state.length = length;
+        state.visible = state.visible.min(length);
         state.writes.iter_mut().for_each(|(start, written)| written.truncate(distance(*start, length)));
         Ok(())
     }
