@@ -1,4 +1,7 @@
-//! The input of a decision.
+//! The input for one attempt at deciding a request.
+//!
+//! A request can take several attempts. If the HSM needs slow work, such as hashing a password, the caller does that
+//! work, and makes another attempt with the result.
 
 use std::sync::Arc;
 
@@ -12,6 +15,7 @@ use protocol::search::KeyRef;
 pub struct Attempt {
     pub request: Arc<Request>,
     pub round: Round,
+    /// The keys that the client expects the request's handles to refer to.
     pub keys: Vec<KeyRef>,
     pub caller: SessionId,
     /// The result of the work that an earlier attempt at the same request needed.

@@ -1,4 +1,5 @@
-//! Signatures for key attestations and for the authentication of members.
+//! Signs with the cluster's key: key attestations for clients, and an HSM's proof to another HSM that it is a member of
+//! the cluster.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use rustls::{Error, SignatureScheme};
 #[derive(Clone)]
 pub struct Attester(Arc<dyn SigningKey>);
 
-/// One scheme for each key type, so that the certificate determines how to verify: see [`check_message`].
+/// The signature schemes, one for each key type. A signature does not name its scheme, so [`check_message`] infers the
+/// scheme from the key in the certificate.
 ///
 /// [`check_message`]: wire::certificate::check_message
 const SCHEMES: [SignatureScheme; 5] = [

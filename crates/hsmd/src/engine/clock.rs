@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// The system's clock, which tests can set ahead. Clones share it.
 #[derive(Clone, Default)]
 pub struct Clock {
-    /// The offset in microseconds.
+    /// How far this clock is ahead of the system's, in microseconds.
     ahead: Arc<AtomicU64>,
 }
 

@@ -1,7 +1,9 @@
-//! The session work that a temporary HSM has acknowledged, but not written yet.
+//! The decisions that a temporary HSM has acknowledged, but not written to its store yet.
 //!
-//! A commit costs several times as much as a login or the import of a session key. A temporary HSM is never reopened,
-//! so it writes their records with its next real change, or before someone reads its audit log.
+//! A commit costs several times as much as a login or the import of a session key. Such a request changes no user,
+//! token key or setting, and stores only bookkeeping, such as an audit record. The store of a temporary HSM is deleted
+//! when the process exits, so the bookkeeping need not survive a crash. The HSM writes it with the next real change, or
+//! before someone reads the audit log.
 
 use std::mem;
 
@@ -13,7 +15,7 @@ const MAX_DEFERRED: usize = 1024;
 /// The decisions that wait for a commit, in order.
 pub(super) struct Deferred {
     decisions: Vec<Vec<Event>>,
-    /// Whether the HSM is temporary. Any other writes every decision before it responds.
+    /// Whether the HSM is temporary. Any other HSM writes every decision before it responds.
     is_allowed: bool,
 }
 

@@ -1,13 +1,19 @@
-//! The engine of an HSM: it decides, commits, applies and responds, always in this order.
+//! The engine runs one HSM. For each request it does four things, always in this order:
 //!
-//! [`Engine`] is a handle to an HSM. Its `core` has one owner at a time: the caller that finds it idle, or else its
-//! `task`. The core makes each `batch` of decisions durable in the `shared_store`, and `store_recovery` reopens a store
-//! that has failed. Reads bypass the core, and use the `published` state. In a temporary HSM, the records of session work
-//! are `deferred`.
+//! 1. It *decides* the request: it works out the response and the events, without changing the HSM.
+//! 2. It *commits* the events to the store.
+//! 3. It *applies* the events to the HSM in memory.
+//! 4. It responds.
+//!
+//! [`Engine`] is the handle that callers use. Behind it, the `core` has the HSM and its store, and is used by one owner
+//! at a time. A caller that finds the core idle uses it directly; other callers queue a `job` for the HSM's `task`. The
+//! core commits a whole `batch` of decisions to the `shared_store` at once, and `store_recovery` reopens a store that
+//! has failed. Reads bypass the core, and use the `published` state. If the store will be deleted when the process
+//! exits, the records of logins and session keys are `deferred` to a later commit.
 //!
 //! [`worker`] does slow work on other threads: it hashes passwords, in the order of the `hash_queue`, and generates and
-//! uses keys. [`attester`] signs attestations. `reservations` order the changes of clients among each other, and
-//! against replication. The HSMs of a test cluster share a [`Numbering`].
+//! uses keys. [`attester`] signs attestations. `reservations` keep a client's change from overlapping with a
+//! conflicting change, or with replication. A [`Numbering`] has the key handles and user IDs that a test has chosen.
 
 mod attempt;
 pub mod attester;

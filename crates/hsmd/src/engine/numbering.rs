@@ -1,4 +1,7 @@
-//! The chosen key handles and user IDs of a test cluster. Any HSM may create the next key, so all share one list.
+//! The key handles and user IDs that a test has chosen for the next new keys and users of a test cluster.
+//!
+//! With them, a script that contains real handles and IDs can run on a test cluster. Any HSM may create the next key,
+//! so all HSMs share one list of these numbers.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read};
@@ -32,7 +35,7 @@ impl Numbering {
     /// Returns the list of the test cluster in this directory.
     #[must_use]
     pub fn in_directory(directory: &Path) -> Self {
-        // The working directory may change.
+        // The path is made absolute, because the working directory may change later.
         let path = directory.join(FILE_NAME);
         Self(Storage::File(std::path::absolute(&path).unwrap_or(path)))
     }
@@ -74,7 +77,7 @@ impl Numbering {
 }
 
 fn update_file<T>(mut file: File, work: impl FnOnce(&mut ChosenNumbers) -> T) -> io::Result<T> {
-    // As for the sharing of a cluster, a file system without locks is no error. Closing the file unlocks it.
+    // A failure to lock is ignored, so that a file system without locks still works. Closing the file unlocks it.
     let _ = file.lock();
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;
@@ -82,7 +85,8 @@ fn update_file<T>(mut file: File, work: impl FnOnce(&mut ChosenNumbers) -> T) ->
     let mut chosen = before.clone();
     let result = work(&mut chosen);
     if chosen != before {
-        // Blanks cover the old content, so that a killed process leaves no truncated file.
+        // The file is never truncated, because a process that is killed could then leave it empty. If the new JSON is
+        // shorter than the old, spaces overwrite the rest.
         let mut written = serde_json::to_vec(&chosen)?;
         written.resize(written.len().max(bytes.len()), b' ');
         file.write_all_at(&written, 0)?;

@@ -1,4 +1,5 @@
-//! The effect of each fault on a connection, shared by the HSM and the relay.
+//! What each injected fault does to a connection. The HSM and the [`Relay`](super::Relay) both use these functions, so
+//! that a fault looks the same from either.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,25 +23,31 @@ use wire::frame::{self, Frames};
 /// The duration of a stall, which exceeds the clients' timeouts.
 pub(crate) const STALL: Duration = Duration::from_secs(60);
 
-/// Returns whether a request counts toward `after N`. Requests that depend on timing do not, because N must
-/// always denote the same request.
+/// Returns whether a request counts toward the N of a fault such as `server 1 dies after N`.
+///
+/// N must always denote the same request. So repeating a dry run or releasing a reservation does not count, because
+/// that depends on timing. A client also sends `Retake` with any other request that it wants to keep out of the count.
 pub(crate) fn is_counted(terms: &Terms) -> bool {
     !matches!(terms.reservation, Some(Reservation::Retake | Reservation::Release))
 }
 
-/// Returns whether a `hangs up` that is due closes the connection after this request. It passes over the uncounted
-/// extraction after a copy's prompt, which the recordings of earlier releases do not expect.
+/// Returns whether a `hangs up after N` that is due may close the connection after the response to this request.
+///
+/// After their prompt, `syncUser` and `syncKey` extract the user or key again, in a request that is not counted.
+/// Sessions that were recorded with earlier releases do not expect the connection to close there, so the fault waits
+/// for a later request.
 pub(crate) fn may_close_after(request: &Request, terms: &Terms) -> bool {
     is_counted(terms) || !matches!(request, Request::ExtractUser(_) | Request::ExtractKey(_))
 }
 
-/// Returns whether the fault closes the connection before the request is executed. A stall waits first.
+/// Returns whether the fault closes the connection before the request is executed. If the fault is a stall,
+/// this first waits until the client gives up, or for [`STALL`].
 pub(crate) async fn loses_request<C>(fault: Fault, client: &mut Frames<C>) -> bool
 where
     C: AsyncRead + AsyncWrite + Unpin,
 {
     if fault == Fault::Stalls {
-        // Wait until the client gives up.
+        // The client has given up when it closes the connection, or sends something else.
         let _ = timeout(STALL, client.next()).await;
     }
     matches!(fault, Fault::ClosesBefore | Fault::ClosesWithin | Fault::Dies | Fault::Stalls)
@@ -61,7 +68,7 @@ where
     None
 }
 
-/// Returns the bytes that replace a response.
+/// Returns the bytes to send instead of a response, before the connection is closed. For some faults there are none.
 fn corrupted(fault: Fault, response: &[u8]) -> Option<Vec<u8>> {
     match fault {
         Fault::HalfFrame => {
@@ -70,8 +77,9 @@ fn corrupted(fault: Fault, response: &[u8]) -> Option<Vec<u8>> {
             Some(half)
         }
         Fault::Garbage => framed(&[0xff; 40]),
+        // A length prefix of almost 2 GiB, and three bytes of content.
         Fault::Oversized => Some(vec![0x7f, 0xff, 0xff, 0xff, 1, 2, 3]),
-        // A successful response with an empty member list.
+        // The encoding of `Ok(Some(Reply::ListMembers(vec![])))`.
         Fault::WrongReply => framed(&[0, 1, 1, 0]),
         Fault::ClosesAfter
         | Fault::ClosesBefore
@@ -106,7 +114,7 @@ async fn trickle<C: AsyncRead + AsyncWrite + Unpin>(client: &mut Frames<C>, byte
     Some(())
 }
 
-/// Changes the user in a response that carries a quorum token. Other responses are unchanged.
+/// If a response carries a quorum token, changes the name of the token's user. Other responses are unchanged.
 fn with_other_users_token(response: &[u8]) -> Option<Bytes> {
     let mut response: Response = frame::decode(response).ok()?;
     if let Ok(Some(Reply::GetToken(token))) = &mut response {

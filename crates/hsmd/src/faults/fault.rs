@@ -16,7 +16,7 @@ pub enum ConnectionFault {
     Refuses,
     /// Accepts connections and never responds.
     StallsInHandshake,
-    /// Presents a certificate that the owner's CA did not issue.
+    /// Presents a certificate that the CA of the cluster's owner did not issue.
     WrongCertificate,
     /// Speaks a protocol other than TLS.
     SpeaksNoTls,
@@ -25,9 +25,9 @@ pub enum ConnectionFault {
 /// A fault that affects one request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// Closes the connection after the previous response.
+    /// Closes the connection before the request is sent, right after the response to the previous request.
     ClosesBefore,
-    /// Closes the connection on the request, which is not executed.
+    /// Receives the request, and closes the connection without executing it.
     ClosesWithin,
     /// Executes the request, and closes the connection without a response.
     ClosesAfter,
@@ -43,7 +43,7 @@ pub enum Fault {
     WrongReply,
     /// Returns a quorum token of another user.
     OtherToken,
-    /// Sends nothing.
+    /// Receives the request, but neither executes it nor responds.
     Stalls,
     /// Sends the response one byte at a time.
     Trickles,

@@ -1,8 +1,10 @@
-//! Fault injection, for testing what a runbook does when a server refuses, stalls, dies or diverges.
+//! Fault injection, for testing what a script or a client does when a server refuses, stalls, dies or loses data.
 //!
-//! A [`FaultSpec`] is a parsed fault specification. An [`Injector`] passes it to a running HSM, which then
-//! produces the fault itself, however it was started. A [`Relay`] is a proxy for tests: it corrupts the
-//! frames of an HSM that stays healthy, or is killed, behind it.
+//! A [`FaultSpec`] is a parsed text such as `server 1 dies after 2`. An [`Injector`] passes it to a running HSM, in
+//! this process or in another, and the HSM then produces the fault itself.
+//!
+//! A [`Relay`] is another way for tests to produce faults. It is a proxy in front of an HSM, and damages the traffic
+//! between the clients and that HSM. The HSM behind it stays healthy, unless the test kills it.
 
 mod connection;
 pub(crate) mod damage;

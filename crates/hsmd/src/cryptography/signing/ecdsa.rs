@@ -10,6 +10,7 @@ use protocol::key::Curve;
 
 /// A parsed private key, in the library that supports its curve.
 pub(super) enum Pair {
+    /// A key on any curve but P-224. The [`Group`] has the algorithms of aws-lc-rs for that curve.
     AwsLc(&'static Group, EcdsaKeyPair),
     P224(p224::Private),
 }
@@ -46,15 +47,17 @@ pub(super) fn verify(spki: &[u8], hash: &[u8], signature: &[u8]) -> Result<(), V
     if is_valid { Ok(()) } else { Err(VerifyError::Wrong) }
 }
 
+/// Presents any hash as the kind of digest that aws-lc-rs requires for the curve.
 fn digest(group: &Group, hash: &[u8]) -> Result<Digest, SignError> {
     Digest::import_less_safe(&resized(hash, group.hash.output_len()), group.hash).map_err(|_| SignError)
 }
 
 /// Pads or truncates a hash to the length that the library expects for the curve.
 ///
-/// ECDSA accepts a hash of any length: it reads the leftmost bits, as many as the curve's order has, as an
-/// integer (FIPS 186-5, 6.4.1). Neither leading zeros on a shorter hash nor truncating a longer one changes
-/// that integer, because the expected length is the order's or, on P-521, that of the longest hash.
+/// ECDSA accepts a hash of any length: it reads the leftmost bits, as many as the curve's order has, as an integer
+/// (FIPS 186-5, 6.4.1). Resizing does not change that integer. A shorter hash only gets leading zeros. A longer hash
+/// loses only the bits that ECDSA ignores, because `length` is the length of the order. The exception is P-521, where
+/// `length` is that of SHA-512, and no hash is longer.
 fn resized(hash: &[u8], length: usize) -> Vec<u8> {
     let left = hash.get(..length).unwrap_or(hash);
     let mut number = vec![0; length.saturating_sub(left.len())];

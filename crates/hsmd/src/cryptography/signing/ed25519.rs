@@ -11,6 +11,7 @@ pub(super) fn sign(key: &SigningKey, message: &[u8]) -> Vec<u8> {
     key.sign(message).to_bytes().to_vec()
 }
 
+/// Signs a SHA-512 hash with Ed25519ph.
 pub(super) fn sign_hash(key: &SigningKey, hash: &[u8]) -> Result<Vec<u8>, SignError> {
     Ok(key.sign_prehashed(Prehashed::new(hash)?, None).map_err(|_| SignError)?.to_bytes().to_vec())
 }
@@ -21,6 +22,7 @@ pub(super) fn verify(spki: &[u8], message: &[u8], signature: &[u8]) -> Result<()
     key.verify_strict(message, &signature).map_err(|_| VerifyError::Wrong)
 }
 
+/// Verifies an Ed25519ph signature of a SHA-512 hash.
 pub(super) fn verify_hash(spki: &[u8], hash: &[u8], signature: &[u8]) -> Result<(), VerifyError> {
     let key = verifying_key(spki).map_err(|_| SignError)?;
     let signature = parse(signature)?;
@@ -31,7 +33,8 @@ fn parse(signature: &[u8]) -> Result<Signature, VerifyError> {
     Signature::from_slice(signature).map_err(|_| VerifyError::Wrong)
 }
 
-/// A precomputed SHA-512 hash, presented as the hasher that the library expects.
+/// A SHA-512 hash that the client has computed. For Ed25519ph, the library takes a hasher instead of a hash. So this
+/// type poses as a hasher that ignores its input, and always returns the hash.
 #[derive(Default)]
 struct Prehashed(Output<Self>);
 

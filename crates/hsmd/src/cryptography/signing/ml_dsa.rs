@@ -1,4 +1,5 @@
-//! ML-DSA signatures (FIPS 204), over a message with an empty context or over an external µ.
+//! ML-DSA signatures (FIPS 204). The input is either a message, which is signed with an empty context string, or µ.
+//! µ is a 64-byte hash that the client computes from the message and the public key.
 
 use der::Decode;
 use ml_dsa::pkcs8::spki::AssociatedAlgorithmIdentifier;
@@ -10,7 +11,7 @@ use pkcs8::spki::SubjectPublicKeyInfoRef;
 use super::{SignError, VerifyError};
 use crate::cryptography::random::Random;
 
-/// The input to a signature: the message, or its representative µ.
+/// The input to a signature.
 #[derive(Clone, Copy)]
 pub(super) enum Input<'a> {
     Message(&'a [u8]),
@@ -25,6 +26,7 @@ pub(super) fn sign(pkcs8: &[u8], input: Input<'_>) -> Result<Vec<u8>, SignError>
     } else if oid == MlDsa65::ALGORITHM_IDENTIFIER.oid {
         sign_with::<MlDsa65>(key, input)
     } else {
+        // `sign_with` checks the OID, and rejects a key of any other algorithm.
         sign_with::<MlDsa87>(key, input)
     }
 }

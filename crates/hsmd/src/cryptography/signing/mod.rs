@@ -1,4 +1,7 @@
-//! Signing and verification of hashes.
+//! Signs and verifies with every scheme of the HSM. Each submodule has one algorithm.
+//!
+//! The input is called `hash`, because most schemes sign a hash that the client has computed. For the others, such as
+//! Ed25519 or raw RSA, `hash` is the message or the data itself.
 
 mod dsa;
 mod ecdsa;
@@ -34,6 +37,7 @@ pub enum VerifyError {
 
 /// A parsed private key. Parsing takes longer than most signatures, so it is worth caching.
 pub struct SigningKey {
+    /// The unparsed key, for the schemes whose library parses it for each signature.
     pkcs8: Zeroizing<Vec<u8>>,
     parsed: ParsedKey,
 }
@@ -58,6 +62,7 @@ impl SigningKey {
     pub fn new(pkcs8: Zeroizing<Vec<u8>>, key_type: KeyType) -> Result<Self, SignError> {
         let parsed = match key_type {
             KeyType::Rsa => ParsedKey::Rsa(Box::new(RsaKeyPair::from_pkcs8(&pkcs8).map_err(|_| SignError)?)),
+            // Ed25519 keys have the type EC too. `signing_key` parses only those keys.
             KeyType::Ec => match signing_key(&pkcs8) {
                 Ok(key) => ParsedKey::Ed25519(Box::new(key)),
                 Err(_) => ParsedKey::Ec(ecdsa::Pair::new(&pkcs8)?),
@@ -135,11 +140,8 @@ pub fn verify(
         }
         SignScheme::RsaPkcsAny => rsa::verify_any(spki, hash, signature),
         SignScheme::RsaRaw => {
-            if raw::encrypt(spki, signature)? == hash {
-                Ok(())
-            } else {
-                Err(VerifyError::Wrong)
-            }
+            // Applying the public key to a raw signature gives back the signed data.
+            if raw::encrypt(spki, signature)? == hash { Ok(()) } else { Err(VerifyError::Wrong) }
         }
         SignScheme::Ecdsa => ecdsa::verify(spki, hash, signature),
         SignScheme::Dsa => dsa::verify(spki, hash, signature),

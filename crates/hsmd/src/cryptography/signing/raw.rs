@@ -25,6 +25,7 @@ pub(in crate::cryptography) fn decrypt(pkcs8: &[u8], number: &[u8]) -> Result<Ve
     encode_integer(&key, &result)
 }
 
+/// Reads a big-endian integer, which must have as many bytes as the modulus, and be less than the modulus.
 fn decode_integer(key: &impl PublicKeyParts, number: &[u8]) -> Result<BoxedUint, SignError> {
     if number.len() != key.size() {
         return Err(SignError);
@@ -33,6 +34,7 @@ fn decode_integer(key: &impl PublicKeyParts, number: &[u8]) -> Result<BoxedUint,
     if number < **key.n() { Ok(number) } else { Err(SignError) }
 }
 
+/// Writes a big-endian integer with exactly as many bytes as the modulus, by dropping any further leading zeros.
 fn encode_integer(key: &impl PublicKeyParts, number: &BoxedUint) -> Result<Vec<u8>, SignError> {
     let bytes = number.to_be_bytes();
     let start = bytes.len().checked_sub(key.size()).ok_or(SignError)?;
