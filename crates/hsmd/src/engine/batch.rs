@@ -7,7 +7,7 @@ use protocol::Refusal;
 
 /// A decision, and the caller who waits for it to be durable.
 pub(super) struct PendingDecision {
-    /// Whether the decision has changed the HSM, if only a session.
+    /// Whether the decision changes the HSM. A change to a session counts too, even if nothing is stored for it.
     pub(super) is_change: bool,
     /// The events for the store.
     pub(super) stored: Vec<Event>,
@@ -19,6 +19,7 @@ pub(super) enum Responder {
     Client(Verdict, oneshot::Sender<Verdict>),
     /// A caller of [`Engine::transact`](super::Engine::transact).
     Transact(oneshot::Sender<Result<(), Refusal>>),
+    /// Nobody waits, as for the audit records that the core writes by itself.
     Nobody,
 }
 
@@ -31,17 +32,21 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// Takes second-factor challenges out of the events, and applies them at once. Anyone may request one at any rate,
-    /// so it must cost no more than a read.
+    /// If all events only issue or use up a second-factor challenge, applies them at once, and removes them from
+    /// `events`. Anyone may request a challenge at any rate, so a challenge must cost neither a commit nor a copy of
+    /// the HSM.
     pub(super) fn apply_challenges(&mut self, hsm: &mut Hsm, events: &mut Vec<Event>) {
         if events.iter().all(Event::is_challenge) {
             for event in events.drain(..) {
                 hsm.apply(&event);
-                self.next.iter_mut().for_each(|next| next.apply(&event));
+                if let Some(next) = &mut self.next {
+                    next.apply(&event);
+                }
             }
         }
     }
 
+    /// Adds a decision, and applies its events to `next`. The first change of the batch copies `hsm` into `next`.
     pub(super) fn add(&mut self, hsm: &Hsm, events: Vec<Event>, responder: Responder) {
         let is_change = !events.is_empty();
         let stored = if is_change {

@@ -1,4 +1,7 @@
-//! Cryptographic operations, which need the plaintext values of keys.
+//! Runs the cryptographic operations that need the plaintext values of keys.
+//!
+//! The HSM's rules see a key's value only in encrypted form, as [`Material`]. So they describe such an operation as a
+//! [`Computation`], and this module runs it. The [`Vault`] decrypts the keys that are used, and encrypts any new key.
 
 use aws_lc_rs::rand;
 use zeroize::Zeroizing;
@@ -15,13 +18,13 @@ use protocol::Refusal;
 use protocol::key::{KeyClass, KeyType, PublicKeyInfo, SignScheme};
 use protocol::wrapping::WrapMechanism;
 
-/// Runs a computation with keys that are decrypted from the vault.
+/// Runs a computation, with keys that the vault decrypts.
 ///
 /// # Errors
 ///
-/// A refusal that depends on the key values, or on data from the client.
-pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, Refusal> {
-    match what {
+/// Refuses if the key values or the client's data do not suit the operation, or if the vault or a library fails.
+pub fn compute(vault: &Vault, computation: &Computation) -> Result<ComputationOutput, Refusal> {
+    match computation {
         Computation::Wrap { key, wrapping, mechanism } => {
             wrap_with(vault, mechanism, wrapping, &open(vault, key)?)
         }
@@ -29,20 +32,21 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, R
             wrap_with(vault, mechanism, wrapping, data.expose())
         }
         Computation::Unwrap { wrapping, mechanism, wrapped, class, key_type } => {
-            let by = open(vault, wrapping)?;
-            let key = unwrap_key(mechanism, decrypting(mechanism, &by), wrapped, (*class, *key_type));
-            keep_unwrapped(vault, key.map_err(|_| NOT_UNWRAPPED)?)
+            let secret = open(vault, wrapping)?;
+            let key = unwrap_key(mechanism, unwrapping_key(mechanism, &secret), wrapped, (*class, *key_type));
+            new_unwrapped_key(vault, key.map_err(|_| NOT_UNWRAPPED)?)
         }
         Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient } => {
-            let by = open(vault, wrapping)?;
-            let value = unwrap(mechanism, decrypting(mechanism, &by), wrapped).map_err(|_| NOT_UNWRAPPED)?;
+            let secret = open(vault, wrapping)?;
+            let unwrapping = unwrapping_key(mechanism, &secret);
+            let value = unwrap(mechanism, unwrapping, wrapped).map_err(|_| NOT_UNWRAPPED)?;
             seal(recipient, &value).map(ComputationOutput::Sealed).map_err(|_| Refusal::InvalidInput)
         }
         Computation::Import { value, class, key_type } => {
-            keep(vault, keys::of_class(*class, *key_type, value.expose()).map_err(|_| NOT_UNWRAPPED)?)
+            new_key(vault, keys::of_class(*class, *key_type, value.expose()).map_err(|_| NOT_UNWRAPPED)?)
         }
         Computation::TakeInPublic(PublicKeyInfo(key)) => {
-            keep(vault, keys::public(key).map_err(|_| Refusal::InvalidInput)?)
+            new_key(vault, keys::public(key).map_err(|_| Refusal::InvalidInput)?)
         }
         Computation::ReadPublic(key) => Ok(ComputationOutput::Bytes(open(vault, key)?.to_vec())),
         Computation::Sign { key, mechanism, hash } => {
@@ -71,15 +75,16 @@ pub fn compute(vault: &Vault, what: &Computation) -> Result<ComputationOutput, R
         }
         Computation::Derive { base, derivation, key_type, bytes } => {
             let key = derive(derivation, &open(vault, base)?, (*key_type, *bytes));
-            keep(vault, key.map_err(|_| Refusal::InvalidInput)?)
+            new_key(vault, key.map_err(|_| Refusal::InvalidInput)?)
         }
         Computation::Random(bytes) => random(*bytes),
     }
 }
 
-/// Returns whether a computation takes some ten microseconds, which is what handing it to another thread would cost.
-pub(super) fn is_quick(what: &Computation) -> bool {
-    match what {
+/// Returns whether a computation is quick enough to run on the caller's thread. Such a computation takes on the order
+/// of ten microseconds, and handing it to another thread would cost as much.
+pub(super) fn is_quick(computation: &Computation) -> bool {
+    match computation {
         Computation::Sign { mechanism, .. } => {
             mechanism.scheme == SignScheme::Ecdsa || mechanism.scheme.is_ed25519()
         }
@@ -104,7 +109,7 @@ pub(super) fn is_quick(what: &Computation) -> bool {
     }
 }
 
-/// All unwrapping and decryption errors look alike, so that they are no padding oracle.
+/// The refusal for every failure to unwrap or decrypt. Different refusals would give the client a padding oracle.
 const NOT_UNWRAPPED: Refusal = Refusal::WrappedKeyInvalid;
 
 fn random(bytes: u32) -> Result<ComputationOutput, Refusal> {
@@ -116,40 +121,47 @@ fn random(bytes: u32) -> Result<ComputationOutput, Refusal> {
 fn wrap_with(
     vault: &Vault,
     mechanism: &WrapMechanism,
-    by: &Material,
+    wrapping: &Material,
     value: &[u8],
 ) -> Result<ComputationOutput, Refusal> {
-    let by = open(vault, by)?;
+    let wrapping = open(vault, wrapping)?;
     let is_rsa = mechanism.key_type() == KeyType::Rsa;
-    let by = if is_rsa { WrappingKey::RsaPublic(&by) } else { WrappingKey::Aes(&by) };
-    wrap(mechanism, by, value).map(ComputationOutput::Wrapped).map_err(|reason| match reason {
+    let wrapping = if is_rsa { WrappingKey::RsaPublic(&wrapping) } else { WrappingKey::Aes(&wrapping) };
+    wrap(mechanism, wrapping, value).map(ComputationOutput::Wrapped).map_err(|reason| match reason {
         KeyWrapError::KeyUnfit | KeyWrapError::LengthUnfit => Refusal::KeyUnfit,
         KeyWrapError::LibraryFailed => Refusal::OutOfResources,
     })
 }
 
-fn decrypting<'a>(mechanism: &WrapMechanism, value: &'a [u8]) -> WrappingKey<'a> {
+fn unwrapping_key<'a>(mechanism: &WrapMechanism, value: &'a [u8]) -> WrappingKey<'a> {
     let is_rsa = mechanism.key_type() == KeyType::Rsa;
     if is_rsa { WrappingKey::RsaPrivate(value) } else { WrappingKey::Aes(value) }
 }
 
-fn keep_unwrapped(vault: &Vault, key: PlaintextKey) -> Result<ComputationOutput, Refusal> {
+/// Like [`new_key`], but tells the HSM if the unwrapped key is the temporary AES key of an RSA-AES wrap. Such a key
+/// decrypts the rest of that wrap, so the HSM may have to restrict its use.
+fn new_unwrapped_key(vault: &Vault, key: PlaintextKey) -> Result<ComputationOutput, Refusal> {
     if is_temporary_key(&key.value) {
-        encrypt(vault, key).map(ComputationOutput::TemporaryKey)
+        encrypt_key(vault, key).map(ComputationOutput::TemporaryKey)
     } else {
-        keep(vault, key)
+        new_key(vault, key)
     }
 }
 
-fn keep(vault: &Vault, key: PlaintextKey) -> Result<ComputationOutput, Refusal> {
-    encrypt(vault, key).map(ComputationOutput::Key)
+/// Returns the output of a computation that creates a key. The vault encrypts the value, for the HSM to store.
+fn new_key(vault: &Vault, key: PlaintextKey) -> Result<ComputationOutput, Refusal> {
+    encrypt_key(vault, key).map(ComputationOutput::Key)
 }
 
-fn encrypt(vault: &Vault, PlaintextKey { attributes, value }: PlaintextKey) -> Result<Box<NewKey>, Refusal> {
+fn encrypt_key(
+    vault: &Vault,
+    PlaintextKey { attributes, value }: PlaintextKey,
+) -> Result<Box<NewKey>, Refusal> {
     let material = vault.encrypt_value(&value).map_err(|_| Refusal::OutOfResources)?;
     Ok(Box::new(NewKey { attributes, material }))
 }
 
+/// Decrypts a key's stored value.
 fn open(vault: &Vault, material: &Material) -> Result<Zeroizing<Vec<u8>>, Refusal> {
     vault.value(material).map_err(|_| Refusal::OutOfResources)
 }

@@ -1,8 +1,10 @@
-//! The HSM and its store, with one owner at a time: decide, commit, apply, respond, always in that order.
+//! The core has the HSM and its store, and is used by one owner at a time. It decides a request, commits the events to
+//! the store, applies them to the HSM, and responds, always in that order.
 //!
-//! Requests that are served together are decided on a copy of the HSM, and share one commit: one fsync serves all of
-//! them. If the store fails, the copy is dropped. The HSM in memory is then as it was, and every change of the batch is
-//! refused; reads continue. Later changes wait until the store was tried again (`store_recovery`).
+//! Requests that are served together form a batch. They are decided on a copy of the HSM, and share one commit, so that
+//! one fsync serves all of them. If the store fails, the copy is dropped. The HSM in memory is then as it was, and
+//! every change of the batch is refused; reads continue. A later change waits for an attempt to reopen the store
+//! (`store_recovery`).
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -29,7 +31,7 @@ use protocol::device::Member;
 use protocol::message::Round;
 use protocol::{Effect, Refusal};
 
-/// The maximum number of decisions in one commit. The first of them waits until the last is made.
+/// The maximum number of decisions in one commit. This bounds how long the first decision waits for the others.
 const MAX_BATCH: usize = 256;
 
 /// An HSM and its store.
@@ -40,6 +42,7 @@ pub(super) struct Core {
     /// Whether the published state is current.
     is_published: bool,
     store: SharedStore,
+    /// The decisions that a temporary HSM has acknowledged, but not written yet.
     deferred: Deferred,
     /// The store's file; `None` for a store in memory.
     path: Option<PathBuf>,
@@ -49,7 +52,10 @@ pub(super) struct Core {
     jobs: mpsc::WeakSender<Job>,
     members: Arc<[Member]>,
     next_session: u32,
-    open: BTreeMap<SessionId, IpAddr>,
+    /// The open sessions, each with the address of its client.
+    open_sessions: BTreeMap<SessionId, IpAddr>,
+    /// The requests of unauthenticated clients that are not in the audit log yet. They are counted, and many of them
+    /// share one audit record.
     unauthenticated: AuditCounts,
     counters: Counters,
 }
@@ -67,6 +73,7 @@ impl Core {
         published: Arc<PublishedState>,
         jobs: mpsc::WeakSender<Job>,
     ) -> Result<Self, StoreError> {
+        // A mark records that a key is or was trusted. A store of an earlier release lacks the marks, so add them.
         let events = [hsm.missing_marks(), vec![Event::Started]].concat();
         store.commit(&[&events])?;
         hsm.apply_all(&events);
@@ -84,7 +91,7 @@ impl Core {
             jobs,
             members,
             next_session: 1,
-            open: BTreeMap::new(),
+            open_sessions: BTreeMap::new(),
             unauthenticated: AuditCounts::default(),
             counters: Counters::default(),
         })
@@ -98,7 +105,7 @@ impl Core {
             && let Some(job) = jobs.next()
         {
             if matches!(job, Job::StoreReopened(_)) {
-                // The job may replace the HSM on which the batch was decided.
+                // This job may replace the HSM on which the batch was decided, so finish the batch first.
                 self.finish(mem::take(&mut batch));
             }
             self.serve_one(job, &mut batch);
@@ -109,7 +116,8 @@ impl Core {
         self.write_audit(due);
     }
 
-    /// Returns the time until the requests of unauthenticated clients must be audited; `None` if there are none.
+    /// Returns the time until the requests of unauthenticated clients must be audited. Returns `None` if there
+    /// are no such requests, and while the store has failed.
     pub(super) fn time_until_audit(&self) -> Option<Duration> {
         self.unauthenticated.wait(self.published.clock.now()).filter(|_| self.recovery.is_none())
     }
@@ -130,7 +138,7 @@ impl Core {
                 let _ = sender.send(session);
             }
             Job::Close(session) => {
-                self.open.remove(&session);
+                self.open_sessions.remove(&session);
                 self.hsm.close(session);
                 self.is_published = false;
                 if let Some(next) = &mut batch.next {
@@ -138,7 +146,7 @@ impl Core {
                 }
             }
             Job::Snapshot(sender) => {
-                // Without this batch, whose changes are not durable yet.
+                // The snapshot leaves out the changes of the current batch, because they are not durable yet.
                 let _ = sender.send(self.hsm.clone());
             }
             Job::Status(sender) => {
@@ -162,12 +170,15 @@ impl Core {
         }
     }
 
+    /// Decides a request on the HSM as the batch has left it so far, and adds the decision to the batch. If the store
+    /// has failed, a request that needs the store waits for the recovery instead.
     fn decide(&mut self, attempt: Box<Attempt>, sender: oneshot::Sender<Verdict>, batch: &mut Batch) {
         let hsm = batch.next.as_ref().unwrap_or(&self.hsm);
         let env = self.published.env(&self.members, &attempt);
         let mut decision = hsm.decide(&attempt.request, attempt.round, attempt.caller, &env);
 
-        // A change that waits for the store is decided again. It must not use up a chosen handle or user ID twice.
+        // On a test cluster, `renumber` gives a new key or user the next handle or ID that the test has chosen. While
+        // the store has failed, a change waits and is then decided again, so it must not use up a number yet.
         if self.recovery.is_none() {
             self.published.renumber(hsm, &attempt, &env, &mut decision);
         }
@@ -175,18 +186,21 @@ impl Core {
         decision.events.extend(timestamps);
         self.published.count_violations(hsm, &attempt, &decision);
 
-        let Decision { verdict, mut events, by_stranger } = decision;
-        if let (Some(command), Some(address)) = (by_stranger, self.open.get(&attempt.caller)) {
+        let Decision { verdict, mut events, by_stranger: unauthenticated_command } = decision;
+        if let (Some(command), Some(address)) =
+            (unauthenticated_command, self.open_sessions.get(&attempt.caller))
+        {
             self.unauthenticated.count(command, *address);
         }
         batch.apply_challenges(&mut self.hsm, &mut events);
 
-        // An HSM that cannot commit must not agree in the dry run: the change would then start on the others.
-        let agrees = attempt.round == Round::Rehearse
+        // If the store has failed, the dry run of a change must wait for the store too. If this HSM passed the dry run,
+        // the client would commit the change on the other HSMs, and this HSM could not follow.
+        let passes_dry_run = attempt.round == Round::Rehearse
             && attempt.request.effect() == Effect::Change
             && !matches!(verdict, Verdict::Refused(_));
         match &mut self.recovery {
-            Some(recovery) if agrees || events.iter().any(Event::is_lasting) => {
+            Some(recovery) if passes_dry_run || events.iter().any(Event::is_lasting) => {
                 recovery.wait_for_store((attempt, sender));
             }
             Some(_) | None => batch.add(&self.hsm, events, Responder::Client(verdict, sender)),
@@ -207,10 +221,14 @@ impl Core {
         }
     }
 
-    /// Handles the result of reopening the store. After a success, decides the changes that waited for it.
+    /// Handles the result of reopening the store. `stored` is the HSM that the store holds, or `None` if the store
+    /// still accepts no writes. The changes that waited are decided after a success, and refused after a failure.
     fn reopened(&mut self, stored: Option<Box<Hsm>>, batch: &mut Batch) {
         let Some(stored) = stored else {
-            return self.recovery.iter_mut().for_each(StoreRecovery::attempt_failed);
+            if let Some(recovery) = &mut self.recovery {
+                recovery.attempt_failed();
+            }
+            return;
         };
 
         // The failed commit may have reached the disk or not, so the stored state replaces the one in memory.
@@ -225,10 +243,14 @@ impl Core {
         }
     }
 
+    /// Commits a batch, publishes the new state, and sends the responses.
     fn finish(&mut self, Batch { mut decided, next }: Batch) {
         let stored = decided.iter_mut().map(|decision| mem::take(&mut decision.stored));
-        let durable =
-            next.is_none_or(|next| self.commit(stored.filter(|events| !events.is_empty()).collect(), next));
+        let is_durable = match next {
+            Some(next) => self.commit(stored.filter(|events| !events.is_empty()).collect(), next),
+            // The batch has changed nothing.
+            None => true,
+        };
 
         // Publish before responding: a client may follow up on another connection, which reads the published state.
         if !self.is_published {
@@ -236,16 +258,19 @@ impl Core {
             self.is_published = true;
         }
 
-        // What was decided after a change that did not become durable was decided on a state that never existed, so it
-        // is refused, even if it only reads.
+        // If the commit has failed, the first change of the batch is refused, and so is every decision after it. Even a
+        // read is refused then, because it was decided on a state that never existed.
         let mut is_valid = true;
         for PendingDecision { is_change, responder, .. } in decided {
-            is_valid &= durable || !is_change;
+            if is_change && !is_durable {
+                is_valid = false;
+            }
             responder.send(is_valid);
         }
     }
 
-    /// Writes the audit records for requests of unauthenticated clients.
+    /// Writes the audit records for requests of unauthenticated clients. If the store has failed, or fails now, the
+    /// requests are kept for a later record.
     fn write_audit(&mut self, due: Vec<CommandGroup>) {
         if due.is_empty() {
             return;
@@ -263,7 +288,7 @@ impl Core {
     }
 
     /// Makes the changes durable, and only then replaces the HSM with `next`, so that no client sees what a crash could
-    /// undo. Returns whether that succeeded.
+    /// undo. Returns whether that succeeded. In a temporary HSM, changes that are deferred count as durable.
     fn commit(&mut self, changes: Vec<Vec<Event>>, next: Hsm) -> bool {
         let due = self.deferred.add(changes);
         let is_durable = self.write(&due, &next);
@@ -279,6 +304,8 @@ impl Core {
         self.write(&due, &self.hsm.clone());
     }
 
+    /// Writes changes to the store, and returns whether they are durable. `next` is the HSM after the changes, which
+    /// the store saves as a snapshot from time to time. Any failure starts the recovery of the store.
     fn write(&mut self, changes: &[Vec<Event>], next: &Hsm) -> bool {
         if changes.is_empty() {
             return true;
@@ -287,7 +314,7 @@ impl Core {
         let changes = &changes.iter().map(Vec::as_slice).collect::<Vec<_>>();
         let written = self.store.with(|store| store.commit(changes).map(|()| store.compact(next)));
         let (is_durable, failure) = match written {
-            // What is committed stays, even if the snapshot after it fails.
+            // The changes are committed, and stay durable even if `compact` has failed to write the snapshot.
             Some(Ok(compacted)) => (true, compacted.err().map(|error| error.to_string())),
             Some(Err(error)) => (false, Some(error.to_string())),
             None => (false, Some("it panicked".to_owned())),
@@ -325,7 +352,7 @@ impl Core {
         loop {
             let session = SessionId(self.next_session);
             self.next_session = self.next_session.wrapping_add(1);
-            if let Entry::Vacant(free) = self.open.entry(session) {
+            if let Entry::Vacant(free) = self.open_sessions.entry(session) {
                 free.insert(client);
                 return session;
             }

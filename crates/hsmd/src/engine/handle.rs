@@ -1,5 +1,8 @@
-//! The handle to an HSM. A job that finds the HSM idle is served on the caller's thread, which saves a context switch.
-//! A job that finds it busy goes to the HSM's task, where all jobs that have arrived meanwhile share a commit.
+//! [`Engine`] is the handle through which connections, replication and tests use a running HSM.
+//!
+//! Most calls become a job for the HSM's core. If the core is idle, the job is served on the caller's thread, which
+//! saves a context switch. If the core is busy, the job is queued for the HSM's task. The task serves the jobs that
+//! have arrived meanwhile together, so that they share a commit.
 
 use std::net::IpAddr;
 use std::slice;
@@ -29,7 +32,7 @@ pub struct Engine {
     core: Arc<Mutex<Core>>,
     /// The task's queue.
     jobs: mpsc::Sender<Job>,
-    /// Tells the task that an audit record will be due.
+    /// Wakes the task, so that it sets its timer for the next audit record of unauthenticated requests.
     audit_due: Arc<Notify>,
     published: Arc<PublishedState>,
     pub(crate) reservations: Arc<Reservations>,
@@ -52,10 +55,11 @@ impl TrustedClients {
 }
 
 /// The number of jobs that may be queued before connections have to wait.
-const QUEUE: usize = 1024;
+const QUEUE_CAPACITY: usize = 1024;
 
 impl Engine {
-    /// Starts an HSM, which ends its earlier sessions and increments its reboot counter.
+    /// Starts an HSM, which ends its earlier sessions and increments its reboot counter. Returns the handle and the
+    /// HSM's task. The task closes the store and ends once all handles are dropped.
     ///
     /// # Errors
     ///
@@ -68,7 +72,7 @@ impl Engine {
         certificates: Certificates,
         clock: Clock,
     ) -> Result<(Self, JoinHandle<()>), StoreError> {
-        let (sender, jobs) = mpsc::channel(QUEUE);
+        let (sender, jobs) = mpsc::channel(QUEUE_CAPACITY);
         let members = members.into();
         let published = Arc::new(PublishedState::new(&hsm, &members, max_connections, certificates, clock));
         let core = Core::start(store, hsm, members, Arc::clone(&published), sender.downgrade())?;
@@ -90,13 +94,14 @@ impl Engine {
         self.published.cluster_type()
     }
 
-    /// Counts violations from now on. Only the first call has an effect.
+    /// From now on, counts the requests that this HSM executes, but that a cluster at AWS would reject. Only the first
+    /// call has an effect.
     pub fn count_violations(&self, violations: &Arc<super::Violations>) {
         self.published.violations.get_or_init(|| Arc::clone(violations));
     }
 
-    /// Makes this an HSM of a test cluster, whose new keys and users take the chosen numbers. Only the first call has an
-    /// effect.
+    /// Makes this an HSM of a test cluster, whose new keys and users get the handles and IDs that a test has chosen.
+    /// Only the first call has an effect.
     pub fn set_numbering(&self, numbering: &super::Numbering) {
         self.published.numbering.get_or_init(|| numbering.clone());
     }
@@ -134,6 +139,8 @@ impl Engine {
 
     /// Decides a request. Its changes are durable before this returns.
     pub async fn decide(&self, attempt: Attempt) -> Verdict {
+        // A login waits while its user is being changed. The guard then delays the dry run of a new change of that user
+        // until the login is decided.
         let _login = self.reservations.admit_login(&attempt.request).await;
         if let Some(verdict) = self.published.decide(&attempt) {
             return verdict;
@@ -144,7 +151,8 @@ impl Engine {
         receiver.await.unwrap_or(Verdict::Refused(Refusal::ShuttingDown))
     }
 
-    /// Delays the extraction of a user or of keys while a client is changing them, and refuses it if that takes too long.
+    /// If the request extracts a copy of a user or of keys, waits while a client is changing that user or those keys.
+    /// Refuses the extraction if the change takes too long.
     pub(crate) async fn wait_if_extraction(&self, request: &Request) -> Result<(), Refusal> {
         let extracted = match request {
             Request::ExtractUser(extract) => self.published.subject(extract.id).map(Extracted::User),
@@ -157,11 +165,12 @@ impl Engine {
     }
 
     /// Makes a durable change that no client has requested, as for replication or `hsmd unlock`. `rule` gets the
-    /// current HSM and the time in microseconds since 1970, and no other change can come between it and its commit.
+    /// current HSM and the time in microseconds since 1970, and returns the events of the change. No other change can
+    /// come between that call and the commit of its events.
     ///
     /// # Errors
     ///
-    /// The rule's refusal, or if the HSM accepts no changes.
+    /// Fails if `rule` refuses, if the store has failed, or if the HSM is stopping.
     pub async fn transact(
         &self,
         rule: impl FnOnce(&Hsm, u64) -> Result<Vec<Event>, Refusal> + Send + 'static,

@@ -1,8 +1,10 @@
 //! A fair queue for hashing passwords.
 //!
-//! A hash takes tens of milliseconds and, by default, 19 MiB. Two at a time suffice for all HSMs of a process, so the
-//! memory is allocated once. The client with the fewest recent hashes comes next: a flood of logins delays only its own
-//! user and connection.
+//! A hash takes tens of milliseconds and, by default, 19 MiB of memory. All HSMs of a process together compute only two
+//! hashes at a time, and reuse the same two blocks of memory.
+//!
+//! The next client is the one whose user and connection have had the fewest recent hashes. So a flood of logins delays
+//! only its own user and connection.
 
 use std::collections::HashMap;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
@@ -16,7 +18,7 @@ use protocol::Request;
 /// The memory for hashes, and the clients that wait for it.
 pub(super) struct HashQueue(Mutex<QueueState>);
 
-/// The memory for one hash. Dropping this passes it to the next client.
+/// The right to compute one hash, and the memory for it. Dropping the permit passes the memory to the next client.
 pub(super) struct HashPermit {
     queue: &'static HashQueue,
     /// `Some` until the permit is dropped.
@@ -25,7 +27,7 @@ pub(super) struct HashPermit {
 
 /// A client that needs a hash.
 pub(super) struct Requester {
-    /// The user whose password it is.
+    /// The type and name of the user whose password is to be hashed, as in `Cu alice`.
     pub(super) user: String,
     /// The number of recent hashes on this connection.
     pub(super) hashes: u64,
@@ -39,6 +41,7 @@ pub(crate) struct RecentHashes {
 }
 
 struct QueueState {
+    /// The memory that no permit holds.
     free: Vec<Memory>,
     /// The waiting clients, in the order of their arrival.
     waiting: Vec<Waiter>,
@@ -53,10 +56,10 @@ struct Waiter {
 /// The number of concurrent hashes.
 const CONCURRENCY: usize = 2;
 
-/// The idle time after which earlier hashes no longer count.
+/// After this long without a hash, the count of a user or a connection starts again from 0.
 const IDLE_TIME: Duration = Duration::from_secs(10);
 
-/// The number of remembered users at which idle ones are dropped.
+/// Once this many users are remembered, the users without recent hashes are forgotten.
 const MAX_USERS: usize = 1024;
 
 /// The queue of this process.
@@ -73,6 +76,7 @@ impl HashQueue {
         self.join(requester).await.ok()
     }
 
+    /// Adds a client to the queue, and returns the channel on which its permit will arrive.
     fn join(&'static self, requester: Requester) -> oneshot::Receiver<HashPermit> {
         let (sender, receiver) = oneshot::channel();
         let mut state = self.state();
@@ -95,7 +99,7 @@ impl HashQueue {
                 return;
             };
             drop(state);
-            // If the client's connection has ended meanwhile, the memory goes to the one after it.
+            // If the client's connection has ended meanwhile, take the memory back for the next client.
             let sent = sender.send(HashPermit { queue: self, memory: memory.take() });
             memory = sent.err().and_then(|mut permit| permit.memory.take());
         }
@@ -107,14 +111,16 @@ impl HashQueue {
 }
 
 impl QueueState {
+    /// Removes the client with the fewest recent hashes from the queue, and counts a hash for its user. Among equals,
+    /// the client that arrived first is taken.
     fn take_next(&mut self, now: Instant) -> Option<Waiter> {
         self.waiting.retain(|waiting| !waiting.sender.is_closed());
-        let rank = |(at, Waiter { requester, .. }): &(usize, &Waiter)| {
-            let of_user = self.users.get(&requester.user).map_or(0, |recent| recent.count(now));
-            (of_user.saturating_add(requester.hashes), *at)
+        let rank = |(position, Waiter { requester, .. }): &(usize, &Waiter)| {
+            let user_hashes = self.users.get(&requester.user).map_or(0, |recent| recent.count(now));
+            (user_hashes.saturating_add(requester.hashes), *position)
         };
-        let (next, _) = self.waiting.iter().enumerate().min_by_key(rank)?;
-        let next = self.waiting.remove(next);
+        let (position, _) = self.waiting.iter().enumerate().min_by_key(rank)?;
+        let next = self.waiting.remove(position);
         if self.users.len() >= MAX_USERS {
             self.users.retain(|_, recent| recent.count(now) > 0);
         }
@@ -133,8 +139,8 @@ impl Requester {
 
 impl RecentHashes {
     pub(super) fn count(&self, now: Instant) -> u64 {
-        let counts = self.last.is_some_and(|last| now.saturating_duration_since(last) < IDLE_TIME);
-        if counts { self.count } else { 0 }
+        let is_recent = self.last.is_some_and(|last| now.saturating_duration_since(last) < IDLE_TIME);
+        if is_recent { self.count } else { 0 }
     }
 
     pub(super) fn add(&mut self, now: Instant) {

@@ -1,7 +1,7 @@
-//! The state for readers: each connection decides its reads itself, without a lock.
+//! The copy of the HSM that serves reads. Each connection decides its reads on this copy, without the core or a lock.
 //!
-//! The `core` publishes every state after it is durable and before any response is sent from it. So a client can read
-//! what was acknowledged to it, and nobody sees what a crash could undo.
+//! The `core` publishes each new state after it is durable, and before it sends any response that is based on it. So a
+//! client can read what was acknowledged to it, and nobody sees what a crash could undo.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -24,18 +24,26 @@ use protocol::{Effect, Request};
 
 /// The last durable state, and the facts that never change.
 pub(super) struct PublishedState {
-    state: ArcSwap<(Hsm, Arc<[Member]>)>,
+    state: ArcSwap<Snapshot>,
     pub(super) max_connections: u32,
     pub(super) certificates: Certificates,
     pub(super) clock: Clock,
-    /// Set only if the counts are used, because counting can take a pass over all keys.
+    /// The counts of requests that a cluster at AWS would reject. Set only if someone uses the counts, because counting
+    /// can take a pass over all keys.
     pub(super) violations: OnceLock<Arc<Violations>>,
-    /// Set only on a test cluster.
+    /// The key handles and user IDs that a test has chosen. Set only on a test cluster.
     pub(super) numbering: OnceLock<Numbering>,
-    /// While the store is failed, only the core can decide the dry run of a change.
+    /// Whether the store has failed. The dry run of a change then goes to the core, which makes it wait for an attempt
+    /// to reopen the store.
     pub(super) is_store_failed: AtomicBool,
     /// Signals that clients need a certificate.
     enforced: Notify,
+}
+
+/// The part of the published state that changes.
+struct Snapshot {
+    hsm: Hsm,
+    members: Arc<[Member]>,
 }
 
 impl PublishedState {
@@ -46,7 +54,7 @@ impl PublishedState {
         certificates: Certificates,
         clock: Clock,
     ) -> Self {
-        let state = ArcSwap::from_pointee((hsm.clone(), Arc::clone(members)));
+        let state = ArcSwap::from_pointee(Snapshot { hsm: hsm.clone(), members: Arc::clone(members) });
         Self {
             state,
             max_connections,
@@ -60,7 +68,7 @@ impl PublishedState {
     }
 
     pub(super) fn publish(&self, hsm: &Hsm, members: &Arc<[Member]>) {
-        self.state.store(Arc::new((hsm.clone(), Arc::clone(members))));
+        self.state.store(Arc::new(Snapshot { hsm: hsm.clone(), members: Arc::clone(members) }));
         if hsm.mutual_tls().is_enforced {
             self.enforced.notify_waiters();
         }
@@ -70,25 +78,25 @@ impl PublishedState {
     pub(super) async fn mutual_tls_enforced(&self) {
         // Subscribe first, so that no signal is missed.
         let enforced = self.enforced.notified();
-        let is_enforced = self.state.load().0.mutual_tls().is_enforced;
+        let is_enforced = self.state.load().hsm.mutual_tls().is_enforced;
         if !is_enforced {
             enforced.await;
         }
     }
 
     pub(super) fn members(&self) -> Arc<[Member]> {
-        Arc::clone(&self.state.load().1)
+        Arc::clone(&self.state.load().members)
     }
 
-    /// Returns the user with this ID, as reservations name them.
+    /// Returns the type and lower-case name of the user with this ID, which is how reservations identify a user.
     pub(super) fn subject(&self, id: UserId) -> Option<Subject> {
         let state = self.state.load();
-        let (_, user) = state.0.users().find(|(other, _)| *other == id)?;
+        let (_, user) = state.hsm.users().find(|(other, _)| *other == id)?;
         Some((user.user_type, user.name.folded()))
     }
 
     pub(super) fn mutual_tls(&self) -> MutualTls {
-        self.state.load().0.mutual_tls().clone()
+        self.state.load().hsm.mutual_tls().clone()
     }
 
     /// Decides a request that has no side effects; `None` if only the core can decide it.
@@ -98,16 +106,19 @@ impl PublishedState {
         if needs_store || !may_read(&attempt.request, attempt.round) {
             return None;
         }
-        let (hsm, members) = &**self.state.load();
+        let Snapshot { hsm, members } = &**self.state.load();
         let decision =
             hsm.decide(&attempt.request, attempt.round, attempt.caller, &self.env(members, attempt));
-        (decision.events.is_empty() && decision.by_stranger.is_none()).then(|| {
-            self.count_violations(hsm, attempt, &decision);
-            decision.verdict
-        })
+        // Only the core can apply events, or count the request of an unauthenticated client for the audit log.
+        if !decision.events.is_empty() || decision.by_stranger.is_some() {
+            return None;
+        }
+        self.count_violations(hsm, attempt, &decision);
+        Some(decision.verdict)
     }
 
-    /// On a test cluster, repeats a decision that creates a key or a user, with the chosen numbers.
+    /// If a test has chosen handles or IDs, and `decision` may create a key or a user, decides the request again with
+    /// those numbers, and replaces `decision`.
     pub(super) fn renumber(&self, hsm: &Hsm, attempt: &Attempt, env: &Env<'_>, decision: &mut Decision) {
         if let Some(numbering) = self.numbering.get()
             && decision.may_assign_numbers()
@@ -120,7 +131,7 @@ impl PublishedState {
     }
 
     pub(super) fn cluster_type(&self) -> ClusterType {
-        self.state.load().0.cluster_type()
+        self.state.load().hsm.cluster_type()
     }
 
     pub(super) fn count_violations(&self, hsm: &Hsm, attempt: &Attempt, decision: &Decision) {
@@ -141,12 +152,14 @@ impl PublishedState {
     }
 }
 
-/// Returns whether a request may be free of side effects. Challenges are not published, so a request with a second
-/// factor is never decided here.
+/// Returns whether a request may turn out to have no side effects, so that it is worth deciding on the published state.
+///
+/// A request that is signed with a second factor always goes to the core. Its signature answers a challenge, and the
+/// core does not publish a new state when it issues a challenge.
 fn may_read(request: &Request, round: Round) -> bool {
     let reads = match request.effect() {
         Effect::None => true,
-        // Using a key may consume an approval, but mostly does not.
+        // Using a key has a side effect only if it consumes a quorum token, and most uses do not.
         Effect::Session => request.service() == Some(Service::UseKey),
         Effect::Change => false,
     };

@@ -1,17 +1,22 @@
 //! Reservations: short leases between the dry run of a change and its commit.
 //!
-//! While one connection holds a resource, no other can reserve it, so conflicting changes have one order on all HSMs.
-//! Reservations are not stored, because a restart also ends the connections on which their commits could arrive.
+//! A client makes a change in two rounds: a dry run on every HSM, and then the commit. The dry run reserves the
+//! [`Resource`] that the change affects, such as one key. While one connection holds a resource, no other can reserve
+//! it, so conflicting changes have the same order on all HSMs. Reservations are not stored, because a restart also ends
+//! the connections on which their commits could arrive.
 //!
-//! Reservations also keep replication away from a change in progress. Versions without an order merge to what both
-//! allow, so merging a copy from before a `share` with one from after it would revoke the share. Therefore an HSM
-//! offers no key that is [reserved](Reservations::reserved), and discards a received copy if its [`ChangeWatch`] has
-//! seen a client change that key since the copy was requested.
+//! Reservations also keep replication away from a change in progress. If replication cannot tell which of two versions
+//! of a key is newer, it merges them, and keeps only what both versions allow. Merging a copy from before a `share`
+//! with a copy from after it would thus revoke the share. Therefore an HSM offers no key that is
+//! [reserved](Reservations::reserved). It also discards a received copy if its [`ChangeWatch`] has seen a client change
+//! that key since the copy was requested.
 //!
 //! Two kinds of request reserve nothing, but wait for a change in progress:
 //!
-//! * An extraction, because its copy would undo the change on the HSMs that have already committed it.
-//! * A login, because an HSM refuses some changes of a user who is logged in, so that the change would be partial.
+//! * An extraction, which takes an encrypted copy of a user or of keys for another HSM. A copy from before the change
+//!   would undo the change on an HSM that has already committed it.
+//! * A login. An HSM refuses some changes of a user who is logged in. After a login between the dry run and the commit,
+//!   this HSM would refuse a change that the other HSMs commit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -34,18 +39,19 @@ pub(crate) struct Reservations {
     leases: Mutex<BTreeMap<Resource, Lease>>,
     /// The user of each login that is being decided. Entries are added only while `leases` is locked.
     logins: Mutex<Vec<Subject>>,
+    /// The current watch, for as long as replication holds it.
     watch: Mutex<Weak<ChangeWatch>>,
 }
 
-/// A user's type, and their name in lower case.
+/// The user that a request concerns: their type, and their name in lower case.
 pub(super) type Subject = (UserType, String);
 
 struct Lease {
     holder: SessionId,
     /// `None` while the commit is running, which must not be overtaken however long it takes.
     expires: Option<Instant>,
-    /// Whether the holder was told that it has expired. A commit after that shows that the holder is still waiting.
-    is_challenged: bool,
+    /// Whether a commit was refused because the lease had expired. See [`ReservationGuard::redeem`].
+    is_expiry_reported: bool,
     /// The user that the change concerns.
     subject: Option<Subject>,
 }
@@ -69,15 +75,16 @@ pub(super) enum Extracted<'a> {
     Keys(&'a [KeyHandle]),
 }
 
-/// The resources that clients have been changing since replication sent a request.
+/// The resources that clients have been changing since replication asked another HSM for copies.
 #[derive(Default)]
 pub(crate) struct ChangeWatch(Mutex<BTreeSet<Resource>>);
 
 impl Reservations {
     /// Reserves the resource that a request changes, if there is one. An expired lease is taken over.
     ///
-    /// It then waits for the user's logins that are being decided. They are published only once they are durable, so
-    /// the dry run would miss them, and the commit would be refused.
+    /// If the request concerns a user, this then waits for any login of that user that is being decided. The dry run
+    /// sees a login only once the login is durable. If the dry run missed a login, it would pass, and the commit would
+    /// then be refused.
     pub(crate) async fn reserve(
         &self,
         request: &Request,
@@ -97,18 +104,23 @@ impl Reservations {
             return Err(Refusal::Reserved);
         }
         let expires = Some(Instant::now() + LEASE);
-        leases.insert(resource, Lease { holder, expires, is_challenged: false, subject: subject(request) });
+        leases.insert(
+            resource,
+            Lease { holder, expires, is_expiry_reported: false, subject: subject(request) },
+        );
         Ok(Some(ReservationGuard { all: self, resource, holder }))
     }
 
-    /// Returns the reserved resources among those that are about to be copied. Expired leases on them end for good:
-    /// their commits must not follow a copy that leaves this HSM.
+    /// Returns the reserved resources among those that are about to be copied.
+    ///
+    /// Expired leases on the copied resources are removed, so that their commits are refused if they still arrive.
+    /// Otherwise a change could be committed just after a copy without that change has left this HSM.
     pub(crate) fn reserved(&self, is_copied: impl Fn(&Resource) -> bool) -> BTreeSet<Resource> {
         self.end_expired(|resource, _| is_copied(resource))
     }
 
     /// Starts to collect the resources that clients change, beginning with those reserved now. There is only one watch,
-    /// because an HSM runs one exchange at a time.
+    /// because an HSM pulls copies from only one other HSM at a time.
     pub(crate) fn watch(&self) -> Arc<ChangeWatch> {
         let watch = Arc::new(ChangeWatch::default());
         *lock(&self.watch) = Arc::downgrade(&watch);
@@ -118,8 +130,10 @@ impl Reservations {
         watch
     }
 
-    /// Reports a request to the watch. This must happen before the request is decided.
+    /// Tells the watch which resource a request changes. Call this before the request is decided.
     pub(crate) fn announce(&self, request: &Request) {
+        // `FenceKey` reserves nothing. It says that the key has been changed on other HSMs, so a copy that is on its
+        // way here may be outdated too.
         let resource = if let Request::FenceKey(fence) = request {
             Some(Resource::Key(fence.key.handle))
         } else {
@@ -132,8 +146,8 @@ impl Reservations {
         }
     }
 
-    /// Waits until nobody has reserved what is about to be extracted, or else refuses. Expired leases on it end for
-    /// good, as in [`reserved`](Self::reserved).
+    /// Waits until nobody has reserved what is about to be extracted, and refuses if that takes longer than a lease
+    /// lasts. Expired leases on the extracted user or keys are removed, as in [`reserved`](Self::reserved).
     pub(super) async fn wait_for_changes(&self, extracted: &Extracted<'_>) -> Result<(), Refusal> {
         let is_copied = |resource: &Resource, lease: &Lease| match extracted {
             Extracted::User(user) => lease.subject.as_ref() == Some(user),
@@ -164,7 +178,7 @@ impl Reservations {
         true
     }
 
-    /// Ends the expired leases among those selected, and returns the resources of the others.
+    /// Removes the selected leases that have expired, and returns the resources of the selected leases that remain.
     fn end_expired(&self, is_selected: impl Fn(&Resource, &Lease) -> bool) -> BTreeSet<Resource> {
         let mut leases = self.leases();
         leases.retain(|resource, lease| lease.is_valid() || !is_selected(resource, lease));
@@ -194,15 +208,20 @@ impl ReservationGuard<'_> {
         Resource::of(request) == Some(self.resource)
     }
 
-    /// Keeps the reservation for as long as the commit takes. It is refused if another client has had the resource in
-    /// between, and once if it has expired: the sender of a late commit may have given up, and reported that.
+    /// Starts the commit of the reserved change. From now on the lease does not expire, however long the commit takes.
+    ///
+    /// The commit is refused if the lease is gone, because another client took it over or the resource was copied.
+    ///
+    /// If the lease has only expired, the first commit is refused too, because its sender may have given up and
+    /// reported a failure. A client that is still waiting sends the commit again, and that second commit is accepted.
     pub(crate) fn redeem(&self) -> Result<(), Refusal> {
         let mut leases = self.all.leases();
         let lease = leases
             .get_mut(&self.resource)
             .filter(|lease| lease.holder == self.holder)
             .ok_or(Refusal::Reserved)?;
-        if !lease.is_valid() && !std::mem::replace(&mut lease.is_challenged, true) {
+        if !lease.is_valid() && !lease.is_expiry_reported {
+            lease.is_expiry_reported = true;
             return Err(Refusal::ReservationExpired);
         }
         lease.expires = None;
@@ -232,7 +251,8 @@ impl Drop for LoginGuard<'_> {
 async fn wait_until(mut condition: impl FnMut() -> bool) -> bool {
     let start = Instant::now();
     loop {
-        // Read the clock first, so that the last check follows the end of any lease from before the wait.
+        // Read the clock before checking the condition. The last check then comes at least `LEASE` after the start,
+        // when every lease from before the wait has expired, unless its commit is running.
         let is_last = start.elapsed() >= LEASE;
         if condition() {
             return true;

@@ -1,4 +1,6 @@
-//! The open store of an HSM. A writer waits for the disk on its own thread, and blocks no other task.
+//! The open store of an HSM, which the core shares with the threads that do longer work on it or reopen it.
+//!
+//! A writer waits for the disk on its own thread, and blocks no other task.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -22,16 +24,17 @@ impl SharedStore {
         Self(Arc::new(Mutex::new(Some(store))))
     }
 
-    /// Runs a function on the store; `None` if it, or an earlier one, panicked. The runtime moves this thread's other
-    /// tasks elsewhere meanwhile.
+    /// Runs a function on the store; `None` if the store is closed, or if this or an earlier function panicked.
+    /// Meanwhile, the runtime moves this thread's other tasks elsewhere.
     pub(super) fn with<T>(&self, work: impl FnOnce(&mut Store) -> T) -> Option<T> {
         block_in_place(|| run(&self.0, work))
     }
 
-    /// Runs longer work on a thread of its own, between two calls of [`with`](Self::with).
+    /// Runs longer work on a thread of its own. The work locks the store, so [`with`](Self::with) may have to wait for
+    /// it.
     pub(super) fn spawn(&self, work: StoreTask) {
         let store = Arc::clone(&self.0);
-        // Without a thread, the work is dropped, which closes the channel for its result.
+        // If no thread can be started, the work is dropped, which closes the channel for its result.
         let _ = thread::Builder::new().name("store".to_owned()).spawn(move || run(&store, work));
     }
 
@@ -42,7 +45,7 @@ impl SharedStore {
         let mut slot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut hsm = None;
         if takes_writes {
-            // The old store holds the lock on the file.
+            // Drop the old store first, because it holds the lock on the file.
             *slot = None;
             (*slot, hsm) = Store::open(path).ok().unzip();
         }
@@ -61,12 +64,13 @@ impl SharedStore {
 fn run<T>(shared: &Mutex<Option<Store>>, work: impl FnOnce(&mut Store) -> T) -> Option<T> {
     let mut slot = shared.lock().unwrap_or_else(PoisonError::into_inner);
     let mut store = slot.take()?;
-    // The store is dropped during unwinding, so that it does not record a clean shutdown.
-    let done = catch_unwind(AssertUnwindSafe(move || {
-        let done = work(&mut store);
-        (store, done)
+    // The store moves into the closure, so that a panic drops it during unwinding. It then does not record a clean
+    // shutdown.
+    let outcome = catch_unwind(AssertUnwindSafe(move || {
+        let result = work(&mut store);
+        (store, result)
     }));
-    let (store, done) = done.ok()?;
+    let (store, result) = outcome.ok()?;
     *slot = Some(store);
-    Some(done)
+    Some(result)
 }

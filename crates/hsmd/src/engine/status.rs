@@ -8,6 +8,7 @@ pub use crate::deprecated::Changes;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Status {
+    /// Whether the HSM accepts changes.
     pub changes: WriteState,
     pub totals: Totals,
     pub counters: Counters,
@@ -39,8 +40,8 @@ pub struct Counters {
 impl Counters {
     /// Counts one commit with the events of these decisions.
     pub fn count(&mut self, decisions: &[&[Event]]) {
-        let failed = |event: &&Event| matches!(event, Event::LoginFailed(_));
-        let failures = decisions.iter().copied().flatten().filter(failed).count();
+        let is_login_failure = |event: &&Event| matches!(event, Event::LoginFailed(_));
+        let failures = decisions.iter().copied().flatten().filter(is_login_failure).count();
         self.commits = self.commits.saturating_add(1);
         self.login_failures = self.login_failures.saturating_add(failures as u64);
     }

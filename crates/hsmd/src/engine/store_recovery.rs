@@ -1,5 +1,8 @@
 //! Recovery of a store that has failed, as on a full disk. The store is reopened on another thread, so that the engine
 //! keeps serving reads.
+//!
+//! There is no timer. The first attempt to reopen the store starts at once, and each later attempt is started by a
+//! change or a status request.
 
 use std::panic::catch_unwind;
 use std::path::PathBuf;
@@ -29,11 +32,11 @@ pub(super) struct StoreRecovery {
 /// A change, and the channel for its outcome.
 pub(super) type WaitingChange = (Box<Attempt>, oneshot::Sender<Verdict>);
 
-/// The pause between attempts that only status requests trigger.
+/// A status request starts an attempt only if the last attempt began at least this long ago.
 const PAUSE: Duration = Duration::from_secs(5);
 
 impl StoreRecovery {
-    /// Starts the first attempt at once, because the store may still be readable.
+    /// Starts the first attempt at once. Even if the store accepts no writes, the attempt may reopen it for reading.
     pub(super) fn new(store: SharedStore, path: Option<PathBuf>, jobs: mpsc::WeakSender<Job>) -> Self {
         let mut recovery = Self {
             store,
@@ -47,11 +50,12 @@ impl StoreRecovery {
         recovery
     }
 
-    /// Starts an attempt for a change, which waits for its result.
-    pub(super) fn wait_for_store(&mut self, (attempt, sender): WaitingChange) {
+    /// Starts an attempt to reopen the store, unless one is running, and makes a change wait for the result. The change
+    /// is refused if no attempt can be started.
+    pub(super) fn wait_for_store(&mut self, (change, sender): WaitingChange) {
         self.retry();
         if self.is_reopening {
-            self.waiting.push((attempt, sender));
+            self.waiting.push((change, sender));
         } else {
             refuse(sender);
         }
@@ -65,7 +69,10 @@ impl StoreRecovery {
     }
 
     fn retry(&mut self) {
-        let Some(path) = self.path.clone().filter(|_| !self.is_reopening) else { return };
+        if self.is_reopening {
+            return;
+        }
+        let Some(path) = self.path.clone() else { return };
         let jobs = self.jobs.clone();
         let store = self.store.clone();
         let work = move || {

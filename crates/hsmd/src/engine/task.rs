@@ -1,5 +1,5 @@
-//! The task of an HSM: it serves the jobs that found the HSM busy, and audits unauthenticated requests when they are
-//! due.
+//! The task of an HSM: it serves the jobs that were queued because the HSM was busy. It also wakes up when an audit
+//! record for the requests of unauthenticated clients is due.
 
 use std::iter;
 use std::sync::Arc;
@@ -14,17 +14,19 @@ use super::job::Job;
 /// Runs until all handles to the HSM are dropped, and closes the store.
 pub(super) async fn run(core: Arc<Mutex<Core>>, mut jobs: mpsc::Receiver<Job>, audit_due: Arc<Notify>) {
     loop {
-        let wait = core.lock().await.time_until_audit();
-        let first = tokio::select! {
+        let until_audit = core.lock().await.time_until_audit();
+        let first_job = tokio::select! {
             job = jobs.recv() => match job {
                 Some(job) => Some(job),
                 None => break,
             },
+            // A job that was served on its caller's thread may have changed the time of the next audit record.
             () = audit_due.notified() => continue,
-            () = sleep(wait.unwrap_or(Duration::MAX)) => None,
+            // `serve` writes the audit records that are due, even without a job.
+            () = sleep(until_audit.unwrap_or(Duration::MAX)) => None,
         };
         let mut core = core.lock().await;
-        core.serve(first.into_iter().chain(iter::from_fn(|| jobs.try_recv().ok())));
+        core.serve(first_job.into_iter().chain(iter::from_fn(|| jobs.try_recv().ok())));
     }
     core.lock().await.close();
 }

@@ -1,4 +1,7 @@
-//! Slow work, done away from the threads that serve connections.
+//! Does slow work away from the threads that serve connections.
+//!
+//! If the HSM needs a slow or random computation to decide a request, such as a password hash, it asks for that
+//! [`Work`]. The request is then decided again with the result.
 
 use std::sync::Arc;
 use std::thread;
@@ -15,13 +18,16 @@ use crate::storage::vault::{Vault, random_key};
 use hsm::{Work, WorkOutput};
 use protocol::{Request, Secret};
 
-/// Runs [`Work`] with bounded concurrency. Passwords have their own queue. Generating an RSA key pair takes up to
-/// seconds, so key generation has its own permits, which leave one processor for everything else.
+/// Runs [`Work`] with bounded concurrency.
+///
+/// Password hashes wait in their own queue. Key generation has its own permits, because generating an RSA key pair can
+/// take seconds. Those permits leave one processor for everything else, unless there is only one.
 #[derive(Clone)]
 pub struct Worker {
     hasher: Hasher,
     vault: Arc<Vault>,
     attester: Attester,
+    /// The permits for all work but password hashes and key generation.
     permits: Arc<Semaphore>,
     generation_permits: Arc<Semaphore>,
 }
@@ -41,8 +47,10 @@ impl Worker {
         }
     }
 
-    /// Runs the work that a request needs, on a blocking thread unless it is quicker than the hand-over. Returns `None`
-    /// if memory or random numbers are not available.
+    /// Runs the work that a request needs. The work runs on a blocking thread, unless handing it over would take longer
+    /// than the work itself. `hashes` counts the password hashes of the request's connection.
+    ///
+    /// Returns `None` if the work fails, for example because memory or random numbers are not available.
     pub(crate) async fn run(
         &self,
         work: Work,
@@ -50,7 +58,9 @@ impl Worker {
         hashes: &mut RecentHashes,
     ) -> Option<WorkOutput> {
         let work = match work {
-            Work::Compute(of) if is_quick(&of) => return self.run_inline(Work::Compute(of), None, None),
+            Work::Compute(computation) if is_quick(&computation) => {
+                return self.run_inline(Work::Compute(computation), None, None);
+            }
             Work::Random => return self.run_inline(Work::Random, None, None),
             work => work,
         };
@@ -96,28 +106,29 @@ impl Worker {
         done.await.ok()
     }
 
+    /// Runs work on the current thread. Only the work on a password needs the password, its salt and `hash_permit`.
     fn run_inline(
         &self,
         work: Work,
-        password: Option<(&Secret, [u8; 16])>,
+        password_and_salt: Option<(&Secret, [u8; 16])>,
         hash_permit: Option<HashPermit>,
     ) -> Option<WorkOutput> {
         match work {
             Work::HashPassword => {
-                let (password, salt) = password?;
+                let (password, salt) = password_and_salt?;
                 self.hasher.hash(password, &salt, hash_permit?.memory()).map(WorkOutput::Hashed)
             }
             Work::CheckPassword(hash) => {
-                let (password, _) = password?;
+                let (password, _) = password_and_salt?;
                 let right = self.hasher.matches(&hash, password, hash_permit?.memory());
                 Some(WorkOutput::Checked { hash, right })
             }
             Work::Generate(spec) => self.vault.generate(spec).ok().map(WorkOutput::Generated),
             Work::Mask(copied) => self.vault.mask(*copied).ok().map(WorkOutput::Masked),
             Work::Random => Some(WorkOutput::Random(*random_key().ok()?)),
-            Work::Compute(of) => {
-                let result = compute(&self.vault, &of);
-                Some(WorkOutput::Computed { of, result })
+            Work::Compute(computation) => {
+                let result = compute(&self.vault, &computation);
+                Some(WorkOutput::Computed { of: computation, result })
             }
             Work::Attest(statement) => {
                 let signature = self.attester.sign(&statement)?;
@@ -128,9 +139,9 @@ impl Worker {
             Work::UnmaskAll(objects) => Some(WorkOutput::UnmaskedAll(
                 objects.iter().map(|object| self.vault.unmask(object)).collect(),
             )),
-            Work::Print(of) => {
-                let prints = of.iter().map(|hash| self.vault.password_fingerprints(hash)).collect();
-                Some(WorkOutput::Printed { of, family: self.vault.family(), prints })
+            Work::Print(hashes) => {
+                let fingerprints = hashes.iter().map(|hash| self.vault.password_fingerprints(hash)).collect();
+                Some(WorkOutput::Printed { of: hashes, family: self.vault.family(), prints: fingerprints })
             }
         }
     }

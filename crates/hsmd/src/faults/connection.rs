@@ -1,4 +1,5 @@
-//! Relays one connection, and injects the planned fault into it.
+//! One connection of a [`Relay`](super::Relay). This forwards frames between a client and the HSM, and injects the
+//! fault that the test has planned.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -17,7 +18,7 @@ use wire::verifier::{Trust, client_config};
 
 /// Relays frames until either side closes. An error ends only this connection.
 pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Option<()> {
-    let _open = OpenGuard::count(&plan.open);
+    let _open = OpenGuard::count(&plan.open_connections);
     tcp.set_nodelay(true).ok()?;
     let mut client = frames(tls.accept(tcp).await.ok()?, MAX_BATCH_CALL);
     let hsm = plan.state().hsm;
@@ -26,6 +27,7 @@ pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Opti
     // The HSM is local and under test, so its certificate is not verified.
     let tls = TlsConnector::from(Arc::new(client_config(Trust::Nobody, None).ok()?));
     let mut hsm = frames(tls.connect(ServerName::from(hsm.ip()), tcp).await.ok()?, MAX_RESPONSE);
+    // The first exchange is the greeting of the protocol, which does not count as a request.
     let hello = client.next().await?.ok()?;
     let welcome = forward(&mut hsm, hello).await?;
     client.send(welcome).await.ok()?;
@@ -55,21 +57,22 @@ where
     C: AsyncRead + AsyncWrite + Unpin,
     H: AsyncRead + AsyncWrite + Unpin,
 {
-    if plan.due(|fault| fault == Fault::ClosesBefore).is_some() {
+    // This fault closes the connection without waiting for the next request.
+    if plan.take_due(|fault| fault == Fault::ClosesBefore).is_some() {
         return None;
     }
-    // The HSM may close the connection while it is idle.
+    // The HSM may close its connection while the relay waits for a request. The client's connection then closes too.
     let call = tokio::select! { call = client.next() => call?.ok()?, _ = hsm.next() => return None };
     if frame::decode_call(&call).is_ok_and(|(_, terms)| !is_counted(&terms)) {
         return client.send(forward(hsm, call).await?).await.ok();
     }
-    let Some(fault) = plan.due(|_| true) else {
+    let Some(fault) = plan.take_due(|_| true) else {
         let response = forward(hsm, call).await?;
         plan.count_down();
         return client.send(response).await.ok();
     };
     if fault == Fault::Dies {
-        plan.close().await;
+        plan.stop_listening().await;
     }
     if loses_request(fault, client).await {
         return None;
@@ -77,6 +80,7 @@ where
     respond(fault, client, &forward(hsm, call).await?).await
 }
 
+/// Sends a frame to the HSM, and returns the frame with which the HSM responds.
 async fn forward<S: AsyncRead + AsyncWrite + Unpin>(hsm: &mut Frames<S>, call: Bytes) -> Option<Bytes> {
     hsm.send(call).await.ok()?;
     hsm.next().await?.ok()

@@ -62,8 +62,8 @@ pub enum InjectError {
     Elsewhere,
 }
 
-/// Injects a fault into one server or into all. Returns the number of servers affected, once the fault is in
-/// effect.
+/// Injects a fault into one server or into all. Returns the number of servers affected, once the fault is in effect.
+/// With an `id`, [`Injector::unfired`] can later tell whether the fault has fired.
 ///
 /// # Errors
 ///
@@ -75,15 +75,20 @@ pub fn inject(servers: &[Injector], fault: &FaultSpec, id: Option<FaultId>) -> R
 }
 
 /// Returns whether a fault that [counts requests](super::FaultKind::counts_requests) has fired since it was
-/// last injected. If it is for all servers, one is enough.
+/// last injected. A fault for all servers has fired if it has fired on any of them.
 ///
 /// # Errors
 ///
 /// Fails if a server does not exist, does not respond, or has not had this fault.
 pub fn has_fired(servers: &[Injector], fault: &FaultSpec) -> Result<bool, InjectError> {
-    select(servers, fault)?.iter().try_fold(false, |has_fired, server| {
-        Ok(has_fired || !server.send(FaultRequest::Fired(fault.to_string()))?.is_empty())
-    })
+    for server in select(servers, fault)? {
+        // The response lists the fault if it has fired, and is empty otherwise.
+        let fired = server.send(FaultRequest::Fired(fault.to_string()))?;
+        if !fired.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the servers that a fault applies to.
@@ -119,24 +124,25 @@ impl Injector {
         self.send(FaultRequest::Report)
     }
 
-    /// Checks that the HSM could give a number to a new key or user.
+    /// Checks that the HSM could give the chosen handle to a new key, or the chosen ID to a new user.
     ///
     /// # Errors
     ///
-    /// Fails if it could not, is not part of a test cluster, or does not respond.
+    /// Fails if the HSM could not use the number, is not part of a test cluster, or does not respond.
     pub fn check_choice(&self, choice: Choice) -> Result<(), InjectError> {
         self.send(FaultRequest::CheckChoice(choice)).map(drop)
     }
 
     /// Closes all connections, and returns once the HSM has ended their sessions.
     pub fn close_connections(&self) {
-        // An HSM that has stopped has none.
+        // An error is ignored, because an HSM that has stopped has no connections.
         let _ = self.send(FaultRequest::Inject("server all restarts".to_owned(), None));
     }
 
     fn inject(&self, fault: &FaultSpec, id: Option<FaultId>) -> Result<(), InjectError> {
         match (self.send(FaultRequest::Inject(fault.to_string(), id)), fault.what.condition()) {
-            // A daemon of an earlier release supports only conditions.
+            // A daemon of an earlier release does not understand the request. It supports only the faults that set a
+            // lasting condition, such as `is down`, and takes them in another request.
             (Err(InjectError::Control(directory, error)), Some(condition))
                 if error.kind() == io::ErrorKind::InvalidData =>
             {
@@ -149,7 +155,7 @@ impl Injector {
     fn send(&self, request: FaultRequest) -> Result<Vec<FaultId>, InjectError> {
         let response = match &self.0 {
             Route::Socket(directory) => send_control(directory, &ControlRequest::Fault(request))?,
-            // The caller may be inside a runtime, where `block_on` would panic.
+            // The caller may be inside a runtime, where `block_on` would panic, so another thread waits for the result.
             Route::Local(hsm, runtime) => {
                 thread::scope(|scope| scope.spawn(|| runtime.block_on(execute(hsm, request))).join())
                     .unwrap_or_else(|_| Err(STOPPED.to_owned()))

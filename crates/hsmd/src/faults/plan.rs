@@ -1,4 +1,4 @@
-//! The state that a relay shares with its connections.
+//! The state that a [`Relay`](super::Relay), the proxy that injects faults, shares with its connections.
 
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicUsize;
@@ -12,17 +12,16 @@ use super::fault::{ConnectionFault, Fault};
 /// The faults that a relay is to inject, and the state of its listener.
 pub(super) struct Plan {
     state: Mutex<State>,
-    /// The number of open connections.
-    pub(super) open: AtomicUsize,
+    pub(super) open_connections: AtomicUsize,
     /// Serializes stopping and restarting the listener: the address is free only once the previous listener
     /// is gone.
-    pub(super) turn: tokio::sync::Mutex<()>,
+    pub(super) listener_lock: tokio::sync::Mutex<()>,
 }
 
 pub(super) struct State {
     pub(super) hsm: SocketAddr,
     pub(super) connection_fault: ConnectionFault,
-    /// The pending fault, and the number of requests to serve before it.
+    /// The number of requests that are still to be served normally, and the fault that follows them.
     pub(super) fault: Option<(usize, Fault)>,
     /// The accept task and the token that stops it, while the relay is listening.
     pub(super) listening: Option<(CancellationToken, JoinHandle<()>)>,
@@ -40,16 +39,20 @@ impl Plan {
             listening: None,
             hang_up: CancellationToken::new(),
         };
-        Self { state: Mutex::new(state), open: AtomicUsize::new(0), turn: tokio::sync::Mutex::default() }
+        Self {
+            state: Mutex::new(state),
+            open_connections: AtomicUsize::new(0),
+            listener_lock: tokio::sync::Mutex::default(),
+        }
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Stops listening, so that new connections are refused.
-    pub(super) async fn close(&self) {
-        let _turn = self.turn.lock().await;
+    /// Stops listening, so that new connections are refused. Open connections continue.
+    pub(super) async fn stop_listening(&self) {
+        let _guard = self.listener_lock.lock().await;
         let listening = {
             let mut state = self.state();
             state.connection_fault = ConnectionFault::Refuses;
@@ -62,8 +65,8 @@ impl Plan {
         }
     }
 
-    /// Takes the pending fault if it is due now and matches `wanted`.
-    pub(super) fn due(&self, wanted: impl Fn(Fault) -> bool) -> Option<Fault> {
+    /// Takes the pending fault if no more requests are to be served before it, and it matches `wanted`.
+    pub(super) fn take_due(&self, wanted: impl Fn(Fault) -> bool) -> Option<Fault> {
         let mut state = self.state();
         let (0, fault) = state.fault? else { return None };
         if !wanted(fault) {
@@ -73,6 +76,7 @@ impl Plan {
         Some(fault)
     }
 
+    /// Records that a request was served, which brings the pending fault one request closer.
     pub(super) fn count_down(&self) {
         if let Some((calls, _)) = &mut self.state().fault {
             *calls = calls.saturating_sub(1);

@@ -1,4 +1,5 @@
-//! A TLS proxy that holds the cluster's key and injects faults between clients and an HSM.
+//! A proxy for tests that injects faults between clients and an HSM. The proxy has the cluster's certificate and key,
+//! so clients take it for the HSM, and it can read and alter their frames.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -30,6 +31,7 @@ pub struct Relay {
     pub address: SocketAddr,
     plan: Arc<Plan>,
     tls: TlsAcceptor,
+    /// Presents a self-signed certificate, for [`ConnectionFault::WrongCertificate`].
     wrong_tls: TlsAcceptor,
     /// Reserves the port while the relay is not listening.
     _port: TcpSocket,
@@ -60,7 +62,7 @@ impl Relay {
     /// Fails if the address is taken, or the HSM has stopped.
     pub fn start(hsm: &RunningHsm, listen: SocketAddr) -> Result<Self, RelayError> {
         let tls = hsm.shared.upgrade().ok_or(RelayError::Stopped)?.tls.tls.clone();
-        Self::with(tls, hsm.address, listen)
+        Self::start_with_tls(tls, hsm.address, listen)
     }
 
     /// Like [`start`](Self::start), for an HSM in another process.
@@ -72,10 +74,10 @@ impl Relay {
     pub fn start_for(directory: &Path, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
         let TlsIdentity { chain, key } =
             TlsIdentity::load(&directory.join(CERTIFICATE), &directory.join(KEY))?;
-        Self::with(acceptor(chain, key)?, hsm, listen)
+        Self::start_with_tls(acceptor(chain, key)?, hsm, listen)
     }
 
-    fn with(tls: TlsAcceptor, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
+    fn start_with_tls(tls: TlsAcceptor, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
         let unusable = |error| RelayError::Listen(listen, error);
         let port = server::bind(listen).map_err(unusable)?;
         let address = port.local_addr().map_err(unusable)?;
@@ -97,16 +99,17 @@ impl Relay {
     /// Fails if the relay cannot resume listening.
     pub async fn set_connection_fault(&self, connection_fault: ConnectionFault) -> Result<(), RelayError> {
         if connection_fault == ConnectionFault::Refuses {
-            self.plan.close().await;
+            self.plan.stop_listening().await;
             return Ok(());
         }
-        let _turn = self.plan.turn.lock().await;
+        let _guard = self.plan.listener_lock.lock().await;
         self.plan.state().connection_fault = connection_fault;
         self.listen()
     }
 
     /// Closes all connections, and waits until the HSM and its clients can have noticed.
     pub async fn hang_up(&self) {
+        // This leaves a new token for later connections.
         let hang_up = std::mem::take(&mut self.plan.state().hang_up);
         hang_up.cancel();
         self.emptied().await;
@@ -114,18 +117,19 @@ impl Relay {
 
     /// Waits until all relayed connections are closed, and the clients' runtime has noticed.
     pub async fn emptied(&self) {
-        while self.plan.open.load(Ordering::SeqCst) > 0 {
+        while self.plan.open_connections.load(Ordering::SeqCst) > 0 {
             sleep(Duration::from_millis(5)).await;
         }
-        // The runtime notices closed connections in order, so wait for one that is closed last.
-        let last = async {
+        // The runtime notices closed connections in the order in which they were closed. So open one more connection,
+        // and close it. Once the runtime has noticed that, it has noticed all earlier ones.
+        let one_more = async {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-            let mut last = TcpStream::connect(listener.local_addr()?).await?;
+            let mut stream = TcpStream::connect(listener.local_addr()?).await?;
             drop(listener.accept().await?);
-            last.read(&mut [0]).await
+            stream.read(&mut [0]).await
         };
         // If this fails, a client only notices a little later.
-        let _ = last.await;
+        let _ = one_more.await;
     }
 
     /// Sets the HSM's address for new connections. Nothing here calls it; it is kept for the tests of other programs,

@@ -34,8 +34,8 @@ pub enum FaultKind {
     Lacks(LostObject),
     /// Advances the clock: `clock +10 minutes`, `server 1 clock +1 day`.
     ClockAhead(Duration),
-    /// Sets a lasting condition: `server 1 is down`, `hangs`, `is slow by 200 ms`, `is busy`, `is busy for
-    /// 3`.
+    /// Sets a condition, which lasts until another is set or `hsmd` is restarted: `server 1 is down`, `hangs`,
+    /// `is slow by 200 ms`, `is busy`. The condition `is busy for 3` ends after three cryptographic requests.
     Condition(Condition),
 }
 
@@ -49,7 +49,8 @@ pub enum FaultKind {
 pub struct ParseFaultError(String);
 
 impl FaultKind {
-    /// Returns whether the fault waits for a number of requests, and so may never fire.
+    /// Returns whether the fault counts requests, as `dies after 2` and `is busy for 3` do. Such a fault may never
+    /// fire.
     #[must_use]
     pub fn counts_requests(&self) -> bool {
         matches!(self, Self::Fault(..) | Self::Condition(Condition::Busy(Some(1..))))
@@ -77,18 +78,20 @@ impl FromStr for FaultSpec {
 
     fn from_str(text: &str) -> Result<Self, ParseFaultError> {
         let words: Vec<&str> = text.split_whitespace().collect();
+        let invalid = || ParseFaultError(text.to_owned());
         let (server, rest) = match words.as_slice() {
-            ["server", "all", rest @ ..] => (Some(None), rest),
-            ["server", number, rest @ ..] => (number.parse().ok().map(Some), rest),
-            rest @ ["clock", ..] => (Some(None), rest),
-            _ => (None, [].as_slice()),
+            ["server", "all", rest @ ..] => (None, rest),
+            ["server", number, rest @ ..] => (Some(number.parse().map_err(|_| invalid())?), rest),
+            // Without a server, `clock +1 day` applies to all servers.
+            rest @ ["clock", ..] => (None, rest),
+            _ => return Err(invalid()),
         };
-        let parsed =
-            server.and_then(|server| Some(Self { text: words.join(" "), server, what: parse_kind(rest)? }));
-        parsed.ok_or_else(|| ParseFaultError(text.to_owned()))
+        let what = parse_kind(rest).ok_or_else(invalid)?;
+        Ok(Self { text: words.join(" "), server, what })
     }
 }
 
+/// Parses the words after the server, such as `dies after 2`.
 fn parse_kind(words: &[&str]) -> Option<FaultKind> {
     Some(match words {
         ["clock", amount, unit] => FaultKind::ClockAhead(duration(amount, unit)?),

@@ -3,9 +3,9 @@
 //! aws-lc-rs signs only with SHA-256, SHA-384 and SHA-512, and verifies PKCS #1 v1.5 with those and SHA-1.
 //! The `rsa` crate does the rest: SHA-1, SHA-224, and PSS with any salt length.
 //!
-//! RUSTSEC-2023-0071 concerns the timing of that crate's private operations. Since 0.10 they run in constant
-//! time, and they are blinded with the generator passed here. That matters, because with raw RSA the caller
-//! chooses the whole input.
+//! The advisory RUSTSEC-2023-0071 concerns the timing of the `rsa` crate's private-key operations. Since version 0.10
+//! they run in constant time, and they are blinded with the random generator passed here. That matters, because with
+//! raw RSA the client chooses the whole input.
 
 use ::rsa::pkcs8::{DecodePrivateKey, DecodePublicKey};
 use ::rsa::sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
@@ -35,9 +35,9 @@ pub(super) fn sign_pkcs1(
     match hash_algorithm {
         Hash::Sha1 => sign_with_rsa_crate(pkcs8, Pkcs1v15Sign::new::<Sha1>(), hash),
         Hash::Sha224 => sign_with_rsa_crate(pkcs8, Pkcs1v15Sign::new::<Sha224>(), hash),
-        Hash::Sha256 => sign(pair, &RSA_PKCS1_SHA256, hash_algorithm, hash),
-        Hash::Sha384 => sign(pair, &RSA_PKCS1_SHA384, hash_algorithm, hash),
-        Hash::Sha512 => sign(pair, &RSA_PKCS1_SHA512, hash_algorithm, hash),
+        Hash::Sha256 => sign_with_aws_lc(pair, &RSA_PKCS1_SHA256, hash_algorithm, hash),
+        Hash::Sha384 => sign_with_aws_lc(pair, &RSA_PKCS1_SHA384, hash_algorithm, hash),
+        Hash::Sha512 => sign_with_aws_lc(pair, &RSA_PKCS1_SHA512, hash_algorithm, hash),
     }
 }
 
@@ -49,9 +49,9 @@ pub(super) fn sign_pss(
     match hash_algorithm {
         Hash::Sha1 => sign_with_rsa_crate(pkcs8, Pss::<Sha1>::new(), hash),
         Hash::Sha224 => sign_with_rsa_crate(pkcs8, Pss::<Sha224>::new(), hash),
-        Hash::Sha256 => sign(pair, &RSA_PSS_SHA256, hash_algorithm, hash),
-        Hash::Sha384 => sign(pair, &RSA_PSS_SHA384, hash_algorithm, hash),
-        Hash::Sha512 => sign(pair, &RSA_PSS_SHA512, hash_algorithm, hash),
+        Hash::Sha256 => sign_with_aws_lc(pair, &RSA_PSS_SHA256, hash_algorithm, hash),
+        Hash::Sha384 => sign_with_aws_lc(pair, &RSA_PSS_SHA384, hash_algorithm, hash),
+        Hash::Sha512 => sign_with_aws_lc(pair, &RSA_PSS_SHA512, hash_algorithm, hash),
     }
 }
 
@@ -68,16 +68,16 @@ pub(super) fn verify_any(spki: &[u8], data: &[u8], signature: &[u8]) -> Result<(
 pub(super) fn sign_pss_with_salt(
     pkcs8: &[u8],
     hash_algorithm: Hash,
-    salt: u16,
+    salt_len: u16,
     hash: &[u8],
 ) -> Result<Vec<u8>, SignError> {
-    let salt = usize::from(salt);
+    let salt_len = usize::from(salt_len);
     match hash_algorithm {
-        Hash::Sha1 => sign_with_rsa_crate(pkcs8, Pss::<Sha1>::new_with_salt(salt), hash),
-        Hash::Sha224 => sign_with_rsa_crate(pkcs8, Pss::<Sha224>::new_with_salt(salt), hash),
-        Hash::Sha256 => sign_with_rsa_crate(pkcs8, Pss::<Sha256>::new_with_salt(salt), hash),
-        Hash::Sha384 => sign_with_rsa_crate(pkcs8, Pss::<Sha384>::new_with_salt(salt), hash),
-        Hash::Sha512 => sign_with_rsa_crate(pkcs8, Pss::<Sha512>::new_with_salt(salt), hash),
+        Hash::Sha1 => sign_with_rsa_crate(pkcs8, Pss::<Sha1>::new_with_salt(salt_len), hash),
+        Hash::Sha224 => sign_with_rsa_crate(pkcs8, Pss::<Sha224>::new_with_salt(salt_len), hash),
+        Hash::Sha256 => sign_with_rsa_crate(pkcs8, Pss::<Sha256>::new_with_salt(salt_len), hash),
+        Hash::Sha384 => sign_with_rsa_crate(pkcs8, Pss::<Sha384>::new_with_salt(salt_len), hash),
+        Hash::Sha512 => sign_with_rsa_crate(pkcs8, Pss::<Sha512>::new_with_salt(salt_len), hash),
     }
 }
 
@@ -94,32 +94,32 @@ pub(super) fn verify_pkcs1(
         Hash::Sha384 => &RSA_PKCS1_2048_8192_SHA384,
         Hash::Sha512 => &RSA_PKCS1_2048_8192_SHA512,
     };
-    verify(spki, scheme, hash_algorithm, (hash, signature))
+    verify_with_aws_lc(spki, scheme, hash_algorithm, (hash, signature))
 }
 
 pub(super) fn verify_pss(
     spki: &[u8],
     hash_algorithm: Hash,
-    salt: Option<u16>,
+    salt_len: Option<u16>,
     hash: &[u8],
     signature: &[u8],
 ) -> Result<(), VerifyError> {
     match hash_algorithm {
-        Hash::Sha1 => verify_with_rsa_crate(spki, pss::<Sha1>(salt), hash, signature),
-        Hash::Sha224 => verify_with_rsa_crate(spki, pss::<Sha224>(salt), hash, signature),
-        Hash::Sha256 => verify_with_rsa_crate(spki, pss::<Sha256>(salt), hash, signature),
-        Hash::Sha384 => verify_with_rsa_crate(spki, pss::<Sha384>(salt), hash, signature),
-        Hash::Sha512 => verify_with_rsa_crate(spki, pss::<Sha512>(salt), hash, signature),
+        Hash::Sha1 => verify_with_rsa_crate(spki, pss::<Sha1>(salt_len), hash, signature),
+        Hash::Sha224 => verify_with_rsa_crate(spki, pss::<Sha224>(salt_len), hash, signature),
+        Hash::Sha256 => verify_with_rsa_crate(spki, pss::<Sha256>(salt_len), hash, signature),
+        Hash::Sha384 => verify_with_rsa_crate(spki, pss::<Sha384>(salt_len), hash, signature),
+        Hash::Sha512 => verify_with_rsa_crate(spki, pss::<Sha512>(salt_len), hash, signature),
     }
 }
 
-/// Returns PSS parameters. `None` accepts any salt length: OpenSSL uses the maximum, HSMs the length of the
-/// hash.
-fn pss<D: Digest>(salt: Option<u16>) -> Pss<D> {
-    Pss { salt_len: salt.map(usize::from), ..Pss::new() }
+/// Returns the PSS parameters for a verification. If `salt_len` is `None`, any salt length is accepted, because signers
+/// differ: OpenSSL uses the longest possible salt, and HSMs use a salt as long as the hash.
+fn pss<D: Digest>(salt_len: Option<u16>) -> Pss<D> {
+    Pss { salt_len: salt_len.map(usize::from), ..Pss::new() }
 }
 
-fn sign(
+fn sign_with_aws_lc(
     pair: &RsaKeyPair,
     scheme: &'static dyn RsaEncoding,
     hash_algorithm: Hash,
@@ -140,7 +140,7 @@ fn sign_with_rsa_crate(
     key.sign_with_rng(&mut Random, scheme, hash).map_err(|_| SignError)
 }
 
-fn verify(
+fn verify_with_aws_lc(
     spki: &[u8],
     scheme: &'static RsaParameters,
     hash_algorithm: Hash,

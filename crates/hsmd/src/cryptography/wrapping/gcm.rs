@@ -1,4 +1,4 @@
-//! AES-GCM.
+//! Wraps and unwraps a value with AES-GCM. The tag may be truncated.
 
 use aws_lc_rs::aead::{AES_128_GCM, AES_192_GCM, AES_256_GCM, Aad, LessSafeKey, Nonce, Tag, UnboundKey};
 use aws_lc_rs::constant_time::verify_slices_are_equal;
@@ -10,12 +10,12 @@ use super::{KeyUnwrapError, KeyWrapError, UnsuitableKeyError};
 use protocol::wrapping::{Gcm, TagLength};
 
 /// The IV length in bytes. GCM allows other lengths, which are less safe.
-pub(super) const IV: usize = 12;
+pub(super) const IV_LEN: usize = 12;
 
 /// Encrypts with a random IV. Returns the IV, and the ciphertext with its tag.
-pub(super) fn seal(key: &[u8], gcm: &Gcm, value: &[u8]) -> Result<([u8; IV], Vec<u8>), KeyWrapError> {
+pub(super) fn seal(key: &[u8], gcm: &Gcm, value: &[u8]) -> Result<([u8; IV_LEN], Vec<u8>), KeyWrapError> {
     let key = aes(key)?;
-    let mut iv = [0; IV];
+    let mut iv = [0; IV_LEN];
     rand::fill(&mut iv)?;
     let mut bytes = value.to_vec();
     let tag = encrypt(&key, iv, &gcm.aad, &mut bytes)?;
@@ -31,17 +31,18 @@ pub(super) fn open(
     bytes: &[u8],
 ) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let key = aes(key)?;
-    let iv = <[u8; IV]>::try_from(iv).map_err(|_| KeyUnwrapError)?;
+    let iv = <[u8; IV_LEN]>::try_from(iv).map_err(|_| KeyUnwrapError)?;
     let length = bytes.len().checked_sub(gcm.tag.bytes()).ok_or(KeyUnwrapError)?;
     let (encrypted, tag) = bytes.split_at_checked(length).ok_or(KeyUnwrapError)?;
     let mut value = Zeroizing::new(encrypted.to_vec());
-    if gcm.tag == TagLength::default() {
+    let is_full_length_tag = gcm.tag == TagLength::default();
+    if is_full_length_tag {
         key.open_in_place_separate_tag(nonce(iv), Aad::from(&gcm.aad), tag, &mut value).map(|_| ())?;
         return Ok(value);
     }
-    // aws-lc-rs verifies only full-length tags. In counter mode encryption and decryption are the same, so
-    // encrypting the ciphertext gives the plaintext. Encrypting that again gives the full tag, whose prefix
-    // must match.
+    // aws-lc-rs verifies only full-length tags, so a truncated tag is verified here. In counter mode encryption and
+    // decryption are the same, so encrypting the ciphertext gives the plaintext. Encrypting a copy of that plaintext
+    // gives the full tag, which must begin with the truncated tag.
     let _unused_tag = encrypt(&key, iv, &gcm.aad, &mut value)?;
     let full_tag = encrypt(&key, iv, &gcm.aad, &mut Zeroizing::new(value.to_vec()))?;
     let expected = full_tag.as_ref().get(..tag.len()).ok_or(KeyUnwrapError)?;
@@ -59,11 +60,11 @@ fn aes(key: &[u8]) -> Result<LessSafeKey, UnsuitableKeyError> {
     UnboundKey::new(algorithm, key).map(LessSafeKey::new).map_err(|_| UnsuitableKeyError)
 }
 
-fn encrypt(key: &LessSafeKey, iv: [u8; IV], aad: &[u8], bytes: &mut [u8]) -> Result<Tag, Unspecified> {
+fn encrypt(key: &LessSafeKey, iv: [u8; IV_LEN], aad: &[u8], bytes: &mut [u8]) -> Result<Tag, Unspecified> {
     key.seal_in_place_separate_tag(nonce(iv), Aad::from(aad), bytes)
 }
 
-fn nonce(iv: [u8; IV]) -> Nonce {
+fn nonce(iv: [u8; IV_LEN]) -> Nonce {
     Nonce::assume_unique_for_key(iv)
 }
 

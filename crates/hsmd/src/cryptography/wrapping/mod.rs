@@ -1,4 +1,4 @@
-//! Key wrapping and unwrapping.
+//! Wraps and unwraps keys with every mechanism of the HSM: AES key wrap, AES-GCM and RSA.
 
 mod gcm;
 mod rsa;
@@ -44,7 +44,7 @@ impl<'a> WrappingKey<'a> {
 ///
 /// # Errors
 ///
-/// Fails if the key, mechanism and value do not match.
+/// Fails if the key does not suit the mechanism, or the mechanism cannot wrap a value of this length.
 pub fn wrap(
     mechanism: &WrapMechanism,
     key: WrappingKey<'_>,
@@ -73,11 +73,11 @@ pub fn wrap(
 /// Every failure gives the same error, and no step is skipped that would reveal how far decryption got. That
 /// is enough for every mechanism except [`RsaPkcs`](WrapMechanism::RsaPkcs).
 ///
-/// PKCS #1 v1.5 is inherently weak: whether an altered ciphertext decrypts is the oracle of Bleichenbacher's
-/// attack. A user who may unwrap with it can decrypt what others wrapped for the key, in ten thousand to a
-/// million calls. [`unwrap_key`] makes that harder, because success requires a key of the requested type, but
-/// any bytes are a valid generic secret. Policy must therefore deny the mechanism on keys whose users may not
-/// know what is wrapped for them.
+/// PKCS #1 v1.5 is inherently weak: whether an altered ciphertext decrypts is the oracle of Bleichenbacher's attack. A
+/// user who may unwrap with this mechanism can decrypt what others wrapped for the same key, in ten thousand to a
+/// million calls. [`unwrap_key`] makes that harder, because it succeeds only if the plaintext is a key of the requested
+/// type. However, any bytes are a valid generic secret. So the mechanism must not be allowed for a key whose users are
+/// not meant to learn the values that are wrapped for that key.
 ///
 /// # Errors
 ///
@@ -88,8 +88,9 @@ pub fn unwrap(
     wrapped: &WrappedBytes,
 ) -> Result<Zeroizing<Vec<u8>>, KeyUnwrapError> {
     let WrappedBytes { bytes, iv } = wrapped;
-    let has_separate_iv = matches!(mechanism, WrapMechanism::AesGcm(_));
-    if has_separate_iv == iv.is_empty() {
+    let needs_separate_iv = matches!(mechanism, WrapMechanism::AesGcm(_));
+    let has_separate_iv = !iv.is_empty();
+    if has_separate_iv != needs_separate_iv {
         return Err(KeyUnwrapError);
     }
     match mechanism {
@@ -98,7 +99,7 @@ pub fn unwrap(
         WrapMechanism::AesWrapPad => key_wrap::unwrap_with_padding(key.aes()?, bytes),
         WrapMechanism::AesGcm(gcm) => gcm::open(key.aes()?, gcm, iv, bytes),
         WrapMechanism::CloudHsmAesGcm(gcm) => {
-            let (iv, bytes) = bytes.split_at_checked(gcm::IV).ok_or(KeyUnwrapError)?;
+            let (iv, bytes) = bytes.split_at_checked(gcm::IV_LEN).ok_or(KeyUnwrapError)?;
             gcm::open(key.aes()?, gcm, iv, bytes)
         }
         WrapMechanism::RsaAes(hash) => rsa::unwrap_with_aes(key.rsa_private()?, *hash, bytes),

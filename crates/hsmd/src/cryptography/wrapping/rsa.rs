@@ -1,7 +1,8 @@
-//! RSA encryption, either of a value or of an AES key that wraps the value.
+//! Wraps and unwraps with RSA. RSA encrypts either the value itself, or a temporary AES key that wraps the value.
 //!
-//! aws-lc-rs has no OAEP with SHA-224, so that uses the `rsa` crate. RUSTSEC-2023-0071 concerns the timing of
-//! its decryption. Since 0.10 it runs in constant time, and it is blinded with the generator passed here.
+//! aws-lc-rs has no OAEP with SHA-224, so that combination uses the `rsa` crate. The advisory RUSTSEC-2023-0071
+//! concerns the timing of that crate's decryption. Since version 0.10 the decryption runs in constant time, and it is
+//! blinded with the random generator passed here.
 
 use ::rsa::pkcs8::{DecodePrivateKey, DecodePublicKey};
 use ::rsa::sha2::Sha224;
@@ -19,11 +20,15 @@ use super::{KeyUnwrapError, KeyWrapError, UnsuitableKeyError, key_wrap};
 use crate::cryptography::random::Random;
 use protocol::key::Hash;
 
-/// The length of the ephemeral AES key, in bytes.
+/// The length of the temporary AES key, in bytes.
 const AES_KEY_LEN: usize = 32;
 
-/// The number of random bytes in that key, which still make it stronger than any RSA key. The rest is a checksum.
+/// The number of random bytes in the temporary AES key. They are enough to make it stronger than any RSA key. The other
+/// bytes are a checksum of the random ones, for [`is_temporary_key`].
 const RANDOM_LEN: usize = 24;
+
+/// The minimum number of bytes that PKCS #1 v1.5 padding adds.
+const PKCS1_PADDING_LEN: usize = 11;
 
 /// Wraps a value with a random AES-256 key. Returns that key encrypted with RSA-OAEP, followed by the wrapped
 /// value.
@@ -36,8 +41,11 @@ pub(super) fn wrap_with_aes(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec
     Ok([encrypted, key_wrap::wrap_with_padding(key.as_slice(), value)?].concat())
 }
 
-/// Returns whether [`wrap_with_aes`] generated this value. Such a key must never decrypt for a caller, and an HSM
-/// that gets it as a wrapped key has nothing else to recognize it by.
+/// Returns whether a value is a temporary AES key that [`wrap_with_aes`] generated.
+///
+/// A user can unwrap the RSA-OAEP part of such a wrap by itself, and so get the temporary key as a key in the HSM. That
+/// key decrypts the wrapped value, so the HSM must recognize the key in order to restrict its use. Once the key has
+/// been wrapped again, only its checksum shows where it came from.
 pub(crate) fn is_temporary_key(value: &[u8]) -> bool {
     let parts = value.split_at_checked(RANDOM_LEN);
     parts.is_some_and(|(random, rest)| verify_slices_are_equal(rest, &checksum(random)).is_ok())
@@ -48,8 +56,8 @@ fn checksum(random: &[u8]) -> [u8; AES_KEY_LEN - RANDOM_LEN] {
     tag.as_ref().first_chunk().copied().unwrap_or_default()
 }
 
-/// Reverses [`wrap_with_aes`]. If the AES key cannot be decrypted, a random key is used instead, so that both
-/// failures take the same code path.
+/// Reverses [`wrap_with_aes`]. If the AES key cannot be decrypted, a random key is used instead. A bad RSA part then
+/// takes the same code path as a bad AES part, so that the two failures look alike.
 pub(super) fn unwrap_with_aes(
     pkcs8: &[u8],
     hash: Hash,
@@ -70,7 +78,9 @@ pub(super) fn unwrap_with_aes(
 /// Encrypts with RSA-OAEP, using `hash` for MGF1 too, and an empty label.
 pub(super) fn encrypt_oaep(spki: &[u8], hash: Hash, value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     let key = public_key(spki)?;
-    check_length(&key, hash.bytes().saturating_mul(2).saturating_add(2), value)?;
+    // OAEP adds at least two hash lengths and two bytes (RFC 8017, 7.1.1).
+    let padding_len = hash.bytes().saturating_mul(2).saturating_add(2);
+    check_length(&key, padding_len, value)?;
     let Some(algorithm) = oaep(hash) else {
         let key = PublicKey::from_public_key_der(spki).map_err(|_| UnsuitableKeyError)?;
         let encrypted = key.oaep_encrypt_with_rng::<Sha224, _>(&mut Random, value);
@@ -113,7 +123,7 @@ fn oaep(hash: Hash) -> Option<&'static OaepAlgorithm> {
 /// Encrypts with PKCS #1 v1.5 padding.
 pub(super) fn encrypt_pkcs1(spki: &[u8], value: &[u8]) -> Result<Vec<u8>, KeyWrapError> {
     let key = public_key(spki)?;
-    check_length(&key, 11, value)?;
+    check_length(&key, PKCS1_PADDING_LEN, value)?;
     let mut encrypted = vec![0; key.key_size_bytes()];
     Pkcs1PublicEncryptingKey::new(key)?.encrypt(value, &mut encrypted)?;
     Ok(encrypted)
