@@ -1,5 +1,8 @@
-//! The order in which an HSM assigns handles: round robin, so that a freed handle is reused as late as
-//! possible.
+//! The order in which an HSM assigns key handles.
+//!
+//! Each HSM of a cluster has a node ID, and its own range of handles: a handle is the node ID times
+//! [`HANDLES_PER_NODE`], plus an *index*. The HSM assigns the indices in ascending order. At the end of its range it
+//! starts over, and skips the handles that are in use. A freed handle is thus reused as late as possible.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +10,8 @@ use super::{FIRST_INDEX, Keys};
 use protocol::Refusal;
 use protocol::key::{HANDLES_PER_NODE, KeyHandle};
 
-/// The index of the next handle. Once all have been assigned, [`HANDLES_PER_NODE`] is added to it.
+/// The index at which the search for a free handle starts. During the first pass through the node's range, the number
+/// is just that index. During all later passes, [`HANDLES_PER_NODE`] is added to it.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct NextIndex(u32);
 
@@ -18,7 +22,7 @@ impl Keys {
         self.handles_where(node_id, count, |_| true)
     }
 
-    /// Like [`handles`](Self::handles), but skips those that are not allowed.
+    /// Like [`handles`](Self::handles), but also skips the handles that `is_allowed` rejects.
     pub(super) fn handles_where(
         &self,
         node_id: u32,
@@ -30,14 +34,19 @@ impl Keys {
         if handles.len() == count { Ok(handles) } else { Err(Refusal::TooManyKeys) }
     }
 
-    /// Marks the handles up to this one as assigned, unless it is another node's, as a copy's may be.
+    /// Advances the next index past the handle of a token key that is being stored.
+    ///
+    /// The key need not be new: it may be a copy, or a changed key with its old handle. So after the first pass, the
+    /// index moves only if the handle is the next free one. A handle from another node's range is ignored.
     pub(super) fn mark_assigned(&mut self, node_id: u32, handle: KeyHandle) {
         if handle.0.checked_div(HANDLES_PER_NODE) == Some(node_id) {
             self.next_index = self.next_index.after(handle, || self.handles(node_id, 1) == Ok(vec![handle]));
         }
     }
 
-    /// Marks a handle as the last one that this node has assigned, unless it is another node's, as a chosen one may be.
+    /// Like [`mark_assigned`](Self::mark_assigned), for a handle that this node is known to have just assigned. After
+    /// the first pass, the index therefore always moves. A test can choose a handle from another node's range, and that
+    /// handle is ignored.
     pub(super) fn mark_latest(&mut self, node_id: u32, handle: KeyHandle) {
         if handle.0.checked_div(HANDLES_PER_NODE) == Some(node_id) {
             self.next_index = self.next_index.after(handle, || true);
@@ -53,8 +62,10 @@ impl NextIndex {
         (next..HANDLES_PER_NODE).chain(FIRST_INDEX..next).filter_map(handle)
     }
 
-    /// Returns the index after a key got a handle of this node. Copies and changes bring old handles, which
-    /// never move it back.
+    /// Returns the next index after a key has got `handle`, which is in this node's range.
+    ///
+    /// During the first pass, the index only grows. In a later pass, an old handle may lie on either side of the index,
+    /// so the index moves only if `is_next` confirms that the handle was the next to be assigned.
     fn after(self, handle: KeyHandle, is_next: impl FnOnce() -> bool) -> Self {
         let next = (handle.0 % HANDLES_PER_NODE).saturating_add(1);
         match self.0 {

@@ -1,4 +1,4 @@
-//! SHA-256, as an array.
+//! SHA-256 hashes of bytes and of serializable values, returned as arrays.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use serde::Serialize;
@@ -10,7 +10,8 @@ pub(super) fn sha256(bytes: &[u8]) -> [u8; 32] {
 
 /// Returns the hash of a value's encoding, or `None` if it cannot be encoded.
 pub(super) fn sha256_of<T: Serialize>(value: &T) -> Option<[u8; 32]> {
-    // Allocate the exact size: a growing vector is copied, and the old buffer has to be wiped.
+    // Allocate the exact size. A vector that grows is copied, and the programs' allocator then has to zero the old
+    // buffer.
     let size = postcard::experimental::serialized_size(value).ok()?;
     postcard::to_extend(value, Vec::with_capacity(size)).ok().map(|bytes| sha256(&bytes))
 }

@@ -16,7 +16,8 @@ impl Hsm {
         self.keys.tokens().map(|(handle, key)| (*handle, &**key))
     }
 
-    /// Returns the M value of each service.
+    /// Returns the M value of each service in [`Service::ALL`]: the number of users who must approve its operations. A
+    /// value of 1 means that no approval is needed.
     #[must_use]
     pub fn quorum_values(&self) -> Vec<(Service, u8)> {
         self.all_m_values()

@@ -1,19 +1,28 @@
-//! Marks on the keys that may protect other keys. The HSM also remembers a mark by the key's value, so that deleting
-//! the key and bringing its value back does not remove the mark.
+//! Marks on the keys that may protect other keys.
 //!
-//! The marks share a number with the count of approved changes, which never gets that high. So they travel in
-//! every masked object, store and backup, even through an HSM of an earlier release.
+//! Some keys may be wrapped only by trusted keys, so that their values stay secret. A key that is or was trusted could
+//! decrypt such a wrapped key. It therefore gets a permanent *mark*, which the module `trust` checks. The HSM also
+//! remembers the mark by the key's value, so that deleting the key and bringing its value back does not remove the
+//! mark.
+//!
+//! The marks are the two highest bits of [`Key::approved`]. The other bits count the key's approved changes, and that
+//! count never gets so high. The marks thus travel with every copy, store and backup of the key, even through an HSM of
+//! an earlier release.
 
 use serde::{Deserialize, Serialize};
 
 use super::Key;
 use protocol::compare::MARKS;
 
-/// The mark of a key whose value, or whose pair, is or was trusted. It extends to all guarded keys with that value.
+/// The mark of a key that is or was trusted, or that has the value of such a key or forms a pair with it. When a value
+/// gets this mark, so do all keys with that value that have `CKA_TRUSTED` or `CKA_WRAP_WITH_TRUSTED`.
 pub(super) const TRUSTED: u32 = 1 << 31;
 
-/// The mark of a key that may be the temporary AES key of an RSA-AES wrap. It applies to this key only, because
-/// another key with the value may be the data key that was wrapped.
+/// The mark of an unwrapped key that may be the temporary AES key of an RSA-AES wrap, and so could decrypt the key
+/// inside that wrap.
+///
+/// Unlike [`TRUSTED`], this mark does not extend to other keys with the same value. The unwrapped key may just as well
+/// be an ordinary data key, whose original must stay usable.
 pub(super) const TEMPORARY: u32 = 1 << 30;
 
 impl Key {
@@ -31,12 +40,14 @@ impl Key {
     }
 }
 
-/// Combines the approved changes and the marks of two versions of a key.
+/// Combines the [`Key::approved`] of two versions of a key. The result has the higher number of approved changes, and
+/// the marks of both versions.
 pub(super) fn merged(one: u32, other: u32) -> u32 {
     (one & !MARKS).max(other & !MARKS) | ((one | other) & MARKS)
 }
 
-/// The number of approved changes of deleted keys with one value, and whether such a key was ever trusted.
+/// What an HSM remembers about a key value, even after all keys with that value are deleted: their highest number of
+/// approved changes, and the [`TRUSTED`] mark. The bits are laid out as in [`Key::approved`].
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct KeyMark(u32);
 

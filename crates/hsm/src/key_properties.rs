@@ -1,4 +1,7 @@
-//! Key properties, and the events with which earlier releases stored them.
+//! Reads and sets a key's [`KeyProperties`], such as its wrap templates and whether it is unmodifiable.
+//!
+//! This module also applies the events with which earlier releases stored these properties. In those events, a *bare*
+//! key is a key without its properties, and a *frozen* key is an unmodifiable key.
 
 use std::sync::Arc;
 
@@ -15,7 +18,8 @@ impl Decide for ReadKeyProperties {
 }
 
 impl Context<'_> {
-    /// Returns the key if the caller may use it, or is a CO or the AU, who copy keys.
+    /// Returns the key, if the caller may read its details. A crypto officer or the appliance user may inspect any
+    /// token key, because they copy keys between HSMs. Other users may inspect the keys that they may use.
     pub(super) fn inspectable_key(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
         if self.is_co_or_au() { self.hsm.keys.token(handle) } else { self.usable_key(handle) }
     }
@@ -28,8 +32,11 @@ impl Hsm {
         });
     }
 
-    /// Applies an event of an earlier release. Those stored a key without its properties, which followed in
-    /// separate events that do not count as changes.
+    /// Applies an event that only earlier releases wrote.
+    ///
+    /// Those releases stored a bare key, and then its properties in `KeyCameFrozen` and `KeyTemplatesCopied`. These two
+    /// events only complete the key, so they add no version to its history. `KeyFrozen` and `KeyTemplatesSet` are later
+    /// changes to the key, and do add a version.
     pub(super) fn apply_earlier(&mut self, event: &Event) {
         match event {
             Event::BareKeyCreated { handle, key, session } => {
@@ -59,7 +66,8 @@ impl Hsm {
         self.keys.change(handle, |key| key.properties.templates = templates);
     }
 
-    /// Gives a bare key the properties of the copy that it replaces.
+    /// Returns a bare key with the properties of the key that it replaces, if the handle has a key with the same value.
+    /// Otherwise returns the bare key unchanged.
     fn with_existing_properties(&self, handle: KeyHandle, key: &Key) -> Key {
         let present = self.keys.get(handle).ok().filter(|present| present.has_value_of(key));
         Key { properties: present.map_or(key, Arc::as_ref).properties.clone(), ..key.clone() }

@@ -1,4 +1,6 @@
-//! An index of related keys: those with the same value, and the two keys of a pair.
+//! An index of related keys: keys with the same value, and the two keys of a pair.
+//!
+//! A restriction on one key often has to cover its related keys too. The index finds them without a scan of all keys.
 
 use imbl::OrdSet;
 
@@ -6,16 +8,17 @@ use super::Key;
 use super::hash::sha256_of;
 use protocol::key::KeyHandle;
 
-/// Key handles, indexed by what they have in common. The index is derived from the keys, and is not stored.
+/// Key handles, indexed by what their keys have in common. The index is derived from the keys, and is not stored.
 ///
-/// A key is indexed by value only if it has a restriction that a copy could undo, which most keys do not.
+/// Every key with a modulus is indexed by that modulus. A key is indexed by its value only if it has a restriction that
+/// an older copy could undo, which most keys do not.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct RelatedKeys(OrdSet<(Relation, KeyHandle)>);
 
 /// A property that keys have in common.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Relation {
-    /// The fingerprint of the value.
+    /// The fingerprint, which is a keyed hash of the key's value.
     Value([u8; 32]),
     /// A hash of the key type and modulus.
     Modulus([u8; 32]),
@@ -34,13 +37,14 @@ impl RelatedKeys {
         }
     }
 
-    /// Returns the keys with this value that are trusted, guarded or have approved changes.
+    /// Returns the keys that are indexed by this value: those with `CKA_TRUSTED`, `CKA_WRAP_WITH_TRUSTED`, or a nonzero
+    /// [`Key::approved`].
     pub(super) fn decided(&self, fingerprint: [u8; 32]) -> impl Iterator<Item = KeyHandle> {
         self.related_by(Relation::Value(fingerprint))
     }
 
-    /// Returns the related keys and all with the same modulus. The result may have duplicates, and includes
-    /// the key itself if the HSM has it.
+    /// Returns the keys that are indexed by the value or by the modulus of `key`. The result may include `key` itself,
+    /// and duplicates.
     pub(super) fn of(&self, key: &Key) -> impl Iterator<Item = KeyHandle> {
         let modulus = Relation::modulus(key).into_iter().flat_map(|relation| self.related_by(relation));
         self.decided(key.material.fingerprint).chain(modulus)
@@ -54,6 +58,7 @@ impl RelatedKeys {
 }
 
 impl Relation {
+    /// Returns the relations under which a key is indexed.
     fn all(key: &Key) -> impl Iterator<Item = Self> + use<> {
         let is_restricted = key.approved > 0 || key.attributes.trusted || key.attributes.wrap_with_trusted;
         let value = is_restricted.then_some(Self::Value(key.material.fingerprint));
