@@ -18,13 +18,15 @@ impl Decide for ImportKey {
             return Err(Refusal::InvalidInput.into());
         }
         let import = Computation::Import { value: value.clone(), class: *class, key_type: *key_type };
-        let (new, template) = with_template(context.computed(import, ComputationOutput::key)?, template);
-        let plain = context.import_key(&template, new)?.events;
+        let (new_key, template) = with_template(context.computed(import, ComputationOutput::key)?, template);
+        let without_properties = context.import_key(&template, new_key)?.events;
         let (reference, key) = context
-            .with_properties(plain, slice::from_ref(properties))?
+            .with_properties(without_properties, slice::from_ref(properties))?
             .pop()
             .ok_or(Refusal::OutOfResources)?;
         let reply = ImportedKey { key: reference, details: key.details() };
+        // Even a token key ends with the session at first. It lasts only once the client has inserted it on the
+        // cluster's HSMs.
         let events = vec![context.created_in_session(reference, key)];
         Ok(Accepted { key: Some(reference.handle), ..Accepted::new(reply, events) })
     }

@@ -1,4 +1,7 @@
-//! The rules for keys.
+//! The [`Key`] that an HSM stores, and the rules for generating, finding, sharing and deleting keys.
+//!
+//! Keys belong to crypto users (CUs). A key may have an *M value*, which is the number of its users who must approve an
+//! operation with it.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -26,10 +29,10 @@ use protocol::user::UserId;
 /// The maximum number of keys on an HSM.
 pub const MAX_KEYS: usize = 16_666;
 
-/// The index of an HSM's first key. AWS reserves the lower ones.
+/// The lowest index that a key's handle can have within a node's range of handles. AWS reserves the lower indices.
 pub const FIRST_INDEX: u32 = 6;
 
-/// The maximum number of users that a key is shared with, and its maximum M value.
+/// The maximum number of users that a key is shared with. This is also the highest M value of a key.
 pub(super) const MAX_SHARED: usize = 8;
 
 /// The range of RSA modulus sizes, which must be multiples of 256.
@@ -37,6 +40,9 @@ const RSA_BITS: std::ops::RangeInclusive<u32> = 2048..=4096;
 
 /// The range of RSA public exponents, which must be odd.
 const EXPONENTS: std::ops::RangeInclusive<u32> = 65_537..=0x7fff_ffff;
+
+/// The maximum length of a generic secret, in bytes.
+const MAX_GENERIC_SECRET: u32 = 3584;
 
 /// A key's value, encrypted.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,16 +60,20 @@ pub struct Key {
     pub owner: UserId,
     /// The other CUs who may use the key.
     pub shared_with: BTreeSet<UserId>,
-    /// The number of users who must approve the key's management, and its use unless a property says
-    /// otherwise; 0 and 1 mean no approval.
+    /// The number of users who must approve a change to the key. As many must approve its use, unless
+    /// [`KeyProperties::use_quorum`] is set. Both 0 and 1 mean that no approval is needed.
     pub m_value: u8,
-    /// The number of approved changes. An older copy has fewer, and must not undo them. The highest bits are the
-    /// key's [marks](protocol::compare::MARKS).
+    /// The number of changes to the key that a quorum has approved. A copy with a lower number is older, and is
+    /// rejected because it would undo such a change.
+    ///
+    /// The two highest bits are not part of the number. They are the key's [marks](protocol::compare::MARKS), which
+    /// record that the key may protect other keys.
     pub approved: u32,
-    /// Everything added after the original key format. Events and snapshots encode it separately.
+    /// The properties that the first release's key format has no field for. Events and snapshots encode them
+    /// separately.
     #[serde(skip)]
     pub properties: KeyProperties,
-    /// The cached fingerprints of this version of the key.
+    /// The hashes by which clients compare this key between HSMs, cached until the key changes.
     #[serde(skip)]
     pub prints: FingerprintCache,
 }
@@ -78,8 +88,8 @@ impl Key {
         self.owner == user || self.shared_with.contains(&user)
     }
 
-    /// Returns whether either key can decrypt what the other encrypts: they have the same value, or form a
-    /// pair.
+    /// Returns whether either key can decrypt what the other encrypts: they have the same value, or have the same
+    /// modulus and so form a pair.
     pub(super) fn is_related_to(&self, other: &Self) -> bool {
         let own = &self.attributes;
         let theirs = &other.attributes;
@@ -91,14 +101,16 @@ impl Key {
         self.material.fingerprint == other.material.fingerprint
     }
 
-    /// Returns whether the key can be given this M value, which can be set only once.
+    /// Returns whether the key can be given the M value `m`. Only a secret or private token key can have an M value,
+    /// and the value can be set only once.
     pub(super) fn can_take_quorum(&self, m: u8) -> bool {
         let is_eligible =
             self.attributes.token && self.attributes.class != KeyClass::Public && self.m_value < 2;
         is_eligible && self.has_users_for(m)
     }
 
-    /// Returns whether `m` is a valid quorum for the number of the key's users.
+    /// Returns whether `m` is a valid M value for this key: at least 2, and at most the number of its users, including
+    /// the owner. It cannot exceed [`MAX_SHARED`] either.
     pub(super) fn has_users_for(&self, m: u8) -> bool {
         (2..=self.shared_with.len().saturating_add(1).min(MAX_SHARED)).contains(&m.into())
     }
@@ -121,6 +133,7 @@ impl Decide for GenerateKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
         let classes = classes_of(self.spec)?;
         context.check_template(&self.template, classes)?;
+        // A rule generates nothing itself. It asks for that work, and is then run again with the result in `worked`.
         match context.env.worked {
             Some(WorkOutput::Generated(new)) if new.len() == classes.len() => {
                 context.create(&self.template, new)
@@ -153,7 +166,7 @@ impl Decide for CreatePublicKey {
         let template = Template { label, id, lifetime: self.lifetime, ..Template::default() };
         context.check_template(&template, &[KeyClass::Public])?;
         let key = context.computed(Computation::TakeInPublic(self.key.clone()), ComputationOutput::key)?;
-        // This is the request of Client SDK 3, which has no Ed25519.
+        // `CreatePublicKey` stands for the import of AWS's Client SDK 3, which does not support Ed25519.
         if key.attributes.is_ed25519() {
             return Err(Refusal::InvalidInput.into());
         }
@@ -195,7 +208,9 @@ impl Decide for FindKeys {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
         let (user, _) = context.user()?;
         let usable = context.hsm.keys.all().filter(|(_, key)| key.is_usable_by(user));
-        Ok(Accepted::read(usable.filter(|(_, key)| matches(self, key)).map(|(handle, _)| handle).collect()))
+        Ok(Accepted::read(
+            usable.filter(|(_, key)| meets_criteria(self, key)).map(|(handle, _)| handle).collect(),
+        ))
     }
 }
 
@@ -203,7 +218,9 @@ impl Decide for FindHeldKeys {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
         let (user, _) = context.user()?;
         let keys = &context.hsm.keys;
-        let found = keys.all().filter(|(_, key)| key.is_usable_by(user) && matches(&self.find, key));
+        let found = keys.all().filter(|(_, key)| key.is_usable_by(user) && meets_criteria(&self.find, key));
+        // Anyone may use a public key. Another user's public key is listed only if the caller holds a related key, such
+        // as its private key.
         let held = found.filter(|(_, key)| {
             key.is_held_by(user) || keys.related_to(key).any(|related| related.is_held_by(user))
         });
@@ -221,12 +238,14 @@ impl Decide for ShareKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let key = context.own_key(self.handle)?;
         let is_public = key.attributes.class == KeyClass::Public;
-        let after = match self.sharing {
-            Sharing::Share => key.shared_with.iter().chain(&self.users).collect::<BTreeSet<_>>().len(),
-            Sharing::Unshare if self.users.iter().all(|user| key.shared_with.contains(user)) => 0,
+        let exceeds_limit = match self.sharing {
+            Sharing::Share => {
+                key.shared_with.iter().chain(&self.users).collect::<BTreeSet<_>>().len() > MAX_SHARED
+            }
+            Sharing::Unshare if self.users.iter().all(|user| key.shared_with.contains(user)) => false,
             Sharing::Unshare => return Err(Refusal::InvalidInput.into()),
         };
-        if is_public || !key.attributes.token || self.users.is_empty() || after > MAX_SHARED {
+        if is_public || !key.attributes.token || self.users.is_empty() || exceeds_limit {
             return Err(Refusal::InvalidInput.into());
         }
         context.hsm.check_shareable_with(&self.users, key.owner)?;
@@ -245,6 +264,7 @@ impl Decide for SetKeyQuorum {
             return Err(Refusal::InvalidInput.into());
         }
         let key = Key { m_value: self.m, ..Key::clone(key) };
+        // No event sets only the M value, so this event replaces the whole key.
         Ok(Accepted::with_event(Event::KeyCreated { handle, key, session: None }))
     }
 }
@@ -256,14 +276,16 @@ impl Decide for ListKeys {
         {
             return Err(Refusal::NoSuchUser.into());
         }
-        let relation = |key: &Key| match self.user {
-            None => Some(None),
-            Some(user) if key.owner == user => Some(Some(KeyRelation::Owned)),
-            Some(user) if key.shared_with.contains(&user) => Some(Some(KeyRelation::Shared)),
-            Some(_) => None,
+        let row = |(handle, key): (&KeyHandle, &Arc<Key>)| {
+            let relation = match self.user {
+                None => None,
+                Some(user) if key.owner == user => Some(KeyRelation::Owned),
+                Some(user) if key.shared_with.contains(&user) => Some(KeyRelation::Shared),
+                Some(_) => return None,
+            };
+            Some((*handle, relation))
         };
-        let keys: Vec<_> =
-            context.hsm.keys.tokens().filter_map(|(handle, key)| Some((*handle, relation(key)?))).collect();
+        let keys: Vec<_> = context.hsm.keys.tokens().filter_map(row).collect();
         let hash = (self.hash && !keys.is_empty()).then(|| context.hsm.key_hash());
         Ok(Accepted::read(KeyList { keys, hash }))
     }
@@ -286,11 +308,14 @@ impl Context<'_> {
 }
 
 impl Hsm {
+    /// Stores a key under a handle, replacing any key there. If `session` is given, the key ends with that session.
+    /// Quorum tokens that were issued for the handle are removed.
     pub(super) fn insert_key(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
         self.tokens.remove_for_key(handle);
         self.lost_shares.forget(handle);
         match session {
-            // A restart replays this as `HandleAssigned`, which must have the same effect.
+            // For this key, the store keeps only `Event::HandleAssigned`. Replaying that event after a restart calls
+            // `mark_latest`, so the same method must be called here.
             Some(_) => self.keys.mark_latest(self.identity.node_id, handle),
             None => self.keys.mark_assigned(self.identity.node_id, handle),
         }
@@ -303,8 +328,8 @@ impl Hsm {
         self.keys.remove(handle);
     }
 
-    /// Returns a hash of every token key with its owner and sharing, which is equal on equal HSMs. Users are
-    /// hashed by name, because their IDs differ between HSMs.
+    /// Returns a hash of all token keys with their owners, sharing and M values. HSMs with the same keys have the same
+    /// hash. Users are hashed by name, because their IDs differ between HSMs.
     fn key_hash(&self) -> [u8; 32] {
         let name = |id: &UserId| {
             let user = self.users.get(id);
@@ -326,11 +351,11 @@ impl Hsm {
 
 /// Returns the classes of the keys that a specification generates. Fails if it is not supported.
 fn classes_of(spec: KeySpec) -> Result<&'static [KeyClass], Refusal> {
-    const ONE: &[KeyClass] = &[KeyClass::Secret];
+    const SECRET: &[KeyClass] = &[KeyClass::Secret];
     const PAIR: &[KeyClass] = &[KeyClass::Public, KeyClass::Private];
     match spec {
-        KeySpec::Aes { bytes: 16 | 24 | 32 } | KeySpec::TripleDes => Ok(ONE),
-        KeySpec::GenericSecret { bytes: 1..=3584 } => Ok(ONE),
+        KeySpec::Aes { bytes: 16 | 24 | 32 } | KeySpec::TripleDes => Ok(SECRET),
+        KeySpec::GenericSecret { bytes: 1..=MAX_GENERIC_SECRET } => Ok(SECRET),
         KeySpec::Rsa { bits: 2048 | 3072 | 4096 }
         | KeySpec::Ec(_)
         | KeySpec::MlDsa(_)
@@ -351,14 +376,14 @@ fn classes_of(spec: KeySpec) -> Result<&'static [KeyClass], Refusal> {
     }
 }
 
-fn matches(op: &FindKeys, key: &Key) -> bool {
+fn meets_criteria(find: &FindKeys, key: &Key) -> bool {
     let attributes = &key.attributes;
-    op.class.is_none_or(|class| class == attributes.class)
-        && op.key_type.is_none_or(|key_type| key_type == attributes.key_type)
-        && op.label.as_ref().is_none_or(|label| *label == attributes.label)
-        && op.id.as_ref().is_none_or(|id| *id == attributes.id)
-        && op.lifetime.is_none_or(|lifetime| lifetime == key.lifetime())
-        && op.users.iter().all(|user| key.is_usable_by(*user))
-        && op.modulus.as_ref().is_none_or(|modulus| Some(modulus) == attributes.modulus.as_ref())
-        && op.kcv.as_ref().is_none_or(|kcv| attributes.kcv.is_some_and(|own| own == kcv.as_slice()))
+    find.class.is_none_or(|class| class == attributes.class)
+        && find.key_type.is_none_or(|key_type| key_type == attributes.key_type)
+        && find.label.as_ref().is_none_or(|label| *label == attributes.label)
+        && find.id.as_ref().is_none_or(|id| *id == attributes.id)
+        && find.lifetime.is_none_or(|lifetime| lifetime == key.lifetime())
+        && find.users.iter().all(|user| key.is_usable_by(*user))
+        && find.modulus.as_ref().is_none_or(|modulus| Some(modulus) == attributes.modulus.as_ref())
+        && find.kcv.as_ref().is_none_or(|kcv| attributes.kcv.is_some_and(|own| own == kcv.as_slice()))
 }

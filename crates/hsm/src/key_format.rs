@@ -1,5 +1,7 @@
-//! The encodings of a [`Key`]. Its own is the original format, without properties. In events, the properties
-//! follow it.
+//! The two encodings of a [`Key`].
+//!
+//! `Key` itself serializes in the format of the first release, which has no [`KeyProperties`]. Events need the
+//! properties too. They use the modules here with `#[serde(with)]`, which encode the key followed by its properties.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +12,8 @@ use protocol::attribute::Attributes;
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
-/// A key in the original format.
+/// A key in the format of the first release, without properties. [`Key`] is deserialized through this type, so that it
+/// gets the properties that its attributes imply.
 #[derive(Deserialize)]
 pub(super) struct BareKey {
     attributes: Attributes,
@@ -46,7 +49,7 @@ pub(super) mod whole {
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Key, D::Error> {
-        Deserialize::deserialize(deserializer).map(super::join)
+        Deserialize::deserialize(deserializer).map(super::with_properties)
     }
 }
 
@@ -59,10 +62,10 @@ pub(super) mod optional {
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Key>, D::Error> {
-        Option::deserialize(deserializer).map(|parts| parts.map(super::join))
+        Option::deserialize(deserializer).map(|parts| parts.map(super::with_properties))
     }
 }
 
-fn join((key, properties): (Key, KeyProperties)) -> Key {
+fn with_properties((key, properties): (Key, KeyProperties)) -> Key {
     Key { properties, ..key }
 }

@@ -1,4 +1,13 @@
-//! The keys of an HSM, indexed by handle.
+//! The collection of an HSM's keys, indexed by handle.
+//!
+//! There are three kinds of keys:
+//!
+//! * A *token key* is stored, and outlives a restart.
+//! * A *session key* ends with the session that created it.
+//! * A *provisional key* is a new token key that its creator has not yet committed by inserting it on the cluster's
+//!   HSMs. Until then it is kept among the session keys, and differs from them by its `token` attribute.
+//!
+//! A *fingerprint* is a keyed hash of a key's value, so keys with the same value have the same fingerprint.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -16,18 +25,19 @@ use protocol::key::{KeyHandle, Sharing};
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
-/// All keys of an HSM. The maps are persistent, so a clone costs only what changes in it.
+/// All keys of an HSM. The maps share their contents with their clones, so cloning is cheap.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "StoredKeys")]
 pub(super) struct Keys {
     token: OrdMap<KeyHandle, Arc<Key>>,
     pub(super) next_index: NextIndex,
-    /// The decisions that an older copy of a key must not undo, by fingerprint.
+    /// What the HSM remembers about each key value, by fingerprint: the number of approved changes, and whether the
+    /// value was trusted. An entry outlives its keys, so that inserting an older copy cannot undo either.
     marks: OrdMap<[u8; 32], KeyMark>,
-    /// The session keys, which are not stored.
+    /// The session keys and provisional keys, each with the session that created it. These keys are not stored.
     #[serde(skip)]
     session: OrdMap<KeyHandle, (SessionId, Arc<Key>)>,
-    /// An index of the token and session keys.
+    /// An index that finds the keys with the same value or modulus, among the keys of all three kinds.
     #[serde(skip)]
     related: RelatedKeys,
 }
@@ -49,10 +59,11 @@ impl From<StoredKeys> for Keys {
 }
 
 impl Keys {
-    /// Returns these token keys together with the session keys of `open`.
-    pub(super) fn with_session_keys_of(self, open: &Self) -> Self {
+    /// Returns these token keys together with the session keys and provisional keys of `running`. If both have a key
+    /// under a handle, the token key wins.
+    pub(super) fn with_session_keys_of(self, running: &Self) -> Self {
         let mut keys = self;
-        for (handle, (session, key)) in &open.session {
+        for (handle, (session, key)) in &running.session {
             if !keys.token.contains_key(handle) {
                 keys.related.add(*handle, key);
                 keys.session.insert(*handle, (*session, Arc::clone(key)));
@@ -83,11 +94,13 @@ impl Keys {
         self.token.get(&handle).ok_or(Refusal::InvalidHandle)
     }
 
-    /// Like [`get`](Self::get), but a provisional key is visible only to its creator, because the commit
-    /// would undo any change.
+    /// Like [`get`](Self::get), but hides a provisional key from all sessions except its creator. The creator's commit
+    /// replaces the key, and would undo any change that another session had made.
     pub(super) fn seen_by(&self, session: SessionId, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
-        let is_hidden =
-            self.session.get(&handle).is_some_and(|(of, key)| key.attributes.token && *of != session);
+        let is_hidden = self
+            .session
+            .get(&handle)
+            .is_some_and(|(creator, key)| key.attributes.token && *creator != session);
         if is_hidden { Err(Refusal::InvalidHandle) } else { self.get(handle) }
     }
 
@@ -105,6 +118,8 @@ impl Keys {
         self.token.len().saturating_add(self.session.len())
     }
 
+    /// Inserts or replaces a key. With a `session`, the key is a session key or a provisional key; without one, it is a
+    /// token key.
     pub(super) fn insert(&mut self, handle: KeyHandle, key: Key, session: Option<SessionId>) {
         if let Ok(replaced) = self.get(handle).cloned() {
             self.related.remove(handle, &replaced);
@@ -120,6 +135,7 @@ impl Keys {
         }
     }
 
+    /// Removes a key, but remembers its approved changes and its trust by its value.
     pub(super) fn remove(&mut self, handle: KeyHandle) {
         let Ok(key) = self.get(handle).cloned() else { return };
         if key.approved_changes() > 0 {
@@ -132,26 +148,28 @@ impl Keys {
         self.session.remove(&handle);
     }
 
-    /// Returns the highest number of approved changes of any key with this value, even a deleted one. A copy
-    /// with fewer would undo one.
+    /// Returns the highest number of approved changes of any key with this value, even a deleted key. A copy with a
+    /// lower number is older, and inserting it would undo an approved change.
     pub(super) fn approved(&self, fingerprint: &[u8; 32]) -> u32 {
-        let held = self.decided(fingerprint).map(Key::approved_changes).max().unwrap_or_default();
-        held.max(self.marks.get(fingerprint).map(|mark| mark.approved()).unwrap_or_default())
+        let of_existing_keys = self.decided(fingerprint).map(Key::approved_changes).max().unwrap_or_default();
+        of_existing_keys.max(self.marks.get(fingerprint).map(|mark| mark.approved()).unwrap_or_default())
     }
 
-    /// Returns whether a key with this value was ever trusted here.
+    /// Returns whether this value is marked as trusted, for example because a key with it was once trusted on this HSM.
     pub(super) fn is_value_marked(&self, fingerprint: &[u8; 32]) -> bool {
         self.marks.get(fingerprint).is_some_and(|mark| mark.was_trusted())
     }
 
-    /// Marks a value as trusted, and returns the keys with that value that have a restriction.
+    /// Marks a value as trusted, and returns the handles of the keys that [`decided`](Self::decided) finds for it.
     pub(super) fn mark_value(&mut self, fingerprint: [u8; 32]) -> Vec<KeyHandle> {
         self.marks.entry(fingerprint).or_default().set_trusted();
         self.related.decided(fingerprint).collect()
     }
 
-    /// Records that a token key is or was trusted. Replaying a store must give the same marks, so session keys
-    /// are left out.
+    /// If the token key under this handle is or was trusted, marks its value as trusted, and also the value of the
+    /// other key of its pair.
+    ///
+    /// Session keys are left out. They are not stored, and replaying the stored events must give the same marks.
     fn remember_trust(&mut self, handle: KeyHandle) {
         let Some(trusted) = self.token.get(&handle).filter(|key| key.shows_trust()) else { return };
         for related in self.related.of(trusted).filter_map(|handle| self.token.get(&handle)) {
@@ -161,9 +179,10 @@ impl Keys {
 
     /// Deletes the keys that end with a session, or for `None` those of all sessions.
     pub(super) fn end_session(&mut self, session: Option<SessionId>) {
-        let is_over = |of: SessionId| session.is_none_or(|ended| of == ended);
-        let over = self.session.iter().filter(|(_, (of, _))| is_over(*of)).map(|(handle, _)| *handle);
-        for handle in over.collect::<Vec<_>>() {
+        let has_ended = |creator: SessionId| session.is_none_or(|ended| creator == ended);
+        let ended_keys =
+            self.session.iter().filter(|(_, (creator, _))| has_ended(*creator)).map(|(handle, _)| *handle);
+        for handle in ended_keys.collect::<Vec<_>>() {
             if let Some((_, key)) = self.session.remove(&handle) {
                 self.related.remove(handle, &key);
             }
@@ -175,21 +194,25 @@ impl Keys {
         shared.map(|(handle, _)| *handle).collect()
     }
 
-    /// Returns an empty set that does not reassign these handles, as other HSMs may still have the keys.
+    /// Returns a collection without keys that continues with the same next handle. Other HSMs may still have the old
+    /// keys, so their handles must not be assigned again.
     pub(super) fn emptied(&self) -> Self {
         Self { next_index: self.next_index, ..Self::default() }
     }
 
-    /// Skips the handles that the same node has assigned before.
+    /// Skips the handles that this node had assigned when it had the keys `before`. An HSM needs this when it replaces
+    /// its keys with those of another HSM of the cluster.
     pub(super) fn continue_after(&mut self, before: &Self) {
         self.next_index = self.next_index.max(before.next_index);
     }
 
-    /// Returns whether one is an unmodified clone of the other.
+    /// Returns whether the token keys of the two collections are unmodified clones of each other. This compares only
+    /// pointers.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.token.ptr_eq(&other.token)
     }
 
+    /// Removes a user from the users that each key is shared with.
     pub(super) fn forget_user(&mut self, user: UserId) {
         for handle in self.shared_with(user) {
             if let Some(key) = self.token.get_mut(&handle) {
@@ -210,11 +233,14 @@ impl Keys {
         });
     }
 
+    /// Sets an attribute of a key.
     pub(super) fn set(&mut self, handle: KeyHandle, attribute: Attribute, value: &Value) {
+        // The change may withdraw trust or grant it, so the trust is recorded both before and after.
         self.remember_trust(handle);
         self.change(handle, |key| {
-            // The rule has already validated the value.
+            // The rule that produced the event has already validated the value.
             let _ = key.attributes.set(attribute, value);
+            // A crypto officer's change does not count as approved by the key's users.
             if attribute.set_by() != SetBy::Officer {
                 count_approval(key);
             }
@@ -224,10 +250,11 @@ impl Keys {
 
     /// Returns the properties of all token keys that have any.
     pub(super) fn properties(&self) -> Vec<(KeyHandle, KeyProperties)> {
-        let having = self.token.iter().filter(|(_, key)| key.properties != KeyProperties::default());
-        having.map(|(handle, key)| (*handle, key.properties.clone())).collect()
+        let with_properties = self.token.iter().filter(|(_, key)| key.properties != KeyProperties::default());
+        with_properties.map(|(handle, key)| (*handle, key.properties.clone())).collect()
     }
 
+    /// Returns the token keys with their values re-encrypted by `rewrap`. The other keys are left out.
     pub(super) fn rewrapped<E>(
         &self,
         mut rewrap: impl FnMut(&Material) -> Result<Material, E>,
@@ -240,8 +267,10 @@ impl Keys {
         Ok(StoredKeys { token, next_index: self.next_index, marks: self.marks.clone() }.into())
     }
 
-    /// Moves the keys to another node. Some may be copies from an earlier node with that ID, so the next
-    /// handle comes after theirs, and after those of `deleted` keys.
+    /// Prepares the keys for a new HSM with this node ID, and drops the session keys.
+    ///
+    /// Some keys may have been created by an earlier HSM with the same node ID. So the next handle comes after the
+    /// handles of those keys, and after the `deleted` handles.
     pub(super) fn move_to(&mut self, node_id: u32, deleted: impl Iterator<Item = KeyHandle>) {
         self.end_session(None);
         self.next_index = NextIndex::default();
@@ -250,6 +279,7 @@ impl Keys {
         }
     }
 
+    /// Modifies the key under a handle, if there is one, and keeps the index of related keys up to date.
     pub(super) fn change(&mut self, handle: KeyHandle, modify: impl FnOnce(&mut Key)) {
         let session = self.session.get_mut(&handle).map(|(_, key)| key);
         let Some(key) = self.token.get_mut(&handle).or(session) else { return };
@@ -258,15 +288,19 @@ impl Keys {
         self.related.add(handle, key);
     }
 
-    /// Returns the keys with this value that are trusted, guarded or have approved changes.
+    /// Returns the keys with this value that carry a decision which an older copy could undo: they have `CKA_TRUSTED`,
+    /// `CKA_WRAP_WITH_TRUSTED`, a mark, or approved changes.
     pub(super) fn decided(&self, fingerprint: &[u8; 32]) -> impl Iterator<Item = &Key> {
         self.related.decided(*fingerprint).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
     }
 
+    /// Returns the keys that have the modulus of `key`, and those that [`decided`](Self::decided) finds for its value.
+    /// This may include `key` itself, and duplicates.
     pub(super) fn related_to(&self, key: &Key) -> impl Iterator<Item = &Key> {
         self.related.of(key).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
     }
 
+    /// Returns the token keys and the session keys, but no provisional keys.
     pub(super) fn all(&self) -> impl Iterator<Item = (KeyHandle, &Key)> {
         let session = self.session.iter().map(|(handle, (_, key))| (*handle, key.as_ref()));
         let session = session.filter(|(_, key)| !key.attributes.token);
@@ -274,7 +308,8 @@ impl Keys {
     }
 }
 
-/// Modifies a key. It is always cloned, even if unshared, because cloning clears the cached fingerprints.
+/// Replaces a key with a modified clone. `Arc::make_mut` would not clone a key that has only one reference, but the
+/// clone is needed because it clears the cached hashes in [`Key::prints`].
 fn change(key: &mut Arc<Key>, modify: impl FnOnce(&mut Key)) {
     let mut changed = Key::clone(key);
     modify(&mut changed);

@@ -1,4 +1,6 @@
-//! Removes a user or key from one HSM, so that tests can exercise the repair.
+//! Makes one HSM *lose* a user or a key, as an injected fault, so that tests can exercise the repair.
+//!
+//! Unlike a deletion, a loss does not spread to the other HSMs of the cluster.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -8,10 +10,10 @@ use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::user::{UserId, UserType};
 
-/// For each key, the CUs that it was shared with when this HSM lost them.
+/// For each key, the names of the lost crypto users that the key was shared with.
 ///
-/// Clients do not see these shares. They remain part of the key's version, because the other HSMs would
-/// otherwise replicate a revocation.
+/// Clients do not see these shares, but replication still counts them as part of the key. Otherwise the loss would look
+/// like a change that unshares the key, and the other HSMs would replicate that change.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct LostShares(OrdMap<KeyHandle, Vec<UserName>>);
 
@@ -40,7 +42,8 @@ impl Hsm {
                     Ok(vec![Event::UserLost(id)])
                 }
             }
-            // Leave no tombstone, which would spread the deletion to the other HSMs.
+            // `KeyDeleted` would leave a record of the deletion, which would spread to the other HSMs. This event
+            // removes the key together with its history, as if the HSM had never had it.
             LostObject::Key(handle) => {
                 self.keys.get(*handle)?;
                 Ok(vec![Event::KeyFollowed { handle: *handle, key: None, past: History::default() }])
@@ -48,6 +51,7 @@ impl Hsm {
         }
     }
 
+    /// Removes a user, and remembers which keys were shared with that user.
     pub(super) fn lose_user(&mut self, id: UserId) {
         let Some(user) = self.users.get(&id) else { return };
         for handle in self.keys.shared_with(id) {
@@ -56,12 +60,13 @@ impl Hsm {
         self.erase_user(id);
     }
 
-    /// Gives a new user the shares that were lost with a user of that name. The keys' versions stay the same.
+    /// Shares with a new user the keys that were shared with a lost user of the same name. Replication sees no change
+    /// in these keys, because it has counted the lost shares all along.
     pub(super) fn restore_shares(&mut self, id: UserId, user: &User) {
         for (handle, names) in self.lost_shares.0.clone() {
-            let (own, others): (Vec<_>, Vec<_>) =
+            let (matching, others): (Vec<_>, Vec<_>) =
                 names.into_iter().partition(|name| user.has_name(UserType::Cu, name.as_str()));
-            if own.is_empty() {
+            if matching.is_empty() {
                 continue;
             }
             self.keys.change(handle, |key| key.shared_with.extend([id]));

@@ -1,4 +1,10 @@
-//! The rules for extracting and inserting masked objects.
+//! The rules for copying keys and users between HSMs.
+//!
+//! A client extracts a key or user from one HSM as a *masked object*, and inserts that object into another HSM. A
+//! masked object is an encrypted copy that only the HSMs of the same cluster and its clones can decrypt.
+//!
+//! The rules do not encrypt or decrypt. A rule asks for that [`Work`], and is then run again with the result in
+//! [`Env::worked`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +23,8 @@ use protocol::masked::{
 };
 use protocol::user::{UserId, UserType};
 
-/// A CU may extract its own keys; a CO and the AU may extract any.
+/// A crypto user (CU) may extract only their own keys. A crypto officer (CO) or the appliance user (AU) may extract any
+/// key.
 impl Decide for ExtractKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<MaskedObject> {
         masked(CopiedObject::Key(context.copied(self.handle)?), context.env)
@@ -34,7 +41,7 @@ impl Decide for ExtractKeys {
             self.handles.iter().map(|handle| context.copyable(*handle).map(|_| *handle)).collect();
         let masked = match context.env.worked {
             Some(WorkOutput::MaskedAll(masked))
-                if allowed.iter().flatten().eq(masked.iter().map(|(of, _)| of)) =>
+                if allowed.iter().flatten().eq(masked.iter().map(|(handle, _)| handle)) =>
             {
                 masked
             }
@@ -45,18 +52,19 @@ impl Decide for ExtractKeys {
             }
         };
 
-        let mut masked = masked.iter().map(|(_, object)| object.clone().ok_or(Refusal::OutOfResources));
-        let next = |handle: Result<_, Refusal>| {
-            let object = handle.and_then(|_| masked.next().unwrap_or(Err(Refusal::OutOfResources)));
+        // There is one masked object for each allowed handle, in order. The other rows keep their refusals.
+        let mut objects = masked.iter().map(|(_, object)| object.clone().ok_or(Refusal::OutOfResources));
+        let to_row = |handle: Result<_, Refusal>| {
+            let object = handle.and_then(|_| objects.next().unwrap_or(Err(Refusal::OutOfResources)));
             object.map(MaskedObject)
         };
-        let rows: Rows<_> = allowed.into_iter().map(next).collect();
+        let rows: Rows<_> = allowed.into_iter().map(to_row).collect();
 
-        let item = |(handle, row): (&KeyHandle, &Result<_, Refusal>)| BatchItem {
+        let audit_item = |(handle, row): (&KeyHandle, &Result<_, Refusal>)| BatchItem {
             key: Some(*handle),
             refusal: row.as_ref().err().copied(),
         };
-        let items = self.handles.iter().zip(&rows).map(item).collect();
+        let items = self.handles.iter().zip(&rows).map(audit_item).collect();
         Ok(Accepted { batch: Some(items), ..Accepted::read(rows) })
     }
 }
@@ -114,8 +122,8 @@ impl Decide for InsertKeys {
                 Err(refusal) => Err(*refusal),
             };
 
-            let named = copied.as_ref().ok().and_then(CopiedObject::handle);
-            items.push(BatchItem { key: named, refusal: row.as_ref().err().copied() });
+            let handle = copied.as_ref().ok().and_then(CopiedObject::handle);
+            items.push(BatchItem { key: handle, refusal: row.as_ref().err().copied() });
             rows.push(row.map(|(inserted, row_events)| {
                 row_events.iter().for_each(|event| hsm.apply(event));
                 events.extend(row_events);
@@ -137,9 +145,8 @@ impl Decide for InsertUser {
 
         check_manageable(user_type)?;
         let found = context.hsm.find_user(user_type, &name);
-        context
-            .hsm
-            .check_quorum_key_unique((user_type, found.ok().map(|(id, _)| id)), quorum_key.as_ref())?;
+        let existing_id = found.ok().map(|(id, _)| id);
+        context.hsm.check_quorum_key_unique((user_type, existing_id), quorum_key.as_ref())?;
 
         let Ok((id, present)) = found else {
             let id = context.new_user_id(user_type, &name)?;
@@ -174,9 +181,13 @@ impl Context<'_> {
         self.hsm.copied(handle, self.copyable(handle)?)
     }
 
-    /// Returns a key, if the caller may extract it.
+    /// Returns a token key, if the caller may extract it and all its users exist. The key may still be provisional,
+    /// which means that its creator has yet to commit it by inserting this copy on the cluster's HSMs.
     fn copyable(&self, handle: KeyHandle) -> Result<&Arc<Key>, Refusal> {
-        let key = self.hsm.keys.provisional(handle).map_or_else(|| self.hsm.keys.token(handle), Ok)?;
+        let key = match self.hsm.keys.provisional(handle) {
+            Some(key) => key,
+            None => self.hsm.keys.token(handle)?,
+        };
         self.check_may_manage(key.owner)?;
         let mut users = [&key.owner].into_iter().chain(&key.shared_with);
         let all_exist = users.all(|user| self.hsm.users.contains_key(user));
@@ -192,6 +203,7 @@ impl Context<'_> {
     ) -> Result<(InsertOutcome<KeyHandle>, Vec<Event>), Refusal> {
         let mut key = self.hsm.resolve(copied)?;
         self.check_may_manage(key.owner)?;
+        // A copy from before a change that a quorum has approved would undo that change.
         if key.m_value > 1 && key.approved_changes() < self.hsm.keys.approved(&key.material.fingerprint) {
             return Err(Refusal::CopyIsOlder);
         }
@@ -200,12 +212,15 @@ impl Context<'_> {
             HandleChoice::SameHandle => copied.handle,
             HandleChoice::NewHandle => self.new_handles(1)?.pop().ok_or(Refusal::TooManyKeys)?,
         };
-        let is_new = existing == OnConflict::Commit && self.hsm.keys.token(handle).is_err();
-        if is_new && self.hsm.is_superseded(handle, &key) {
+        // The commit of a new key may arrive after the key has already been deleted, or changed on other HSMs.
+        let commits_new_key = existing == OnConflict::Commit && self.hsm.keys.token(handle).is_err();
+        if commits_new_key && self.hsm.is_superseded(handle, &key) {
             return Err(Refusal::KeySuperseded);
         }
 
         let present = self.hsm.keys.get(handle).ok();
+        // A CU's copy may be older than the restrictions on the key or its value, and must not lift them. See the
+        // module `trust`.
         if !self.is_co_or_au() {
             key.attributes.wrap_with_trusted |= self.hsm.keys.must_guard(&key);
             self.hsm.keys.inherit_mark(&mut key);
@@ -217,6 +232,7 @@ impl Context<'_> {
                 // A CU may own the copy, but not the existing key.
                 self.check_may_manage(present.owner)?;
                 let compared = compare(handle, present, &key, existing)?;
+                // Inserting a provisional key commits it, so the key is stored even if the copy equals it.
                 if self.hsm.keys.provisional(handle).is_some() {
                     InsertOutcome::Created(handle)
                 } else {
@@ -242,6 +258,7 @@ impl Context<'_> {
         self.user().is_ok_and(|(_, user)| matches!(user.user_type, UserType::Co | UserType::Au))
     }
 
+    /// Rejects a caller who is neither the `owner` of a key, nor a CO or the AU.
     fn check_may_manage(&self, owner: UserId) -> Result<(), Refusal> {
         let (id, _) = self.user()?;
         if id == owner || self.is_co_or_au() { Ok(()) } else { Err(Refusal::KeyAccessDenied) }
@@ -258,7 +275,8 @@ impl CopiedObject {
 }
 
 impl Hsm {
-    /// Returns a copy of a key that has its users' names, because their IDs differ between HSMs.
+    /// Returns a copy of a key. The copy refers to the key's users by type and name, because their IDs differ between
+    /// HSMs.
     pub(super) fn copied(&self, handle: KeyHandle, key: &Key) -> Result<CopiedKey, Refusal> {
         let name = |id: &UserId| {
             let user = self.users.get(id).ok_or(Refusal::NoSuchUser)?;
@@ -294,7 +312,10 @@ impl Hsm {
     }
 }
 
-/// Keeps a CU from using an older copy to undo a CO's decisions or one-way changes.
+/// Adds the restrictions of the `present` key to the copy `key` that a CU inserts under the same handle.
+///
+/// Otherwise the CU could use an older copy to undo a CO's decision, or a change that cannot be reversed, such as
+/// making the key unextractable. Only a CO decides on trust, so the copy is trusted exactly if the present key is.
 fn keep_restrictions(key: &mut Key, present: Option<&Arc<Key>>) {
     key.m_value = present.map_or(key.m_value, |present| present.m_value.max(key.m_value));
     key.attributes.trusted = present.is_some_and(|present| present.attributes.trusted);
@@ -304,12 +325,12 @@ fn keep_restrictions(key: &mut Key, present: Option<&Arc<Key>>) {
         if present.properties.unmodifiable {
             key.attributes = present.attributes.clone();
         }
-        let copied = std::mem::replace(&mut key.properties, present.properties.clone());
-        key.properties.restrict(&copied);
+        let properties_of_copy = std::mem::replace(&mut key.properties, present.properties.clone());
+        key.properties.restrict(&properties_of_copy);
     }
 }
 
-/// Compares a copy with the key that has its handle. Fails if they are different keys.
+/// Compares the copy `key` with the `present` key under its handle. Fails if their values differ.
 fn compare(
     handle: KeyHandle,
     present: &Key,
@@ -348,6 +369,7 @@ fn list_differences<const COUNT: usize>(compared: [(bool, Difference); COUNT]) -
     compared.into_iter().filter_map(|(differs, difference)| differs.then_some(difference)).collect()
 }
 
+/// Replies with the masked object of a copy, or asks for the work that encrypts the copy.
 fn masked(copied: CopiedObject, env: &Env<'_>) -> RuleResult<MaskedObject> {
     match env.worked {
         Some(WorkOutput::Masked(object)) => Ok(Accepted::read(MaskedObject(object.clone()))),
@@ -355,6 +377,7 @@ fn masked(copied: CopiedObject, env: &Env<'_>) -> RuleResult<MaskedObject> {
     }
 }
 
+/// Returns the copy inside a masked object, or asks for the work that decrypts the object.
 fn unmasked<'a>(object: &MaskedObject, env: &'a Env<'_>) -> Result<&'a CopiedObject, RuleError> {
     match env.worked {
         Some(WorkOutput::Unmasked(Ok(copied))) => Ok(copied),

@@ -1,12 +1,14 @@
-//! Merges two concurrent versions of a key. Deletion and revocation win.
+//! Merges two concurrent versions of a key, which arise when HSMs change the key independently, for example during a
+//! network partition.
 //!
-//! The result is the same on either HSM, and newer than both versions, so all HSMs converge.
+//! The stricter version wins: a deletion beats a change, and the merged key allows only what both versions allow. The
+//! result is the same on either HSM, and is newer than both versions, so all HSMs converge.
 
 use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version, key_mark};
 
 impl Hsm {
-    /// Merges an offered version with this HSM's. Returns `None` if they are different keys with the same
-    /// handle.
+    /// Merges the version that another HSM offers with this HSM's version. Returns `None` if the two are different keys
+    /// with the same handle, or if this HSM lacks a user of the merged key.
     pub(super) fn merged(&self, theirs: OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
         let handle = theirs.handle;
         let own = self.offer(&[handle]).pop()?;
@@ -16,9 +18,10 @@ impl Hsm {
             _ if deletes(&later, &earlier) || deletes(&earlier, &later) => None,
             _ => return None,
         };
-        let state = key
-            .as_ref()
-            .map_or(Some(KeyState::DELETED), |key| Some(self.state_of(&self.resolve(key).ok()?, &[])))?;
+        let state = match &key {
+            Some(key) => self.state_of(&self.resolve(key).ok()?, &[]),
+            None => KeyState::DELETED,
+        };
         let changes = later.version.changes.saturating_add(1);
         let mut past = History { changes, operation: None, ..later.past.joined(&earlier.past) };
         past.add(earlier.version);
@@ -27,34 +30,47 @@ impl Hsm {
     }
 }
 
-/// Returns whether a tombstone belongs to this key, and is not older than a deletion after which the key was
-/// restored.
-fn deletes(tombstone: &OfferedKey<CopiedKey>, key: &OfferedKey<CopiedKey>) -> bool {
-    let restored = key
+/// Returns whether `deletion` is a deletion, and applies to `key`.
+///
+/// The deletion may be that of another key with the same handle, so the two histories must have a state in common. The
+/// key may also have been deleted before, and then restored. In that case, only the versions with more changes than
+/// that earlier deletion count.
+fn deletes(deletion: &OfferedKey<CopiedKey>, key: &OfferedKey<CopiedKey>) -> bool {
+    let restored_from = key
         .past
         .versions
         .iter()
         .filter(|past| past.state == KeyState::DELETED)
         .map(|past| past.changes)
         .max();
-    let is_since = |version: &&Version| Some(version.changes) > restored;
-    let is_common =
-        |version: &Version| tombstone.past.versions.iter().any(|past| past.state == version.state);
-    tombstone.key.is_none()
-        && is_since(&&tombstone.version)
-        && key.past.versions.iter().chain([&key.version]).filter(is_since).any(is_common)
+    let is_after_restoration =
+        |version: &&Version| restored_from.is_none_or(|changes| version.changes > changes);
+    let is_in_both_histories =
+        |version: &Version| deletion.past.versions.iter().any(|past| past.state == version.state);
+    deletion.key.is_none()
+        && is_after_restoration(&&deletion.version)
+        && key
+            .past
+            .versions
+            .iter()
+            .chain([&key.version])
+            .filter(is_after_restoration)
+            .any(is_in_both_histories)
 }
 
-/// Returns a key that allows only what both versions allow.
+/// Returns a key that allows only what both versions allow, or `None` if their values or owners differ.
 fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
+    let (_, owner_name) = &key.owner;
+    let (_, other_owner_name) = &other.owner;
     if key.material.fingerprint != other.material.fingerprint
-        || !key.owner.1.eq_ignore_ascii_case(&other.owner.1)
+        || !owner_name.eq_ignore_ascii_case(other_owner_name)
     {
         return None;
     }
 
-    key.shared_with
-        .retain(|(_, name)| other.shared_with.iter().any(|(_, also)| also.eq_ignore_ascii_case(name)));
+    key.shared_with.retain(|(_, name)| {
+        other.shared_with.iter().any(|(_, other_name)| other_name.eq_ignore_ascii_case(name))
+    });
     key.m_value = key.m_value.max(other.m_value);
     key.approved = key_mark::merged(key.approved, other.approved);
     key.properties.restrict(&other.properties);

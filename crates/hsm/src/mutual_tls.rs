@@ -1,4 +1,5 @@
-//! The rules for mutual TLS: which CAs may issue client certificates, and whether one is required.
+//! The rules for mutual TLS: which CAs may issue client certificates, and whether clients need a certificate. Such a CA
+//! is called a *trust anchor*, and commands refer to it by a number, its `reference`.
 
 use serde::{Deserialize, Serialize};
 use x509_parser::certificate::X509Certificate;
@@ -13,7 +14,8 @@ use protocol::mutual_tls::{
     SetMutualTls, TrustAnchor,
 };
 
-/// The only CO who may require client certificates: the first one, who is unlikely to be deleted by mistake.
+/// The name of the only crypto officer who may turn the requirement for client certificates on or off. This is an HSM's
+/// first officer, who is unlikely to be deleted by mistake.
 const FIRST_OFFICER: &str = "admin";
 
 /// A change to an HSM's mutual TLS configuration.
@@ -42,7 +44,7 @@ impl Hsm {
             MutualTlsChange::Deregistered { reference } => {
                 trust_anchors.retain(|anchor| anchor.reference != *reference);
             }
-            MutualTlsChange::Enforced(now) => *is_enforced = *now,
+            MutualTlsChange::Enforced(new_value) => *is_enforced = *new_value,
         }
     }
 }
@@ -87,9 +89,10 @@ impl Decide for DeregisterTrustAnchor {
 }
 
 impl Decide for SetMutualTls {
-    /// The server checks that the caller has a client certificate, because only the connection knows.
+    /// The caller also needs a client certificate. The server checks that, because rules cannot see the connection.
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
-        if context.user()?.1.name.folded() != FIRST_OFFICER {
+        let (_, caller) = context.user()?;
+        if caller.name.folded() != FIRST_OFFICER {
             return Err(Refusal::NotAuthorized.into());
         }
         if self.is_enforced && context.hsm.mutual_tls.trust_anchors.is_empty() {
@@ -106,23 +109,28 @@ fn parse(Certificate(der): &Certificate) -> Option<X509Certificate<'_>> {
         .map(|(_, certificate)| certificate)
 }
 
-/// Returns whether the certificates are CAs, each followed by its issuer, up to a self-issued one. Only the
-/// names are compared: clients are verified against the first certificate alone.
+/// Returns whether the certificates are CAs, each followed by its issuer, up to a self-issued certificate.
+///
+/// Only the names are compared, not the signatures. That is enough, because clients are verified against the first
+/// certificate alone.
 fn is_chain(chain: &[Certificate]) -> bool {
     let length: usize = chain.iter().map(|Certificate(der)| der.len()).sum();
     let Some(parsed) = chain.iter().map(parse).collect::<Option<Vec<_>>>() else { return false };
     let issuers = parsed.iter().map(|certificate| certificate.issuer().as_raw().to_vec());
     let subject = |certificate: &X509Certificate<'_>| certificate.subject().as_raw().to_vec();
-    // The last one is its own issuer.
-    let above = parsed.iter().skip(1).chain(parsed.last()).map(subject);
-    length <= MAX_CHAIN && !parsed.is_empty() && parsed.iter().all(is_ca) && issuers.eq(above)
+    // Each certificate is issued by the next one, and the last certificate by itself.
+    let expected_issuers = parsed.iter().skip(1).chain(parsed.last()).map(subject);
+    length <= MAX_CHAIN && !parsed.is_empty() && parsed.iter().all(is_ca) && issuers.eq(expected_issuers)
 }
 
+/// Returns whether a certificate is that of a CA, with an RSA or EC key of an allowed size.
 fn is_ca(certificate: &X509Certificate<'_>) -> bool {
-    let is_allowed = match certificate.public_key().parsed() {
+    let has_allowed_key = match certificate.public_key().parsed() {
         Ok(PublicKey::RSA(key)) => matches!(key.key_size(), 2048 | 3072 | 4096),
+        // The parser counts whole bytes, so it reports 528 bits for P-521.
         Ok(PublicKey::EC(key)) => matches!(key.key_size(), 256 | 384 | 521 | 528),
         Ok(_) | Err(_) => false,
     };
-    is_allowed && certificate.basic_constraints().is_ok_and(|found| found.is_some_and(|found| found.value.ca))
+    has_allowed_key
+        && certificate.basic_constraints().is_ok_and(|found| found.is_some_and(|found| found.value.ca))
 }

@@ -1,4 +1,5 @@
-//! Checks permissions, in one place for all requests, from each request's metadata.
+//! Checks whether the caller may make a request, in one place for all requests. Each request declares who may make it
+//! as an [`Access`].
 
 use super::{Context, User};
 use protocol::user::UserType;
@@ -8,17 +9,18 @@ impl Context<'_> {
     /// Rejects a request that the session's user may not make.
     pub(super) fn check_permission(&self, request: &Request) -> Result<(), Refusal> {
         let user = self.user().map(|(_, user)| user);
-        let is_own = user.is_ok_and(|user| names_user(request, user));
+        let names_caller = user.is_ok_and(|user| names_user(request, user));
         let allowed: &[UserType] = match request.access() {
             Access::Public | Access::Anyone => return Ok(()),
-            Access::OfficerOrSelf if is_own => return Ok(()),
+            Access::OfficerOrSelf if names_caller => return Ok(()),
             Access::LoggedIn => &[UserType::Co, UserType::Cu, UserType::Au, UserType::PreCo],
             Access::Officer | Access::OfficerOrSelf => &[UserType::Co],
-            Access::Oneself if is_own => &[UserType::Co, UserType::Cu],
+            Access::Oneself if names_caller => &[UserType::Co, UserType::Cu],
             Access::CryptoUser => &[UserType::Cu],
             Access::Overseer => &[UserType::Co, UserType::Au],
             Access::User => &[UserType::Co, UserType::Cu, UserType::Au],
-            // `Oneself` here names another user, and `ByAttribute` was resolved by the operation.
+            // A request with `Oneself` gets here only if it does not name the caller. `ByAttribute` is a placeholder
+            // that `access` has already replaced, so it does not occur.
             Access::Oneself | Access::ByAttribute => &[],
         };
         if allowed.contains(&user?.user_type) { Ok(()) } else { Err(Refusal::NotAuthorized) }

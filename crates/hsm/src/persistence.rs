@@ -1,11 +1,14 @@
-//! What a store keeps of a decision. It keeps a session key's handle, which is not assigned again, but not the key.
+//! Selects the events of a decision that the store keeps on disk.
+//!
+//! Session keys are not stored. The store records only that a session key's handle was assigned, so that the HSM does
+//! not assign the same handle again after a restart.
 
 use super::{Event, Hsm};
 use protocol::key::KeyHandle;
 
 impl Hsm {
-    /// Applies the events of a decision, and returns those that a store must keep to arrive at the same state without
-    /// its sessions.
+    /// Applies the events of a decision, and returns the events to store. Replaying the stored events gives the same
+    /// state, except for what ends with a session.
     #[must_use]
     pub fn apply_decision(&mut self, events: Vec<Event>) -> Vec<Event> {
         let is_session_key =
@@ -13,17 +16,18 @@ impl Hsm {
         let session_keys: Vec<_> =
             events.iter().filter_map(Event::changed_key).filter(is_session_key).collect();
         self.apply_all(&events);
-        let stored = |event: Event| match event {
+        let to_stored = |event: Event| match event {
             Event::KeyCreated { handle, session: Some(_), .. } => Some(Event::HandleAssigned(handle)),
             event if event.changed_key().is_some_and(|handle| session_keys.contains(&handle)) => None,
             event => event.is_lasting().then_some(event),
         };
-        events.into_iter().filter_map(stored).collect()
+        events.into_iter().filter_map(to_stored).collect()
     }
 }
 
 impl Event {
-    /// Returns whether a stored event only accounts for a session's work: it changes no user, token key or setting.
+    /// Returns whether a stored event only records what sessions have done, such as a login or an audit record. Such an
+    /// event changes no user, token key or setting.
     #[must_use]
     pub fn is_bookkeeping(&self) -> bool {
         matches!(

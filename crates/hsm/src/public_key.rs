@@ -8,7 +8,8 @@ use x509_parser::x509::SubjectPublicKeyInfo;
 
 use protocol::Refusal;
 
-/// A 2048-bit RSA public key. Equality ignores how it was encoded, so that one key cannot approve twice.
+/// A 2048-bit RSA public key. Its numbers have no leading zeros, so two encodings of one key compare equal. Otherwise
+/// one key could approve an operation twice, by being registered in two encodings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PublicKey {
     modulus: Vec<u8>,
@@ -29,9 +30,10 @@ impl PublicKey {
             let Ok(Parsed::RSA(key)) = info.parsed() else { return None };
             let modulus = strip_leading_zeros(key.modulus);
             let exponent = strip_leading_zeros(key.exponent);
-            let is_full = modulus.len() == MODULUS_LEN && modulus.first().is_some_and(|byte| *byte >= 0x80);
+            let has_2048_bits =
+                modulus.len() == MODULUS_LEN && modulus.first().is_some_and(|byte| *byte >= 0x80);
             let key = Self { modulus, exponent };
-            (rest.is_empty() && is_full && key.is_odd()).then_some(key)
+            (rest.is_empty() && has_2048_bits && key.has_odd_numbers()).then_some(key)
         };
         parse().ok_or(Refusal::PublicKeyInvalid)
     }
@@ -48,7 +50,7 @@ impl PublicKey {
         [self.exponent.as_slice(), &self.modulus].concat()
     }
 
-    fn is_odd(&self) -> bool {
+    fn has_odd_numbers(&self) -> bool {
         [&self.modulus, &self.exponent].iter().all(|number| number.last().is_some_and(|byte| byte % 2 == 1))
     }
 }

@@ -1,4 +1,9 @@
-//! The rules for M of N approvals: M values and registered keys.
+//! The rules for setting up quorums, in which M of N users must approve an operation.
+//!
+//! A [`Service`] is a class of operations, and its *M value* is the number of approvals that they need. The services
+//! for keys are approved by a key's crypto users (CUs), and take their M value from the key. The other services are
+//! approved by crypto officers (COs). A user approves by signing with a key that they have registered. The module
+//! `token` collects the approvals.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +23,8 @@ pub struct QuorumKey {
     pub is_second_factor: bool,
 }
 
-/// The M value of each service that has one; 0 means not set.
+/// The M values of the services `UserManagement` and `MiscCo`; 0 means not set. The M value of `Cluster` is stored with
+/// the mutual TLS settings.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct MValues {
     user_management: u8,
@@ -46,8 +52,7 @@ impl MValues {
         match service {
             Service::UserManagement => self.user_management = m,
             Service::MiscCo => self.misc_co = m,
-            // The rule rejects these services, except `Cluster`, whose value is stored with the mutual TLS
-            // settings.
+            // `SetMValue` rejects these services, except for `Cluster`, whose value is stored elsewhere.
             Service::BackupByCu
             | Service::BackupByCo
             | Service::Cloning
@@ -64,6 +69,7 @@ impl MValues {
 
 impl Decide for GetMValue {
     fn decide(&self, context: &Context<'_>) -> RuleResult<u8> {
+        // A value that is not set is reported as 1.
         Ok(Accepted::read(context.hsm.m_value(self.service).max(1)))
     }
 }
@@ -72,11 +78,13 @@ impl Decide for SetMValue {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let MValues { user_management, misc_co } = context.hsm.m_values;
         let cluster = context.hsm.mutual_tls.m_value;
-        // Once a value is set, changing it needs the approvers of service 4, who must be at least as many.
-        let breaks = |now: u8| (now > 0 && misc_co == 0) || (misc_co > 0 && self.m > misc_co);
+        // `MiscCo` is the service that approves changes of M values. Its own M value must therefore be set before
+        // another service's existing value can be changed, and must never be lower than another service's value.
+        let conflicts_with_misc_co =
+            |current: u8| (current > 0 && misc_co == 0) || (misc_co > 0 && self.m > misc_co);
         let breaks_order = match self.service {
-            Service::UserManagement => breaks(user_management),
-            Service::Cluster => breaks(cluster),
+            Service::UserManagement => conflicts_with_misc_co(user_management),
+            Service::Cluster => conflicts_with_misc_co(cluster),
             Service::MiscCo => self.m < user_management.max(cluster),
             Service::BackupByCu
             | Service::BackupByCo
@@ -100,7 +108,8 @@ impl Decide for RegisterQuorumKey {
         if user.has_second_factor() {
             return Err(Refusal::PublicKeyIsSecondFactor.into());
         }
-        // A signed quorum token would be both an approval and a registration.
+        // The user proves possession of the key by signing `token`, which is data of their choice. That data must not
+        // look like a quorum token, or one signature would be both an approval and a registration.
         if !(1..=MAX_REGISTRATION_TOKEN).contains(&self.token.len()) || Token::begins(&self.token) {
             return Err(Refusal::InvalidInput.into());
         }
@@ -117,7 +126,8 @@ impl Decide for RegisterQuorumKey {
 type Account = (UserType, Option<UserId>);
 
 impl Hsm {
-    /// Returns every service with its M value. 1 means none; keys have their own M values.
+    /// Returns each service of [`Service::ALL`] with its M value, or with 1 if none is set. The services for keys
+    /// always have 1 here, because each key has its own M value.
     pub(super) fn all_m_values(&self) -> Vec<(Service, u8)> {
         Service::ALL.map(|service| (service, self.m_values.of(service).max(1))).to_vec()
     }
@@ -157,10 +167,10 @@ impl Hsm {
         }
     }
 
-    /// Parses a user's new key.
+    /// Parses the public key that a user wants to register.
     ///
-    /// No other user of that role may have it, or one person could approve twice. A person's admin and
-    /// crypto-user accounts may share it, because they never approve the same token.
+    /// No other user of the same role, CO or CU, may have the key, or one person could approve twice. A person's CO
+    /// account and CU account may share a key, because they never approve the same operation.
     pub(super) fn key_for(&self, user: Account, der: &[u8]) -> Result<PublicKey, Refusal> {
         let public_key = PublicKey::parse(der)?;
         if self.belongs_to_another_user(user, &public_key) {
@@ -179,7 +189,7 @@ impl Hsm {
         })
     }
 
-    /// Rejects a copied user whose key another user has on this HSM.
+    /// Rejects the copy of a user from another HSM, if a different user of that role has the copy's key on this HSM.
     pub(super) fn check_quorum_key_unique(
         &self,
         user: Account,
@@ -191,11 +201,15 @@ impl Hsm {
         }
     }
 
-    /// Rejects the deletion of a CO without whom nothing could be approved again. This counts both the COs
-    /// with a registered key and all COs, since only a CO can register their own key.
+    /// Rejects the deletion of a CO if too few COs would remain to reach the highest M value.
+    ///
+    /// At least M COs must remain. If the CO has a registered key, at least M COs with a key must remain too, because
+    /// the other COs cannot approve until they register a key themselves.
     pub(super) fn check_dispensable(&self, user: &User) -> Result<(), Refusal> {
         let m = usize::from(self.m_values.highest().max(self.mutual_tls.m_value));
-        let is_needed = |kind: fn(&User) -> bool| kind(user) && self.count(kind).saturating_sub(1) < m;
+        let is_needed = |is_in_group: fn(&User) -> bool| {
+            is_in_group(user) && self.count(is_in_group).saturating_sub(1) < m
+        };
         if is_needed(is_officer) || is_needed(is_approver) { Err(Refusal::OfficerNeeded) } else { Ok(()) }
     }
 
@@ -205,13 +219,13 @@ impl Hsm {
         }
     }
 
-    /// Counts the users who could approve something now.
+    /// Counts the COs who have a registered key, and so can approve.
     pub(super) fn approvers(&self) -> usize {
         self.count(is_approver)
     }
 
-    fn count(&self, kind: fn(&User) -> bool) -> usize {
-        self.users.values().filter(|user| kind(user)).count()
+    fn count(&self, is_in_group: fn(&User) -> bool) -> usize {
+        self.users.values().filter(|user| is_in_group(user)).count()
     }
 }
 
@@ -234,7 +248,7 @@ mod tests {
     use protocol::key::KeyHandle;
     use protocol::user::{UserId, UserType};
 
-    /// Service 4 approves changes to both values, so its M value is set second and is never the lower one.
+    /// `MiscCo` approves changes to both M values, so its own value is never the lower one.
     #[test]
     fn m_values_are_set_in_order_and_within_the_number_of_officers() {
         const ORDER: Result<(), Refusal> = Err(Refusal::MValueOrder);

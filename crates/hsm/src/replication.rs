@@ -1,7 +1,10 @@
-//! Key replication between the HSMs of a cluster: what an HSM offers, and what it accepts.
+//! Key replication between the HSMs of a cluster: what an HSM offers to the others, and what it accepts from them.
 //!
-//! Users are never replicated. A key whose owner, or a user that it is shared with, is missing here waits
-//! until that user is created.
+//! An HSM offers a key together with its version and history, from which the receiver tells whether the offer is newer
+//! than its own key. See the module `version`.
+//!
+//! Users are never replicated. If the receiver lacks the key's owner, or a user that the key is shared with, it does
+//! not accept the key until that user is created.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +19,7 @@ use protocol::key::KeyHandle;
 use protocol::release::FIRST;
 use protocol::user::UserType;
 
-/// A version of a key that another HSM offers.
+/// A version of a key that another HSM offers. `K` is the form of the key itself, such as a [`CopiedKey`].
 #[derive(Clone, Serialize, Deserialize)]
 pub struct OfferedKey<K> {
     /// The key's handle, which is the same on all HSMs of a cluster.
@@ -25,7 +28,8 @@ pub struct OfferedKey<K> {
     pub version: Version,
     /// The history that led to this version.
     pub past: History,
-    /// The operation that made the last change, if it is still cached.
+    /// The operation that made the last change, if it is still cached. With it, the receiver can answer a client that
+    /// retries the operation there.
     pub performed: Option<CommittedOperation>,
     /// The key, or `None` if it is deleted.
     pub key: Option<K>,
@@ -44,7 +48,7 @@ pub struct ReplicationOutcome {
     pub unordered: Vec<KeyHandle>,
 }
 
-/// The opcodes of replication's audit records.
+// The opcodes of replication's audit records.
 const DESTROY: Opcode = Opcode(0x11);
 const EXTRACT: Opcode = Opcode(0xf0);
 const INSERT: Opcode = Opcode(0xf1);
@@ -70,9 +74,10 @@ impl OfferedKey<CopiedKey> {
         key.max(reply).unwrap_or(FIRST)
     }
 
-    /// Converts the offer for an HSM of this version. Returns `None` if that HSM cannot hold the key.
+    /// Converts the offer for an HSM with this protocol version. Returns `None` if that HSM cannot hold the key.
     ///
-    /// An operation whose reply it cannot decode is dropped, which only keeps it from replaying that reply.
+    /// If that HSM cannot decode the reply in `performed`, the operation is left out. The HSM then still gets the key,
+    /// but cannot repeat the reply to a client that retries.
     #[must_use]
     pub fn as_known_to(self, version: u16) -> Option<Self> {
         let performed = self.performed.filter(|performed| performed.reply.since() <= version);
@@ -81,7 +86,8 @@ impl OfferedKey<CopiedKey> {
 }
 
 impl Hsm {
-    /// Offers these keys with their versions. Keys that this HSM never had are left out.
+    /// Returns the offers for these handles. A handle is left out if this HSM has neither a token key nor the version
+    /// of a deletion under it.
     #[must_use]
     pub fn offer(&self, handles: &[KeyHandle]) -> Vec<OfferedKey<CopiedKey>> {
         let offer = |handle: &KeyHandle| {
@@ -96,11 +102,13 @@ impl Hsm {
         handles.iter().filter_map(offer).collect()
     }
 
-    /// Returns the audit records for offering these keys. They name the AU, who also copies keys at AWS.
+    /// Returns the audit records for offering these keys. The records name the appliance user (AU), because that is the
+    /// user who copies keys between HSMs at AWS.
     #[must_use]
     pub fn offered(&self, handles: &[KeyHandle], now: u64) -> Vec<Event> {
-        let offer = |handle: &KeyHandle| (EXTRACT, Some((*handle, KeyField::of(self.class_of(*handle)))));
-        self.replication_records(handles.iter().map(offer).collect(), now)
+        let extraction =
+            |handle: &KeyHandle| (EXTRACT, Some((*handle, KeyField::of(self.class_of(*handle)))));
+        self.replication_records(handles.iter().map(extraction).collect(), now)
     }
 
     /// Decides which of the offered keys to accept.
@@ -116,12 +124,14 @@ impl Hsm {
 
         for offered in offered {
             let handle = offered.handle;
-            let next = match self.order(handle, offered.version, Some(&offered.past)) {
+            // `resolve_deletion` takes precedence. It returns a version only if one HSM has the key, the other has
+            // deleted it, and the histories alone would give the wrong result.
+            let to_accept = match self.order(handle, offered.version, Some(&offered.past)) {
                 VersionOrder::Known => continue,
                 VersionOrder::Unordered => self.resolve_deletion(&offered).or_else(|| self.merged(offered)),
                 VersionOrder::Newer => self.resolve_deletion(&offered).or(Some(offered)),
             };
-            let Some(OfferedKey { version, past, performed, key, .. }) = next else {
+            let Some(OfferedKey { version, past, performed, key, .. }) = to_accept else {
                 unordered.push(handle);
                 continue;
             };
@@ -136,7 +146,11 @@ impl Hsm {
 
             // Do not audit a version that differs only in its change count, or the deletion of a key that was
             // never here.
-            if self.version(handle).map_or(key.is_some(), |own| own.state != version.state) {
+            let changes_key = match self.version(handle) {
+                Some(own) => own.state != version.state,
+                None => key.is_some(),
+            };
+            if changes_key {
                 let class = key.as_ref().map(|key| key.attributes.class).or(self.class_of(handle));
                 audited.push((
                     if key.is_some() { INSERT } else { DESTROY },
@@ -147,30 +161,30 @@ impl Hsm {
             let past = self.histories.get(handle).map_or_else(|| past.clone(), |own| past.joined(own));
             taken.push(handle);
             events.push(Event::KeyFollowed { handle, key, past });
-            let new = performed.filter(|performed| {
+            let unknown_operation = performed.filter(|performed| {
                 self.committed.get(performed.id).is_none() && seen_operations.insert(performed.id)
             });
-            events.extend(new.map(Event::Performed));
+            events.extend(unknown_operation.map(Event::Performed));
         }
 
         events.extend(self.replication_records(audited, now));
         ReplicationOutcome { events, taken, waiting, unordered }
     }
 
-    /// Forgets the deletions that all HSMs of the cluster have seen, unless the key has changed again since.
+    /// Returns the events that drop the histories of deleted keys. `seen` has the deletions that all HSMs of the
+    /// cluster have seen. A handle whose version has changed since then keeps its history.
     #[must_use]
     pub fn forgotten(&self, seen: &[(KeyHandle, Version)]) -> Vec<Event> {
-        let same = seen.iter().filter(|(handle, version)| self.version(*handle) == Some(*version));
-        let handles: Vec<_> = same.map(|(handle, _)| *handle).collect();
+        let unchanged = seen.iter().filter(|(handle, version)| self.version(*handle) == Some(*version));
+        let handles: Vec<_> = unchanged.map(|(handle, _)| *handle).collect();
         if handles.is_empty() { Vec::new() } else { vec![Event::DeletionsForgotten(handles)] }
     }
 
     pub(super) fn apply_replicated_key(&mut self, handle: KeyHandle, key: Option<&Key>, past: &History) {
-        let is_same = |key: &&Key| {
-            let own = self.keys.token(handle);
-            own.is_ok_and(|own| own.material.fingerprint == key.material.fingerprint)
-        };
-        if key.filter(is_same).is_none() {
+        let keeps_value =
+            key.is_some_and(|key| self.keys.token(handle).is_ok_and(|own| own.has_value_of(key)));
+        if !keeps_value {
+            // Quorum tokens name a key only by its handle, and must not approve anything for another key.
             self.tokens.remove_for_key(handle);
         }
         match key {
@@ -184,6 +198,8 @@ impl Hsm {
         self.histories.set(handle, past.clone());
     }
 
+    /// Returns a copy of a key that is also shared with the users whom this HSM has lost through an injected fault.
+    /// Without those users, the offer would unshare the key on the other HSMs.
     fn copied_with_lost_shares(&self, handle: KeyHandle, key: &Key) -> Option<CopiedKey> {
         let mut copied = self.copied(handle, key).ok()?;
         let lost = self.lost_shares.of(handle).iter().map(|name| (UserType::Cu, name.as_str().to_owned()));
@@ -191,6 +207,8 @@ impl Hsm {
         Some(copied)
     }
 
+    /// Converts an offered key to a key of this HSM, or returns why the key has to wait. `capacity` is the number of
+    /// keys that still fit, and is reduced if the key replaces none.
     fn accept_key(
         &self,
         handle: KeyHandle,
@@ -198,7 +216,8 @@ impl Hsm {
         capacity: &mut usize,
     ) -> Result<Key, Refusal> {
         let key = self.resolve(copied)?;
-        // The creator's commit may never arrive.
+        // This HSM may have just generated the key, and be waiting for the client to commit it. That commit may never
+        // arrive, so the offered key replaces the provisional key.
         let is_provisional = self.keys.provisional(handle).is_some_and(|own| own.has_value_of(&key));
         if self.keys.token(handle).is_ok() || is_provisional {
             return Ok(key);

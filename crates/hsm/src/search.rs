@@ -1,4 +1,7 @@
 //! The rules for finding and listing keys with their identities.
+//!
+//! A handle can come to refer to another key, because handles are reused. A key's *identity* is a hash that tells such
+//! keys apart. A [`KeyRef`], or reference, is a handle together with an identity.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -46,8 +49,8 @@ impl Decide for SummarizeKeys {
 }
 
 impl Context<'_> {
-    /// Rejects a call whose handles no longer refer to the keys that the client expects. An unauthenticated
-    /// client learns nothing about keys.
+    /// Rejects a call whose handles no longer refer to the keys that the client expects. If the client is not logged
+    /// in, every reference is rejected, so that the client learns nothing about keys.
     pub(super) fn check_key_refs(&self) -> Result<(), Refusal> {
         let is_expected = |key: &KeyRef| self.user().is_ok() && self.hsm.key_ref(key.handle) == Ok(*key);
         if self.env.keys.iter().all(is_expected) { Ok(()) } else { Err(Refusal::InvalidHandle) }
@@ -63,20 +66,23 @@ impl Hsm {
         KeyRef { handle, identity: self.identity_of(handle, key) }
     }
 
-    /// Returns a hash of a key's immutable properties. Applications import equal values, so a session key's
-    /// hash includes the reboot count: it never equals that of a token key, or of a key from before a
-    /// restart.
+    /// Returns a key's identity, which is a hash of the properties that never change.
+    ///
+    /// An application may import the same value again, and get a handle that another key had before. So the identity of
+    /// a session key also includes the HSM's reboot count. It then never equals the identity of a token key, or of a
+    /// session key from before a restart.
     pub(super) fn identity_of(&self, handle: KeyHandle, key: &Key) -> [u8; 16] {
         let owner = self.users.get(&key.owner).map(|user| user.name.folded());
-        let boot = (!key.attributes.token).then_some(self.reboots);
-        identity(handle, &key.material, &key.attributes, owner, boot)
+        let reboots = (!key.attributes.token).then_some(self.reboots);
+        identity(handle, &key.material, &key.attributes, owner, reboots)
     }
 }
 
 impl CopiedKey {
-    /// Returns the key's identity, which needs no user of this HSM.
+    /// Returns the reference of the copied key. The copy has its owner's name, so the owner need not exist on this HSM.
     pub(super) fn reference(&self) -> KeyRef {
-        let owner = Some(self.owner.1.to_ascii_lowercase());
+        let (_, owner_name) = &self.owner;
+        let owner = Some(owner_name.to_ascii_lowercase());
         KeyRef {
             handle: self.handle,
             identity: identity(self.handle, &self.material, &self.attributes, owner, None),
@@ -89,9 +95,9 @@ fn identity(
     material: &Material,
     attributes: &Attributes,
     owner: Option<String>,
-    boot: Option<u32>,
+    reboots: Option<u32>,
 ) -> [u8; 16] {
-    let fixed = (handle, material.fingerprint, attributes.class, attributes.key_type, owner, boot);
+    let immutable = (handle, material.fingerprint, attributes.class, attributes.key_type, owner, reboots);
     // Encoding these types cannot fail.
-    sha256_of(&fixed).unwrap_or_default().first_chunk().copied().unwrap_or_default()
+    sha256_of(&immutable).unwrap_or_default().first_chunk().copied().unwrap_or_default()
 }

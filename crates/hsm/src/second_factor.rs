@@ -1,4 +1,8 @@
-//! The rules for second factors: digests bound to one session, user and purpose, and their signatures.
+//! The rules for second factors. A second factor is an RSA key with which a user signs a challenge, in addition to
+//! giving a password.
+//!
+//! The client first requests a challenge, and gets its SHA-256 *digest*. It sends the signature with its next login, or
+//! with the request that sets the second factor. A challenge is valid for only one session, user and purpose.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
@@ -13,17 +17,18 @@ use protocol::Refusal;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor, Purpose, SignedDigests};
 use protocol::user::{UserId, UserType};
 
-/// The pending challenge of each session. Clones of an HSM share the maps.
+/// The pending challenge of each session. The maps share their contents with their clones, so cloning is cheap.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Challenges {
+    /// Each session's challenge, with the challenge's serial number.
     given: OrdMap<SessionId, (u64, Challenge)>,
     /// The sessions by the serial number of their challenge, oldest first.
     order: OrdMap<u64, SessionId>,
-    next: u64,
+    next_serial: u64,
 }
 
-/// The capacity. It equals the connection limit, so unauthenticated clients cannot evict another session's
-/// challenge.
+/// The maximum number of pending challenges. This equals the highest connection limit that an HSM can be given. A
+/// session has only one challenge, so clients that are not logged in cannot evict another session's challenge.
 const CAPACITY: usize = 10_000;
 
 /// A challenge that a user signs as a second factor.
@@ -32,6 +37,7 @@ pub struct Challenge {
     purpose: Purpose,
     /// The message whose hash is signed.
     message: Vec<u8>,
+    /// The hash of the message, which the client receives.
     digest: Digest,
 }
 
@@ -45,7 +51,8 @@ impl Challenge {
         Self { purpose: op.purpose, digest: Digest(sha256(&message)), message }
     }
 
-    /// Returns whether the challenge was issued for this user.
+    /// Returns whether the challenge was issued for this user. To find out, it builds the user's challenge from the
+    /// same random bytes, and compares the two.
     fn is_for(&self, hsm_id: &str, user_type: UserType, name: &str) -> bool {
         let op = GetDigest { purpose: self.purpose, user_type, name: name.to_owned() };
         let random = self.message.get(MAGIC.len()..).and_then(<[u8]>::first_chunk::<32>);
@@ -63,14 +70,14 @@ impl Challenges {
         {
             self.remove(oldest);
         }
-        self.given.insert(session, (self.next, challenge));
-        self.order.insert(self.next, session);
-        self.next = self.next.saturating_add(1);
+        self.given.insert(session, (self.next_serial, challenge));
+        self.order.insert(self.next_serial, session);
+        self.next_serial = self.next_serial.saturating_add(1);
     }
 
     pub(super) fn remove(&mut self, session: SessionId) {
-        if let Some((number, _)) = self.given.remove(&session) {
-            self.order.remove(&number);
+        if let Some((serial, _)) = self.given.remove(&session) {
+            self.order.remove(&serial);
         }
     }
 
@@ -79,8 +86,8 @@ impl Challenges {
     }
 }
 
-/// Anyone may request a digest, before the login and for any name: it reveals nothing, and is useless by
-/// itself.
+/// Anyone may request a digest, before the login and for any name. The digest reveals nothing about the user, and is
+/// useless without the user's private key.
 impl Decide for GetDigest {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Digest> {
         check_user_type(self.purpose, self.user_type)?;
@@ -97,8 +104,8 @@ impl Decide for GetDigest {
 }
 
 impl Context<'_> {
-    /// Returns the key of a new second factor, after checking proof of possession. Returns `None` if the
-    /// request sets none.
+    /// Returns the key of the second factor that a request sets for the user `subject`, or `None` if the request sets
+    /// none. The request must prove possession of the private key by signing the session's challenge.
     pub(super) fn new_second_factor(
         &self,
         new: Option<&NewSecondFactor>,
@@ -125,8 +132,8 @@ impl Context<'_> {
         let signed = signed.ok_or(Refusal::SecondFactorMissing)?;
         let subject = (user.user_type, user.name.as_str());
         match self.verify_signature(signed, &key.public_key, Purpose::Login, subject) {
-            // A wrong signature counts as a failure, like a wrong password. The other refusals mean that none
-            // was tried.
+            // A wrong signature counts as a failed login, like a wrong password. The other refusals mean that no
+            // signature was checked.
             Err(refusal @ Refusal::SignatureInvalid) => Err(RuleError::LoginFailed(id, refusal)),
             checked => Ok(checked?),
         }
@@ -150,8 +157,10 @@ impl Context<'_> {
     }
 }
 
-/// A CO may be created with a second factor. A CU can add one only later, with `cloudhsm-cli`: AWS's CMU has
-/// none for CUs.
+/// Rejects a purpose that is not available to this type of user.
+///
+/// A crypto officer may be created with a second factor. A crypto user can add one only later, by changing the password
+/// with `cloudhsm-cli`. AWS's `cloudhsm_mgmt_util` has no second factors for crypto users.
 fn check_user_type(purpose: Purpose, user_type: UserType) -> Result<(), Refusal> {
     match (purpose, user_type) {
         (Purpose::Login, _)

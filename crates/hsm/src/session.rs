@@ -1,4 +1,7 @@
-//! Sessions and logins.
+//! Sessions and logins. A session is one connection to the HSM.
+//!
+//! Checking a password is slow. So a session that is logged in can request a *ticket*, which the client's other
+//! sessions present to *join* that login without the password.
 
 use std::fmt;
 
@@ -21,6 +24,14 @@ impl fmt::Display for SessionId {
         write!(f, "{:#x}", self.0)
     }
 }
+
+/// The number of random bytes in a ticket's proof.
+const PROOF_RANDOM_LEN: usize = 16;
+
+/// The offset of the field `method` in a ticket's proof.
+const PROOF_METHOD_OFFSET: usize = 32;
+
+const MICROS_PER_MILLI: u64 = 1000;
 
 /// The logins, by session.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -79,11 +90,13 @@ impl Decide for Login {
     }
 }
 
+/// A client repeats an earlier login, for example after reconnecting. That fails if an officer has closed the user's
+/// sessions since the earlier login.
 impl Decide for ResumeLogin {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let (id, _) = context.hsm.find_user(self.login.user_type, &self.login.name)?;
-        let began = context.env.now.saturating_sub(self.age_ms.saturating_mul(1000));
-        if context.hsm.closed_at(id) > began {
+        let logged_in_at = context.env.now.saturating_sub(self.age_ms.saturating_mul(MICROS_PER_MILLI));
+        if context.hsm.closed_at(id) > logged_in_at {
             Err(Refusal::LoginEnded.into())
         } else {
             self.login.decide(context)
@@ -97,14 +110,15 @@ impl Decide for Logout {
     }
 }
 
-/// A ticket's proof has these fields. Only its hash grants a login; the fields tell [`JoinLogin`] why it does not.
+/// The secret in a ticket is its `proof`. The HSM keeps a hash of the whole proof, and only a match with that hash
+/// grants a login. If there is no match, the proof's fields let [`JoinLogin`] tell the client why:
 ///
 /// | Offset | Bytes | Field |
 /// | --- | --- | --- |
 /// | 0 | 8 | `issuer`: the beginning of the hash of the HSM's ID |
 /// | 8 | 8 | `closed`: when the user's sessions were last closed |
 /// | 16 | 16 | random bytes |
-/// | 32 | 32 | `method`: the hash of the password's parameters |
+/// | 32 | 32 | `method`: the hash of the algorithm, parameters and salt of the password's hash |
 /// | 64 | 32 | `password`: the hash of the password's hash |
 impl Decide for GetTicket {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Ticket> {
@@ -112,45 +126,57 @@ impl Decide for GetTicket {
             return Err(RuleError::Needs(Work::Random));
         };
         let (id, user) = context.user()?;
-        let generation = context.hsm.generation(id);
-        let random = random.get(..generation.as_flattened().len()).unwrap_or_default();
-        let proof =
-            SecretBytes::new([generation.as_flattened(), random, stamp(user).as_flattened()].concat().into());
+        let prefix = context.hsm.proof_prefix(id);
+        let random = random.get(..PROOF_RANDOM_LEN).unwrap_or_default();
+        let proof = SecretBytes::new(
+            [prefix.as_flattened(), random, proof_suffix(user).as_flattened()].concat().into(),
+        );
         let given = Event::TicketGiven { session: context.caller, hash: sha256(proof.expose()) };
         Ok(Accepted::new(Ticket { session: context.caller.0, proof }, vec![given]))
     }
 }
 
-/// A wrong ticket does not count as a failed login, because tickets cannot be guessed. Their layout is described above.
+/// A wrong ticket does not count as a failed login, because tickets cannot be guessed. The fields of a ticket's proof
+/// are described at the rule for [`GetTicket`].
 impl Decide for JoinLogin {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let Ticket { session, proof } = &self.ticket;
         let is_known =
             context.hsm.sessions.tickets.get(&SessionId(*session)) == Some(&sha256(proof.expose()));
-        let (named, user) =
+        let (named_id, named_user) =
             context.hsm.find_user(self.user_type, &self.name).map_err(|_| Refusal::LoginFailure)?;
-        let [method, password] = stamp(user);
-        let given = proof.expose().get(32..).and_then(|given| given.strip_prefix(&method));
-        let is_stale = given.is_some_and(|given| sha256(given) != sha256(&password));
-        let [issuer, closed] = context.hsm.generation(named);
-        let is_closed = proof.expose().strip_prefix(&issuer).is_some_and(|rest| !rest.starts_with(&closed));
+
+        // The ticket shows a change of password if its `method` is the current one, but its `password` is not.
+        let [method, password] = proof_suffix(named_user);
+        let password_in_ticket =
+            proof.expose().get(PROOF_METHOD_OFFSET..).and_then(|suffix| suffix.strip_prefix(&method));
+        let has_password_changed =
+            password_in_ticket.is_some_and(|in_ticket| sha256(in_ticket) != sha256(&password));
+
+        // The ticket shows that the sessions were closed if this HSM is its `issuer`, but `closed` is another time.
+        let [issuer, closed] = context.hsm.proof_prefix(named_id);
+        let were_sessions_closed =
+            proof.expose().strip_prefix(&issuer).is_some_and(|rest| !rest.starts_with(&closed));
+
         match context.hsm.user_of(SessionId(*session)) {
-            Some((user, _)) if is_known && user == named => {
+            Some((user, _)) if is_known && user == named_id => {
                 Ok(Accepted::with_event(Event::LoginJoined { session: context.caller, user }))
             }
             None if is_known => Err(Refusal::LoginEnded.into()),
-            _ if is_closed => Err(Refusal::LoginEnded.into()),
-            _ if is_stale => Err(Refusal::PasswordChanged.into()),
+            _ if were_sessions_closed => Err(Refusal::LoginEnded.into()),
+            _ if has_password_changed => Err(Refusal::PasswordChanged.into()),
             _ => Err(Refusal::LoginFailure.into()),
         }
     }
 }
 
-/// Returns hashes of the password's parameters and of its whole hash. They do not help to guess it, as the
-/// salt is a secret of the clone family.
-fn stamp(user: &User) -> [[u8; 32]; 2] {
+/// Returns the fields `method` and `password` of a ticket's proof. They do not help to guess the password, because the
+/// salt is a secret of the cluster and its clones.
+fn proof_suffix(user: &User) -> [[u8; 32]; 2] {
     let hash = user.password.0.as_str();
-    [hash.rsplit_once('$').unwrap_or_default().0, hash].map(|part| sha256(part.as_bytes()))
+    // The hash is a PHC string, such as `$argon2id$v=19$<parameters>$<salt>$<output>`.
+    let (method, _output) = hash.rsplit_once('$').unwrap_or_default();
+    [method, hash].map(|part| sha256(part.as_bytes()))
 }
 
 impl Hsm {
@@ -170,13 +196,13 @@ impl Hsm {
         self.keys.end_session(Some(session));
     }
 
-    /// Returns when a user's sessions were last closed, or 0.
+    /// Returns when an officer last closed a user's sessions, in microseconds since the Unix epoch, or 0 for never.
     pub(super) fn closed_at(&self, user: UserId) -> u64 {
         self.sessions_closed.get(&user).copied().unwrap_or_default()
     }
 
-    /// Returns the prefix of a ticket: the issuing HSM, and when the user's sessions were last closed.
-    fn generation(&self, user: UserId) -> [[u8; 8]; 2] {
+    /// Returns the fields `issuer` and `closed` of a ticket's proof.
+    fn proof_prefix(&self, user: UserId) -> [[u8; 8]; 2] {
         let issuer = sha256(self.identity.hsm_id.as_bytes()).first_chunk().copied().unwrap_or_default();
         [issuer, self.closed_at(user).to_be_bytes()]
     }
@@ -189,7 +215,11 @@ impl Hsm {
 
     /// Returns the sessions on which a user is logged in.
     pub(super) fn sessions_of(&self, user: UserId) -> impl Iterator<Item = SessionId> {
-        self.sessions.users.iter().filter(move |(_, of)| **of == user).map(|(session, _)| *session)
+        self.sessions
+            .users
+            .iter()
+            .filter(move |(_, logged_in)| **logged_in == user)
+            .map(|(session, _)| *session)
     }
 
     /// Returns whether a user is logged in on any session other than `except`.
@@ -210,7 +240,7 @@ impl Hsm {
     }
 
     fn set_session_user(&mut self, session: SessionId, user: UserId) {
-        // The session's previous user may have been a different one.
+        // The session's quorum tokens end, because they may have been issued to a different user.
         self.tokens.end_session(session);
         self.sessions.open(session, user);
     }

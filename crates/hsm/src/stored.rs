@@ -1,7 +1,8 @@
-//! The stored formats of events and snapshots, including those of earlier releases.
+//! The formats in which an HSM is stored, including those of earlier releases. A store has snapshots of the whole HSM,
+//! and the events of each decision.
 //!
-//! Each value starts with a format byte. Every format that was ever written stays readable, and
-//! `tests/earlier/` has an HSM in each. When you change a stored type, keep the old one here and add a new
+//! Each stored value starts with a byte that gives its format. Every format that was ever written stays readable, and
+//! `tests/earlier/` has an HSM in each format. When you change a stored type, keep the old type here and add a new
 //! format number.
 
 use postcard::take_from_bytes;
@@ -24,19 +25,31 @@ use protocol::message::OperationId;
 use protocol::user::UserId;
 use protocol::{ClusterType, Reply};
 
-/// The current format of the events of one decision. Format 3 ends with [`Event::HandleAssigned`], and format
-/// 2 before it. Format 1 has two layouts: `WithoutCredentials` and that of format 2.
+/// The current format of the events of one decision.
+///
+/// Formats 2 to 4 differ only in which variants of [`Event`] they can have. The last variant of format 3 is
+/// [`Event::HandleAssigned`], and format 2 has only the variants before that. Format 1 was written in two layouts: that
+/// of format 2, and an earlier layout in which a [`CommittedOperation`] has no credentials.
 pub const EVENTS: u8 = 4;
 
-/// The current snapshot format: an [`Hsm`], the histories of its keys, the stored certificates, mutual TLS,
-/// the versions of certificates, and a list of tagged sections.
+/// The current format of a snapshot.
 ///
-/// Format 9 has no section of lost shares, and format 8 none of tombstones. Format 7 has the first four parts,
-/// then the key templates, the versions of certificates, and the cluster type with the unmodifiable keys.
-/// Format 6 lacks the last of these, format 5 the last two, and so on. Format 1 has two layouts.
+/// | Format | Contents, in order |
+/// | --- | --- |
+/// | 1 | an [`Hsm`] or an [`HsmWithoutCredentials`] |
+/// | 2 | an `Hsm`, and the histories of its keys |
+/// | 3 | format 2, and the stored certificates |
+/// | 4 | format 3, and the mutual TLS settings |
+/// | 5 | format 4, and the keys' wrap and unwrap templates |
+/// | 6 | format 5, and the certificates' change counts |
+/// | 7 | format 6, the cluster type, and the handles of the unmodifiable keys |
+/// | 8 | format 4, the certificates' change counts, and a list of tagged sections |
+/// | 9 | like format 8, but a section may have the records of deleted keys |
+/// | 10 | like format 9, but a section may have the key shares of lost users |
 pub const SNAPSHOT: u8 = 10;
 
-/// A section of a snapshot. A missing section leaves its default, so a new one needs no new reader.
+/// A section of a snapshot. If a section is missing, that part of the HSM keeps its default. So the same code reads the
+/// snapshots from before and after a new section was added.
 ///
 /// A new variant must be appended, and must raise [`SNAPSHOT`]: otherwise an earlier release would report the
 /// store as damaged instead of newer.
@@ -117,13 +130,15 @@ impl Hsm {
 
     fn from_format_6_or_7(bytes: &[u8]) -> Option<Self> {
         let (mut hsm, rest) = Self::take_format_5(bytes)?;
-        let frozen: Vec<KeyHandle>;
-        (hsm.certificates.changes, (hsm.cluster_type, frozen)) =
+        let unmodifiable: Vec<KeyHandle>;
+        // Format 6 ends after the change counts, so the other two values get their defaults.
+        (hsm.certificates.changes, (hsm.cluster_type, unmodifiable)) =
             decode_exact(rest).or_else(|| Some((decode_exact(rest)?, Default::default())))?;
-        frozen.into_iter().for_each(|handle| hsm.freeze(handle));
+        unmodifiable.into_iter().for_each(|handle| hsm.freeze(handle));
         Some(hsm)
     }
 
+    /// Decodes the parts that format 5 has, and returns the bytes that follow them.
     fn take_format_5(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let (mut hsm, rest) = Self::take_format_4(bytes)?;
         let (templates, rest) = take_from_bytes::<Vec<(KeyHandle, KeyTemplates)>>(rest).ok()?;
@@ -131,6 +146,7 @@ impl Hsm {
         Some((hsm, rest))
     }
 
+    /// Decodes the parts that format 4 has, and returns the bytes that follow them.
     fn take_format_4(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let ((hsm, histories, certificates, mutual_tls), rest) =
             take_from_bytes::<(Self, _, _, _)>(bytes).ok()?;
@@ -162,8 +178,8 @@ impl Hsm {
     }
 }
 
-/// Decodes a value that consumes all bytes. That tells apart two layouts with one format number: the wrong
-/// one ends too early or too late.
+/// Decodes a value, and fails unless it consumes all bytes. This tells apart two layouts that have the same format
+/// number, because decoding with the wrong layout ends too early or too late.
 fn decode_exact<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     take_from_bytes(bytes).ok().and_then(without_rest)
 }
@@ -180,7 +196,7 @@ struct WithoutCredentials {
     reply: Reply,
 }
 
-/// The index of [`Event::Performed`] among the variants.
+/// The index of [`Event::Performed`] among the variants, which is the first byte of that event's encoding.
 const PERFORMED: u8 = 8;
 
 /// Decodes events with the earlier layout of [`CommittedOperation`]. All other variants are unchanged.
@@ -209,6 +225,7 @@ pub struct HsmWithoutCredentials {
     users: imbl::OrdMap<UserId, User>,
     next_user: u32,
     keys: Keys,
+    /// The operations in the idempotency cache, oldest first.
     done: Vec<WithoutCredentials>,
     audit: AuditHead,
     m_values: MValues,

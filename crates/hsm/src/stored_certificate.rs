@@ -1,4 +1,5 @@
-//! The rules for certificates that applications store in an HSM.
+//! The rules for certificates that applications store in an HSM, and the replication of those certificates between the
+//! HSMs of a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,17 +17,24 @@ use protocol::stored_certificate::{
     RemoveCertificate, StoreCertificate, StoredCertificate,
 };
 
+/// The maximum length of a certificate's label, in characters.
+const MAX_LABEL_CHARS: usize = 127;
+
+/// The maximum length of a certificate's `CKA_ID`, in bytes.
+const MAX_ID_LEN: usize = 128;
+
 /// All stored certificates of an HSM.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StoredCertificates {
     all: OrdMap<CertificateId, Arc<StoredCertificate>>,
-    /// How often each certificate was stored. A removed one's entry is its tombstone. A snapshot stores these
-    /// separately.
+    /// How often each certificate was stored. An ID that is here but not in `all` belongs to a removed certificate. A
+    /// snapshot stores this map separately.
     #[serde(skip)]
     pub(super) changes: OrdMap<CertificateId, u32>,
 }
 
-/// The version of a stored certificate. The greater one wins: a removal, or else the one with more changes.
+/// The version of a stored certificate. If two HSMs have different versions, the greater version wins. A removal is
+/// greater than any stored version. Stored versions are ordered by their number of changes, and then by their hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum CertificateVersion {
     /// The number of changes, and a hash of the content.
@@ -40,6 +48,7 @@ pub enum CertificateVersion {
 pub struct OfferedCertificate {
     id: CertificateId,
     changes: u32,
+    /// The certificate, or `None` if it was removed.
     certificate: Option<Arc<StoredCertificate>>,
 }
 
@@ -72,7 +81,7 @@ impl Hsm {
         })
     }
 
-    /// Returns the events that accept another HSM's version of a certificate, if it is the greater one.
+    /// Returns the events that accept another HSM's version of a certificate, if it is greater than this HSM's.
     #[must_use]
     pub fn replicate_certificate(&self, offered: OfferedCertificate, now: u64) -> Vec<Event> {
         let own = self.offer_certificate(offered.id);
@@ -81,6 +90,8 @@ impl Hsm {
         }
         let opcode =
             if offered.certificate.is_some() { StoreCertificate::OPCODE } else { RemoveCertificate::OPCODE };
+        // A version that differs only in its change count gets no audit record, and neither does the removal of a
+        // certificate that this HSM never had.
         let is_changed = own.and_then(|own| own.certificate) != offered.certificate;
         let commands = opcode.filter(|_| is_changed).map(|opcode| (Opcode(opcode), None));
         [Event::CertificateFollowed(offered)]
@@ -135,13 +146,16 @@ impl Decide for StoreCertificate {
         } = &*self.certificate;
 
         let parts = [subject, issuer, serial_number, start_date, end_date, public_key_info];
-        let is_short = label.chars().count() <= 127 && id.len() <= 128 && value.len() <= MAX_VALUE;
-        if value.is_empty() || !is_short || parts.iter().any(|part| part.len() > MAX_PART) {
+        let is_within_limits =
+            label.chars().count() <= MAX_LABEL_CHARS && id.len() <= MAX_ID_LEN && value.len() <= MAX_VALUE;
+        if value.is_empty() || !is_within_limits || parts.iter().any(|part| part.len() > MAX_PART) {
             return Err(Refusal::InvalidInput.into());
         }
 
         let all = &context.hsm.certificates.all;
-        if !all.contains_key(&self.id) && context.hsm.certificates.changes.contains_key(&self.id) {
+        let was_removed =
+            !all.contains_key(&self.id) && context.hsm.certificates.changes.contains_key(&self.id);
+        if was_removed {
             return Err(Refusal::InvalidHandle.into());
         }
         if all.len() >= MAX_CERTIFICATES && !all.contains_key(&self.id) {

@@ -1,4 +1,9 @@
-//! The rules for creation templates, which are the same for generated, unwrapped and imported keys.
+//! Validates the template of a new key, and builds the key from it. This is the same for generated, unwrapped and
+//! imported keys.
+//!
+//! There are two kinds of templates. A [`Template`] has a label, an ID, sharing and an M value, which is the number of
+//! users who must approve an operation with the key. A [`KeyTemplate`] is what a PKCS #11 application gives, and
+//! [`with_template`] converts it to a `Template`.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -11,11 +16,12 @@ use protocol::key_properties::KeyProperties;
 use protocol::user::{UserId, UserType};
 
 impl Context<'_> {
-    /// Validates a template for new keys of the caller, one of each class.
+    /// Validates a template from which the caller wants to create one key of each of these classes.
     pub(super) fn check_template(&self, template: &Template, classes: &[KeyClass]) -> Result<(), Refusal> {
         let (owner, _) = self.user()?;
         let users: BTreeSet<_> = template.shared_with.iter().collect();
         let is_session = template.lifetime == Lifetime::Session;
+        // The owner can approve too.
         let approvers = users.len().saturating_add(1);
         if template.label.len() > MAX_TEXT
             || template.id.len() > MAX_TEXT
@@ -26,7 +32,8 @@ impl Context<'_> {
         {
             return Err(Refusal::InvalidInput);
         }
-        // The two keys of a pair share an ID, even if they are imported separately.
+        // An ID must be unique only among the keys of one class, because the two keys of a pair share their ID even if
+        // they are imported separately.
         let is_taken =
             |key: &Key| key.attributes.id == template.id && classes.contains(&key.attributes.class);
         if !template.id.is_empty() && self.hsm.keys.all().any(|(_, key)| is_taken(key)) {
@@ -57,13 +64,14 @@ impl Context<'_> {
     /// Like [`create`](Self::create), with a template for each key.
     pub(super) fn create_each(&self, new: Vec<(NewKey, Template)>) -> RuleResult<Vec<KeyHandle>> {
         let (owner, _) = self.user()?;
+        // A test can choose the handles of the next keys. `new_handles` uses those choices, and `own_handles` does not.
         let handles = match new.as_slice() {
             [(key, template)] if is_transport_key(key, template) => self.own_handles(1)?,
             _ => self.new_handles(new.len())?,
         };
         let created = |(handle, (new, template)): (&KeyHandle, (NewKey, Template))| Event::KeyCreated {
             handle: *handle,
-            session: Some(self.caller).filter(|_| template.lifetime == Lifetime::Session),
+            session: (template.lifetime == Lifetime::Session).then_some(self.caller),
             key: build_key(&new, &template, owner),
         };
         let events = handles.iter().zip(new).map(created).collect();
@@ -87,17 +95,18 @@ impl Context<'_> {
 }
 
 impl Hsm {
-    /// Rejects sharing a key with its owner, or with users other than CUs.
+    /// Rejects sharing a key with its owner, or with anyone who is not a crypto user.
     pub(super) fn check_shareable_with(&self, users: &[UserId], owner: UserId) -> Result<(), Refusal> {
-        let is_other = |user: &UserId| {
+        let is_other_cu = |user: &UserId| {
             *user != owner && self.users.get(user).is_some_and(|user| user.user_type == UserType::Cu)
         };
-        if users.iter().all(is_other) { Ok(()) } else { Err(Refusal::InvalidInput) }
+        if users.iter().all(is_other_cu) { Ok(()) } else { Err(Refusal::InvalidInput) }
     }
 }
 
-/// Returns whether a key looks like the one that a client makes for itself to export another. No user sees that key,
-/// so it must not take a chosen handle.
+/// Returns whether a key looks like a transport key: the temporary key with which a client wraps another key, and then
+/// decrypts the result, to export that key's value. No user sees a transport key, so it must not use up a handle that a
+/// test has chosen.
 fn is_transport_key(key: &NewKey, template: &Template) -> bool {
     let Attributes { wrap, decrypt, unwrap, encrypt, .. } = key.attributes;
     let is_anonymous = template.label.is_empty() && template.id.is_empty();
@@ -105,7 +114,7 @@ fn is_transport_key(key: &NewKey, template: &Template) -> bool {
     is_hidden && wrap && decrypt && !unwrap && !encrypt
 }
 
-/// Applies a PKCS #11 template's flags to a new key, and converts the rest of it.
+/// Returns the new key with a PKCS #11 template's flags applied, and the rest of that template as a [`Template`].
 pub(super) fn with_template(new: &NewKey, template: &KeyTemplate) -> (NewKey, Template) {
     let attributes = template.flags.apply_to(new.attributes.clone());
     (NewKey { attributes, material: new.material.clone() }, template.clone().into())

@@ -1,8 +1,11 @@
-//! The times of deletions and restorations, of which the later one wins.
+//! Timestamps that order the deletion of a key and its restoration, so that the later of the two wins.
 //!
-//! A key's history cannot order them: the HSM that gets a deliberate copy may never have heard of the deletion, and the
-//! one that deletes the key may never have heard of the copy. An HSM's timestamp is later than any that it knows for the
-//! key, so the clocks matter only in those cases.
+//! A key is *restored* when a user copies it to an HSM on purpose, for example with `syncKey`. A key's history cannot
+//! always order a deletion and a restoration. The HSM that gets the copy may never have heard of the deletion, and the
+//! HSM that deletes the key may never have heard of the copy.
+//!
+//! An HSM makes each new timestamp later than all that it knows for the key. So the HSMs' clocks matter only if one HSM
+//! has not heard of the other's action.
 
 use super::{Decision, Event, History, Hsm, KeyState, Verdict, Version};
 use protocol::key::KeyHandle;
@@ -17,7 +20,7 @@ pub(super) struct Timestamp {
     pub(super) fate: Fate,
 }
 
-/// What happened to a key. At equal times, the last variant wins.
+/// What happened to a key. If two timestamps have the same time, the deletion wins, because it is the last variant.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fate {
     Restored,
@@ -25,10 +28,11 @@ pub(super) enum Fate {
 }
 
 impl Hsm {
-    /// Returns the events that record when a decision deleted or restored keys. They must follow its own events.
+    /// Returns the events that record when a decision deleted or restored keys. Call this before applying the decision,
+    /// and append the result to the decision's events.
     #[must_use]
     pub fn timestamps(&self, request: &Request, decision: &Decision, now: u64) -> Vec<Event> {
-        // A dry run and a repeated request have no events.
+        // A dry run and a repeated request have a reply but no events. They change nothing, so they get no timestamp.
         let (Verdict::Reply(reply), [_, ..]) = (&decision.verdict, decision.events.as_slice()) else {
             return Vec::new();
         };
@@ -37,13 +41,15 @@ impl Hsm {
             self.keys.token(*handle).is_ok().then_some(*handle)
         });
         let timestamp = |handle| {
-            let known = self.histories.get(handle).map_or(0, History::decided_at);
-            let known = known.max(self.tombstones.latest(handle));
-            Event::KeyTimestamped { handle, at: now.max(known.saturating_add(1)) }
+            let in_history = self.histories.get(handle).map_or(0, History::decided_at);
+            let latest_known = in_history.max(self.tombstones.last_deleted_at(handle));
+            Event::KeyTimestamped { handle, at: now.max(latest_known.saturating_add(1)) }
         };
-        deleted.chain(restored(request, reply)).map(timestamp).collect()
+        deleted.chain(restored_keys(request, reply)).map(timestamp).collect()
     }
 
+    /// Records the time in the key's history. The deletion or restoration itself has already been applied, so the
+    /// presence of the key tells which of the two it was.
     pub(super) fn apply_timestamp(&mut self, handle: KeyHandle, at: u64) {
         let fate = if self.keys.token(handle).is_ok() { Fate::Restored } else { Fate::Deleted };
         let mut past = self.histories.get(handle).cloned().unwrap_or_default();
@@ -52,10 +58,11 @@ impl Hsm {
     }
 }
 
-/// Returns the keys that a request has copied on purpose. That includes a key which the HSM had already, because it may
-/// have missed the deletion.
-fn restored(request: &Request, reply: &Reply) -> Vec<KeyHandle> {
-    let restored = |existing: OnConflict, outcome: &InsertOutcome<KeyHandle>| {
+/// Returns the keys that a request has restored. A key that the HSM already had counts too, because the HSM may have
+/// missed the key's deletion on other HSMs.
+fn restored_keys(request: &Request, reply: &Reply) -> Vec<KeyHandle> {
+    // `Commit` is the last step of creating a key, and `Differs` means that the copy was not inserted.
+    let if_restored = |existing: OnConflict, outcome: &InsertOutcome<KeyHandle>| {
         (existing != OnConflict::Commit && !matches!(outcome, InsertOutcome::Differs(..)))
             .then(|| *outcome.id())
     };
@@ -63,11 +70,11 @@ fn restored(request: &Request, reply: &Reply) -> Vec<KeyHandle> {
         (Request::InsertKey(insert), Reply::InsertKey(outcome))
             if insert.place == HandleChoice::SameHandle =>
         {
-            Vec::from_iter(restored(insert.existing, outcome))
+            Vec::from_iter(if_restored(insert.existing, outcome))
         }
         (Request::InsertKeys(insert), Reply::InsertKeys(rows)) => {
             let rows = insert.copies.iter().zip(rows);
-            rows.filter_map(|(copy, row)| restored(copy.existing, row.as_ref().ok()?)).collect()
+            rows.filter_map(|(copy, row)| if_restored(copy.existing, row.as_ref().ok()?)).collect()
         }
         _ => Vec::new(),
     }
@@ -95,7 +102,11 @@ impl History {
 }
 
 impl Timestamp {
-    /// Encodes the timestamp as a version that no key has. HSMs of earlier releases keep it and pass it on.
+    /// Encodes the timestamp as an entry of a key's history. The entry is a version that no key can have, so HSMs of
+    /// earlier releases keep it and pass it on without understanding it.
+    ///
+    /// The entry's change count is `u32::MAX`. Its state has the fate in the first byte, and the time in the last eight
+    /// bytes.
     fn entry(self) -> Version {
         let mut state = u128::from(self.at).to_be_bytes();
         state[0] = match self.fate {
@@ -105,6 +116,7 @@ impl Timestamp {
         Version { changes: u32::MAX, state: KeyState(state) }
     }
 
+    /// Decodes an [`entry`](Self::entry). Returns `None` if the entry is a real version of the key.
     fn of(entry: &Version) -> Option<Self> {
         let fate = match (entry.changes, entry.state.0) {
             (u32::MAX, [RESTORED, ..]) => Fate::Restored,
@@ -115,6 +127,6 @@ impl Timestamp {
     }
 }
 
-/// The first byte of an encoded timestamp.
+// The values of the first byte of an encoded timestamp.
 const RESTORED: u8 = 1;
 const DELETED: u8 = 2;

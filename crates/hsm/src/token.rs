@@ -1,6 +1,11 @@
-//! Quorum tokens: issued to a session, approved by signatures, and consumed by one operation.
+//! Quorum tokens, which collect the approvals for an operation that M of N users must approve. They are unrelated to
+//! PKCS #11 tokens and token keys.
 //!
-//! They are not stored: a token ends with its session's login, so it never outlives a restart.
+//! A session requests a token for a [`Service`], which is a class of operations. The client writes the tokens of one or
+//! more HSMs to a *token file*. Each approver signs that file, and the session submits the signatures. The approved
+//! operation then consumes the token.
+//!
+//! Tokens are not stored. A token ends with its session's login, so it never outlives a restart.
 
 use std::collections::BTreeMap;
 
@@ -19,19 +24,25 @@ use protocol::user::{UserId, UserType};
 /// The maximum number of tokens on an HSM.
 pub const MAX_TOKENS: usize = 1024;
 
-/// How long a token can be approved and used, in microseconds.
-const VALIDITY: u64 = 600 * 1_000_000;
+/// The handle in a token whose service is not about a key.
+const NO_KEY: KeyHandle = KeyHandle(0);
 
-/// How far the clock may be set back without expiring tokens, in microseconds.
-const CLOCK_STEP: u64 = 60 * 1_000_000;
+const MICROS_PER_SECOND: u64 = 1_000_000;
+
+/// How long a token can be approved and used, in microseconds.
+const VALIDITY: u64 = 600 * MICROS_PER_SECOND;
+
+/// How far the clock may be set back behind a token's time of issue before the token expires, in microseconds.
+const CLOCK_STEP: u64 = 60 * MICROS_PER_SECOND;
 
 /// All tokens of an HSM, by ID.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Tokens {
     held: BTreeMap<u32, HeldToken>,
-    last: u32,
+    last_id: u32,
 }
 
+/// A token that the HSM has issued, with the session and user that requested it, and its approvals so far.
 #[derive(Clone, PartialEq, Eq)]
 struct HeldToken {
     token: Token,
@@ -39,13 +50,13 @@ struct HeldToken {
     user: UserId,
     /// The time of issue, in microseconds since the Unix epoch.
     issued: u64,
-    /// The key of each approval. An approval lapses if the key is replaced, and no key approves twice,
-    /// whoever holds it.
+    /// The public key with which each approver has signed. An approval lapses if the approver registers another key.
+    /// The same key cannot approve twice, even if another user has registered it since.
     approvals: BTreeMap<UserId, PublicKey>,
 }
 
 impl HeldToken {
-    /// Returns the remaining validity in microseconds. Setting the clock back never extends it.
+    /// Returns the remaining validity in microseconds. Even if the clock was set back, that is at most [`VALIDITY`].
     fn time_left(&self, now: u64) -> u64 {
         if now.saturating_add(CLOCK_STEP) < self.issued {
             return 0;
@@ -60,7 +71,7 @@ impl HeldToken {
 
 impl Tokens {
     pub(super) fn add(&mut self, token: Token, session: SessionId, user: UserId, issued: u64) {
-        self.last = self.last.max(token.about.id);
+        self.last_id = self.last_id.max(token.about.id);
         let approvals = BTreeMap::new();
         self.held.insert(token.about.id, HeldToken { token, session, user, issued, approvals });
     }
@@ -71,7 +82,8 @@ impl Tokens {
         }
     }
 
-    /// Removes the tokens for a key whose handle may now refer to another.
+    /// Removes the tokens for a handle. Call this when the handle's key is deleted or replaced, so that the tokens
+    /// cannot approve anything for another key.
     pub(super) fn remove_for_key(&mut self, handle: KeyHandle) {
         self.held.retain(|_, held| held.token.about.key != handle);
     }
@@ -100,7 +112,7 @@ impl Decide for GetToken {
             return Err(RuleError::Needs(Work::Random));
         };
         let Identity { hsm_id, node_id, .. } = &context.hsm.identity;
-        let id = context.hsm.tokens.last.saturating_add(1);
+        let id = context.hsm.tokens.last_id.saturating_add(1);
         let about = TokenInfo { id, service: self.service, node: *node_id, key: self.key, user: name };
         let token = Token { about, hsm_id: hsm_id.clone(), nonce: *nonce };
         let session = context.caller;
@@ -138,7 +150,8 @@ impl Decide for ListTokens {
         let row = |held: &HeldToken| {
             let about = held.token.about.clone();
             TokenRow {
-                validity: u32::try_from(held.time_left(context.env.now) / 1_000_000).unwrap_or_default(),
+                validity: u32::try_from(held.time_left(context.env.now) / MICROS_PER_SECOND)
+                    .unwrap_or_default(),
                 required: context.hsm.required_m(about.service, about.key).unwrap_or(1),
                 approvers: context.hsm.valid_approvers(held).map(str::to_owned).collect(),
                 about,
@@ -158,8 +171,8 @@ impl Decide for DeleteTokens {
                 (token, _) => Ok(Accepted::with_event(Event::TokenRemoved(token))),
             },
             Self::All => {
-                let own = held.iter().filter(|(_, held)| held.user == user);
-                Ok(Accepted::new((), own.map(|(token, _)| Event::TokenRemoved(*token)).collect()))
+                let callers_tokens = held.iter().filter(|(_, held)| held.user == user);
+                Ok(Accepted::new((), callers_tokens.map(|(token, _)| Event::TokenRemoved(*token)).collect()))
             }
             Self::OfEverybody if user_type == UserType::Co => {
                 Ok(Accepted::new((), held.keys().map(|token| Event::TokenRemoved(*token)).collect()))
@@ -182,14 +195,15 @@ impl Context<'_> {
         self.hsm.tokens.held.iter().find(|(_, held)| is_approved(held)).map(|(id, _)| *id)
     }
 
-    /// Returns an expired token to evict, if the HSM is full. Fails if it is full and none has expired.
+    /// Returns the ID of an expired token to evict if there is no room for the requested token, or `None` if there is
+    /// room. Fails if there is no room and no token has expired.
     fn token_to_evict(&self, op: &GetToken) -> Result<Option<u32>, Refusal> {
         let held = &self.hsm.tokens.held;
-        let is_for_key = |held: &&HeldToken| held.token.about.key != KeyHandle(0);
+        let is_for_key = |held: &&HeldToken| held.token.about.key != NO_KEY;
+        // Tokens for keys get only half of the capacity. The other half is reserved for crypto officers, because any
+        // crypto user can create a key that needs approvals, and request tokens for it.
         let is_full = held.len() >= MAX_TOKENS
-            // Half of the capacity is reserved for COs, because any CU can create a key with an M value and
-            // request tokens for it.
-            || (op.key != KeyHandle(0) && held.values().filter(is_for_key).count() >= MAX_TOKENS / 2);
+            || (op.key != NO_KEY && held.values().filter(is_for_key).count() >= MAX_TOKENS / 2);
         if !is_full {
             return Ok(None);
         }
@@ -201,8 +215,14 @@ impl Context<'_> {
     fn check_requester(&self, op: &GetToken) -> Result<(UserId, String), Refusal> {
         let (id, user) = self.user()?;
         let is_for_officers = match op.service {
-            Service::UseKey => self.usable_key(op.key).map(|_| false)?,
-            Service::ManageKey => self.own_key(op.key).map(|_| false)?,
+            Service::UseKey => {
+                self.usable_key(op.key)?;
+                false
+            }
+            Service::ManageKey => {
+                self.own_key(op.key)?;
+                false
+            }
             Service::UserManagement | Service::MiscCo | Service::Cluster => true,
             Service::BackupByCu | Service::BackupByCo | Service::Cloning => {
                 return Err(Refusal::ServiceNotOffered);
@@ -211,7 +231,7 @@ impl Context<'_> {
         if is_for_officers && user.user_type != UserType::Co {
             return Err(Refusal::NotAuthorized);
         }
-        if is_for_officers && op.key != KeyHandle(0) {
+        if is_for_officers && op.key != NO_KEY {
             return Err(Refusal::InvalidInput);
         }
         if !user.has_name(user.user_type, &op.name) {
@@ -220,7 +240,8 @@ impl Context<'_> {
         Ok((id, user.name.as_str().to_owned()))
     }
 
-    /// Returns the token in the file that was issued to this session.
+    /// Returns this HSM's token in a token file, with its ID. Fails unless the token was issued to the caller's
+    /// session.
     fn own_token_in(&self, file: &[u8]) -> Result<(u32, &HeldToken), Refusal> {
         let (user, _) = self.user()?;
         match self.hsm.token_in(file)? {
@@ -232,10 +253,11 @@ impl Context<'_> {
 }
 
 impl Hsm {
-    /// Returns this HSM's only token in a file.
+    /// Returns this HSM's token in a token file, with its ID.
     fn token_in(&self, file: &[u8]) -> Result<(u32, &HeldToken), Refusal> {
         let tokens = Token::parse_file(file).map_err(|_| Refusal::InvalidInput)?;
-        // With two, it would be ambiguous which one a signature approves.
+        // The file must have exactly one token of this HSM. With two, it would be ambiguous which token a signature
+        // approves.
         let mut own_tokens = tokens.iter().filter(|token| token.hsm_id == self.identity.hsm_id);
         let token = own_tokens.next().ok_or(Refusal::TokenForeign)?;
         if own_tokens.next().is_some() {
@@ -249,9 +271,10 @@ impl Hsm {
     /// that they signed with.
     fn valid_approvers<'a>(&'a self, held: &'a HeldToken) -> impl Iterator<Item = &'a str> {
         let TokenInfo { service, key, .. } = held.token.about;
-        held.approvals.iter().filter_map(move |(id, by)| {
+        held.approvals.iter().filter_map(move |(id, signed_with)| {
             let user = self.users.get(id).filter(|_| self.may_approve(*id, service, key))?;
-            let has_key_still = user.quorum_key.as_ref().is_some_and(|now| now.public_key == *by);
+            let has_key_still =
+                user.quorum_key.as_ref().is_some_and(|current| current.public_key == *signed_with);
             has_key_still.then_some(user.name.as_str())
         })
     }
