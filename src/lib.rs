@@ -25,8 +25,7 @@
 //! keys. [`cluster`] addresses each server separately. The `examples` directory has complete programs.
 //!
 //! Stable modules only grow: a renamed item keeps a deprecated alias. Enums may gain variants, and structs that only this
-//! library creates may gain fields. The other modules keep their paths, and their public items are not renamed
-//! either, but other programs should rely only on the stable modules.
+//! library creates may gain fields. All other modules keep their paths, but their items may change.
 //!
 //! # Layout
 //!

@@ -105,7 +105,7 @@ pub enum Unstable {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Origin {
-    /// The arguments and the files alone determine the results.
+    /// The arguments and the files. If the command records no other origin, they alone determine the results.
     Input,
     /// The value of this key.
     Key(KeyHandle),
@@ -206,7 +206,8 @@ impl CommandResult {
         if outcome.is_success() {
             result.error = None;
         } else {
-            // A failed command may still have created its key on some HSMs. Its effects on users are not reliable.
+            // A failed command may still have created its key on some HSMs. An effect on a user is dropped, because a
+            // command may record that effect before it sends its request.
             result.effects.retain(|effect| matches!(effect, Effect::KeyCreated(_)));
         }
         result

@@ -70,7 +70,7 @@ impl<A: ?Sized> Cursor<'_, A> {
             Kind::UserIds => self.share_recipients(),
             Kind::Handle => self.keys(),
             Kind::Server => (0..self.known.server_count()).map(|number| number.to_string()).collect(),
-            // The quorum services: user management, other CO operations, key use and key management.
+            // These numbers stand for user management, setting M values, key use and key management.
             Kind::Service => words(&["3", "4", "5", "6"]),
             Kind::Attribute => self.attributes(|_| true, Some((ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME))),
             Kind::SettableAttribute => self.attributes(|attribute| attribute.set_by() != SetBy::Nobody, None),
@@ -86,8 +86,9 @@ impl<A: ?Sized> Cursor<'_, A> {
         users
     }
 
-    /// Offers user IDs, with the users' names as descriptions. Once something other than a digit is typed, offers the
-    /// names themselves. `list` is the finished part of a comma-separated list, such as `3,4,`, and may be empty.
+    /// Offers user IDs, with the users' names as descriptions. If the typed user does not begin with a digit, the
+    /// management console offers the names instead. `list` is the finished part of a comma-separated list, such as
+    /// `3,4,`, and may be empty.
     fn user_references(&self, list: &str, user_type: Option<UserType>) -> Vec<Candidate> {
         let users = self.users(user_type);
         let typed = self.word.strip_prefix(list).unwrap_or_default();

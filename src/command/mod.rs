@@ -53,7 +53,7 @@ pub struct Command<A: ?Sized + 'static> {
 pub struct Permission {
     /// The users who may run the command.
     pub access: Access,
-    /// The quorum service, that is, the class of operations whose required approvals apply to the command.
+    /// The command's quorum service, that is, the class of operations that decides which approvals it needs.
     pub service: Option<Service>,
 }
 

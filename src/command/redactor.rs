@@ -18,7 +18,7 @@ pub(super) struct Redactor<'t, A: ?Sized + 'static> {
 enum RedactorState {
     /// The next word should name a command.
     Name,
-    /// The line is a command without a secret. Its words are shown, unless another command follows on the same line.
+    /// The line is a command without a secret. Its words are shown, until a word names a command with a secret.
     Public,
     /// A comment. If its last word may abbreviate a command with a secret, these are that command's arguments.
     Comment(Option<&'static [Argument]>),
@@ -96,7 +96,7 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
         // The name may be followed by a separator such as `;`.
         let name = word.trim_end_matches(ends_name);
         let command = match self.table.find(word).or_else(|_| self.table.find(name)) {
-            // A whole command line may follow `help`.
+            // Someone may type a whole command after `help`, including its password.
             Ok(command) if std::ptr::eq(command, self.table.help) => return RedactorState::Name,
             Ok(command) => Some(command),
             Err(_) if self.table.layout == Layout::ByFlag && !is_like_secret(word) => {

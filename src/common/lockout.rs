@@ -46,8 +46,8 @@ pub(crate) fn tries_left(user: &UserRow, who: &str) -> Option<String> {
     }
 }
 
-/// Says how a locked user can be unlocked. A CO does that by changing the password. If no CO can, it takes
-/// `hsmd unlock` on each HSM's directory.
+/// Says how a locked user can be unlocked. A CO does that by changing the password. If no CO can, the owner of each
+/// HSM has to run `hsmd unlock` on the HSM's directory.
 fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, secret_word: &str) -> String {
     let is_unlocked_co = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
     // No CO can change the AU's password.

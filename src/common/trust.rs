@@ -24,7 +24,7 @@ pub(crate) fn trust_advice(cluster: &Cluster, server: &Server) -> Option<TrustAd
     };
     let path = ca_file(server)?;
     let real_path = path.canonicalize().ok();
-    // If the same file has authenticated another server, replacing the file would break that server's connection.
+    // If the same file has authenticated another server, replacing the file would make that server fail instead.
     let needs_file = |other: &&Server| {
         other.is_trusted() && ca_file(other).and_then(|it| it.canonicalize().ok()) == real_path
     };

@@ -82,9 +82,9 @@ impl Session<'_> {
 
     /// Prints why a line is not a command.
     fn report_invalid_line(&mut self, line: &str, mut error: LineError) -> Outcome {
-        // If the line is a command of the old tools, the error has a tip that names the command to use here.
+        // If the line is a command of the old tools, the error has a tip that says what to do here instead.
         let tip = error.successor.take();
-        // The error quotes the line. If the whole line may be a password, use the error for a line of stars instead.
+        // The error may quote a word. If the whole line may be a password, use the error for a line of stars instead.
         let is_masked = self.console.masks_line();
         if is_masked && let Err(masked) = parse(&redact_every_word(line)) {
             error = masked;
@@ -134,7 +134,7 @@ impl Session<'_> {
     }
 }
 
-/// Returns the usage error `text` in a form that is safe to print.
+/// Returns the usage error `text`, with its `tip` changed so that an expect script does not react to the tip.
 ///
 /// An expect script that drives the terminal may take the word `password` for a prompt, and type its password. The tip
 /// can contain that word, as in `user change-password`. If such a script may be reading, a backslash splits the word.

@@ -36,7 +36,7 @@ fn mask_arguments(line: &str) -> String {
             // rest of the line as if it were the arguments of `loginHSM`.
             let redact = Tool::Console.redact();
             let line = format!("{LOGIN}{rest}");
-            // If the name is spelt correctly, the line is certainly a command. It then gets the stricter redaction,
+            // If the name is spelt correctly, the line is taken for a command. It then gets the stricter redaction,
             // which hides all unknown words if the arguments are invalid.
             let has_exact_name = WITH_PASSWORD.iter().any(|name| previous.ends_with(name));
             let arguments = if has_exact_name { redact_complete_line(redact, &line) } else { redact(&line) };
