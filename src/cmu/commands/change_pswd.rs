@@ -38,7 +38,7 @@ impl Action for ChangePswd {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
         // Check first, so that the operator does not type a password for a command that cannot succeed. For a program
-        // that expects the prompts of AWS's CMU, the `check_` functions pass everything, and the HSMs reject it later.
+        // that expects the prompts of AWS's CMU, the `check_` functions leave invalid input for the HSMs to reject.
         check_type(session.console, user_type)?;
         if let Some(file) = &second_factor {
             file.must_be_free()?;

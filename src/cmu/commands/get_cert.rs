@@ -46,7 +46,6 @@ struct GetCert {
 
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        // Record for transcripts that the result depends on the cluster's own keys and certificates.
         session.result.follows_from(Origin::Cluster);
         if session.pinned.is_none() {
             return Err(Stop::not_in_server_mode());

@@ -27,7 +27,7 @@ const COLUMNS: usize = 80;
 /// The columns of a row in the list of commands that are blank: four before the name, and two after it.
 const ROW_PADDING: usize = 6;
 
-/// The indentation of the rest of a page's line, such as the syntax, that is too long for one row.
+/// If a line of a page, such as the syntax, is wrapped, its further rows are indented by this many columns.
 const CONTINUATION_INDENT: usize = 8;
 
 struct Help {
@@ -114,8 +114,8 @@ pub fn page(command: &Command) -> String {
             "enable_e2e" | "info" | "server" => "Who: anyone, even in limited commands mode\n".to_owned(),
             _ => permission_lines(command.permission),
         },
-        // The table of successors also serves key_mgmt_util, and its `exit` is that tool's command. The console's
-        // `exit` only leaves server mode, so it gets the line of `server`.
+        // In the table of successors, `exit` is the command of key_mgmt_util. The console's `exit` only leaves server
+        // mode, so it gets the line of `server`.
         successor_line = successor_line(if command.name == "exit" { "server" } else { command.name }),
     );
     fold(&page, COLUMNS, CONTINUATION_INDENT)

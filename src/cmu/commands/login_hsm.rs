@@ -77,7 +77,7 @@ impl Action for LoginHsm {
 }
 
 /// Keeps the credentials, so that the console can log in again if the operator answers Retry after a later failure.
-/// If any server has accepted the credentials, they are also kept for the servers that were not reached.
+/// They are kept for the servers that have accepted them and, if any has, for the servers that have not responded.
 fn note_credentials(session: &mut Session<'_>, login: &Login, responses: &Responses<()>) {
     let has_any_accepted = responses.iter().any(|(_, response)| response.is_ok());
     for (number, response) in responses {

@@ -1,7 +1,6 @@
 //! The console's commands, each in its own file, and the table that lists them.
 //!
-//! Each file declares a `COMMAND`, whose `build` parses the arguments into an [`Action`]. The action's `run` executes
-//! the command. Its `check` serves `--syntax-check`, and repeats the tests of `run` that need no HSM and no file.
+//! Each file declares a `COMMAND`, whose `build` parses the arguments into an [`Action`].
 
 mod approve_token;
 mod change_pswd;

@@ -228,7 +228,7 @@ impl SyncRun<'_, '_> {
     }
 
     /// Returns whether the plan's destination accepts a dry run, and prints the first failure if not. The dry run is
-    /// only a sample: a request to insert keys that contains no key, and a request to insert one user.
+    /// only a sample: an empty request to insert keys if the plan has keys, and one user if the plan has users.
     fn passes_dry_run(&mut self, plan: &mut CopyPlan) -> Result<bool, Stop> {
         let to = [plan.destination];
         let mut responses = match plan.keys.is_empty() {
