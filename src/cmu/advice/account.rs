@@ -40,7 +40,7 @@ pub(super) fn for_missing_user(
             .unwrap_or_else(|| "listUsers shows the IDs".to_owned());
     };
 
-    // These are the users of the first of the servers that responds.
+    // The user list comes from the first server in `lacking` that responds.
     let users =
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
     if let Some(preco) = unactivated_user(&users) {
@@ -127,8 +127,8 @@ fn deleted_on(numbers: &[usize]) -> String {
     format!("The user has been deleted already on {}", format_servers(numbers))
 }
 
-/// Returns advice that names the servers that have the user, after `deleteUser` has found the user on none of its own
-/// servers. Those may belong to another cluster, whose users are meant to differ, so no command is suggested.
+/// After `deleteUser` has found the user on no server in scope, returns advice that names the other servers that have
+/// the user. Those servers may belong to another cluster, whose users are meant to differ, so no command is suggested.
 fn still_elsewhere(session: &mut Session<'_>, user: &UserRef, lacking: &[usize]) -> Option<String> {
     let all_servers = session.cluster.server_numbers();
     let lists = UserLists::read(session, &all_servers).0;

@@ -44,8 +44,8 @@ pub(in crate::cmu) struct Comparison<'a> {
 
 /// The users and keys that some servers have, and the source or its whole cluster lacks.
 ///
-/// A key is no surplus if the source has a different key with the same handle. If the operator removed that key with
-/// the wrong configuration file, the command would delete the source's key.
+/// A key does not count as surplus if the source has a different key with the same handle. If the operator deleted that
+/// handle with the wrong configuration file, the command would delete the source's key.
 #[derive(Default)]
 pub(super) struct Surplus<'a> {
     /// The servers that have each user.
@@ -66,9 +66,9 @@ impl Surplus<'_> {
 }
 
 impl Comparison<'_> {
-    /// Returns the hints, in the order in which to follow them. Copies come before removals, because a copy can give a
-    /// key back to its owner on the source. Keys are removed before users, because a user who owns keys cannot be
-    /// deleted.
+    /// Returns the hints, in the order in which to follow them. Copies come before removals, because a copy can change
+    /// a key's owner on the destination to the owner that it has on the source. Keys are removed before users, because
+    /// a user who owns keys cannot be deleted.
     pub(in crate::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
         let mut hints = Vec::new();
@@ -146,7 +146,7 @@ impl Comparison<'_> {
         !self.is_brief || surplus.users.len().saturating_add(surplus.key_count()) <= MAX_ON_SCREEN
     }
 
-    /// Returns the hints that remove a surplus from the servers of another cluster than the source's.
+    /// Returns the hints that remove a surplus from the servers of a cluster other than the source's.
     fn removal_hints(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
         if !self.fits(surplus) {
             return vec![format!(

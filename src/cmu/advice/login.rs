@@ -117,7 +117,7 @@ pub(super) fn for_rejected_credentials(
     failed: &FailedCommand<'_>,
     servers: &[usize],
 ) -> Option<String> {
-    // Any other command than a login has had a signature rejected.
+    // If the command is not a login, the HSM has rejected a signature.
     if failed.command.permission != Some(Permission::of::<Login>()) {
         return Some("Sign the current file, with the registered key: cloudhsm_mgmt_util sign".to_owned());
     }

@@ -46,8 +46,8 @@ const UNORDERED: &str = "changed on both sides of a network partition: repair it
 /// neither key, and `deleteKey` would delete both.
 const COLLISION: &str = "different keys with one handle: the manual's recovery.md has the repair";
 
-/// The properties of a user or key on one server. At first, a state begins with the aspect `present` and has all
-/// properties. [`group_by_state`] then reduces it to those that differ between servers.
+/// The properties of a user or key on one server. A new state has the aspect `present`, followed by all properties if
+/// the user or key exists. [`group_by_state`] then reduces the state to the aspects that differ between servers.
 type State = Vec<Aspect>;
 
 /// Returns all differences: users first, then keys, each in order.

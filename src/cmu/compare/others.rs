@@ -61,7 +61,7 @@ impl OtherDifference {
         json!({ "what": self.subject, "values": values })
     }
 
-    /// Returns how to remove the object from another cluster than the source's, if that cluster has the object and the
+    /// Returns how to remove the object from a cluster other than the source's, if that cluster has the object and the
     /// source's cluster does not. Each cluster is given by the numbers of its servers.
     pub(in crate::cmu) fn removal(&self, source_cluster: &[usize], cluster: &[usize]) -> Option<String> {
         let present = self.values.iter().filter(|(value, _)| value != MISSING);

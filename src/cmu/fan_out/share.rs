@@ -26,8 +26,6 @@ pub(in crate::cmu) struct CheckedShare {
 impl Share {
     /// Reads the users of each server that the command goes to, and skips a server that does not respond. Fails if an
     /// ID means different users on two servers, or if no server has a user who is given by name.
-    ///
-    /// This is unrelated to `Action::check`, which checks the command without contacting a server.
     pub(in crate::cmu) fn check(&self, session: &mut Session<'_>) -> Result<CheckedShare, Stop> {
         let lists = UserLists::read(session, &session.scope());
         for user in self.crypto_users() {

@@ -32,8 +32,8 @@ impl Session<'_> {
 
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
-            // `text` is what the command has printed. It is omitted if all servers have succeeded, because the rows
-            // then contain all of its information.
+            // `text` is what the command has printed. It is omitted if the command and all of its servers have
+            // succeeded, because the rows then contain all of its information.
             let is_ok = |row: &Value| row.get("outcome").is_some_and(|outcome| outcome == "ok");
             let text = if ok && !servers.is_empty() && servers.iter().all(is_ok) { "" } else { text };
             let mut object = json!({

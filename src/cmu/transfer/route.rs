@@ -1,9 +1,9 @@
 //! Copies one key or user from the server that is selected in server mode to another server, for `syncKey` and
 //! `syncUser`.
 //!
-//! The object travels as a masked object, which is encrypted so that only HSMs of the source's cluster and its clones
-//! can read it. Extracting it changes nothing on the source. As the destination is the only server that changes, no dry
-//! run is needed.
+//! The object travels as a masked object, which is encrypted so that only HSMs of the source's clone family can read
+//! it. Such a family is a cluster and the clusters that were created from its backups. Extracting the object changes
+//! nothing on the source. As the destination is the only server that changes, no dry run is needed.
 
 use crate::cmu::advice::repair::{hint_at_outage, repair_instructions};
 use crate::cmu::arguments::user_ref::UserRef;
