@@ -67,7 +67,7 @@ pub(super) const RETRY_IGNORE_ABORT: Prompt<Choice> = Prompt {
 
 pub(super) const RETRY_ROLL_BACK_IGNORE: Prompt<Choice> = Prompt {
     text: "Retry/rollBack/Ignore?(R/B/I):",
-    // The text does not offer `A`, but the prompt accepts it as the one above does: a rollback is the same as an abort.
+    // The text does not offer `A`, but the prompt accepts it, because a rollback is the same as an abort here.
     answers: &[RETRY, ROLL_BACK, IGNORE, ABORT],
     safe: ROLL_BACK,
     invalid_message: "Invalid option, please type 'R', 'B' or 'I'\n\n",

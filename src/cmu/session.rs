@@ -281,7 +281,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Repeats the login that a server has lost, with the credentials that the cluster has kept, and returns the user.
+    /// Repeats the login that a server has lost, with the credentials that the client has kept, and returns the user.
     ///
     /// This happens only if a person is typing, because a script expects AWS's error for a missing login. The server
     /// must also be trusted, which means that it has proved that it belongs to the cluster.

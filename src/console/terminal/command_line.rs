@@ -66,8 +66,8 @@ impl Terminal {
     }
 
     /// Sends the terminal one status query (DSR) after a line has been typed by hand. A real terminal replies, which
-    /// confirms a person. A program does not reply, so if the guess was wrong, the program has only
-    /// received this one escape sequence.
+    /// confirms a person. A program does not reply, so if the guess was wrong, the program has only received this one
+    /// escape sequence.
     fn query_terminal(&mut self) {
         if self.reader == Audience::Unknown && self.can_edit() && self.detector.detects_person() {
             self.tty.write(STATUS_QUERY);
@@ -94,8 +94,9 @@ impl Terminal {
     }
 }
 
-/// The Device Status Report query, and the reply of a terminal that works.
+/// The Device Status Report (DSR) query.
 const STATUS_QUERY: &str = "\x1b[5n";
+/// The reply of a terminal that works.
 const STATUS_REPLY: &[u8] = b"\x1b[0n";
 const STATUS_REPLY_AFTER_ESCAPE: &[u8] = b"[0n";
 

@@ -76,7 +76,7 @@ impl LineEditor {
     /// Adds the line to the session's history without its secrets. The line is also saved in the history file if it
     /// contained no secret at any time while it was edited.
     pub(super) fn add_to_history(&mut self, line: &str) {
-        // `recall` removes the secrets that the command's syntax reveals.
+        // `recall` removes the words that are secrets according to the command's syntax.
         let recalled = (self.language.recall)(line);
         let secrets = mem::take(&mut self.secrets);
         // A word that was a secret earlier may remain, for example because the command before it was erased. Such a

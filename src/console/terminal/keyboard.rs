@@ -46,8 +46,9 @@ pub(super) struct Keyboard {
     after_return: bool,
     /// Set while `ahead` holds only what has arrived together with the last line.
     is_pasting: bool,
-    /// Set if input counts as a paste only when the terminal has marked it. That is so unless a shell has started this
-    /// process, because a program that has created the terminal, such as expect, sends its lines as fast as a paste.
+    /// Set if input counts as a paste only when the terminal has marked it. That is so unless a shell with job control
+    /// has started this process, because a program that has created the terminal, such as expect, sends its lines as
+    /// fast as a paste.
     needs_marks: bool,
     /// The rest of a paste, which is set aside while a person answers a command's prompts.
     held_paste: Zeroizing<String>,

@@ -1,7 +1,7 @@
 //! Lays out advice for a screen: prose is wrapped at words, and each command gets a line of its own, ready to paste.
 //!
-//! Advice is written with one sentence on each line, which is the form that scripts get. A sentence may end in steps,
-//! as in `Next: server 1, then exit`. On a screen, that becomes:
+//! Advice is written as unwrapped lines of prose, which is the form that scripts get. A line may end in steps, as in
+//! `Next: server 1, then exit`. On a screen, that becomes:
 //!
 //! ```text
 //! Next:

@@ -370,8 +370,8 @@ impl Console for Terminal {
 
     /// Shows which servers a slow command is waiting for.
     ///
-    /// A person sees a status line, and can press Enter to have it printed as a lasting line. Any other reader gets a
-    /// single hint instead, because a program may have typed that Enter ahead, and it must not be consumed.
+    /// With line editing, a person sees a status line, and can press Enter to have it printed as a lasting line.
+    /// Otherwise there is a single hint, and Enter is not consumed, because a program may have typed it ahead.
     fn still_waiting(&mut self, waited: Duration, pending: &mut dyn FnMut() -> Vec<String>) {
         let is_due = if self.has_screen() { waited >= STATUS_DELAY } else { waited >= WAIT_HINT_DELAY };
         if !is_due || self.has_reported_wait {

@@ -3,8 +3,8 @@
 //! Whoever pastes several lines expects each line to run only if the earlier lines have done their work. So the rest of
 //! a paste is dropped after a failure, and at any prompt whose answer cannot have been known in advance.
 //!
-//! A prompt for a password or a confirmation is expected, though. There the rest of the paste is *held*: it is set
-//! aside while the person answers, and runs once the command has succeeded.
+//! A prompt for a password or a confirmation is expected, though. If the paste continues with a command there, the
+//! rest of the paste is *held*: it is set aside while the person answers, and runs once the command has succeeded.
 
 use rustyline::{
     Cmd, ConditionalEventHandler, Event, EventContext, EventHandler, KeyEvent, Movement, RepeatCount,
@@ -79,8 +79,8 @@ impl Terminal {
 
     /// Reads the answer to a prompt with fixed answers.
     ///
-    /// A confirmation takes its answer from a paste if the paste's next line is an answer, and otherwise holds the
-    /// paste. Any other prompt drops the rest of the paste.
+    /// A confirmation takes its answer from a paste if the paste's next line is an answer. Otherwise
+    /// [`hold_paste`](Self::hold_paste) holds or drops the rest of the paste. Any other prompt always drops it.
     pub(super) fn read_choice(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
         let begins_with_answer = |rest: &str| {
             rest.split(LINE_ENDS).next().is_some_and(|line| is_answer(without_prompt(line, prompt)))

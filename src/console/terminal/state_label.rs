@@ -39,7 +39,7 @@ const RESTORE_CURSOR: &str = "\x1b8";
 const REVERSE_INDEX: &str = "\x1bM";
 
 impl StateLabel {
-    /// Creates an empty label. Unless a shell has started this process, the label is not drawn before
+    /// Creates an empty label. Unless a shell with job control has started this process, the label is not drawn before
     /// [`reveal`](Self::reveal).
     pub(super) fn new() -> Self {
         Self(Arc::new(Mutex::new(Label { is_withheld: !is_job_of_a_shell(), ..Label::default() })))
