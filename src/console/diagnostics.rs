@@ -1,7 +1,7 @@
 //! Logging and messages on standard error, which are not part of a session's output.
 //!
 //! An expect script may see standard error too, and sends its secret when it reads the word `password`. Advice and the
-//! log therefore have such *trigger words* split by a backslash, as in `pass\word`.
+//! log on standard error therefore have such *trigger words* split by a backslash, as in `pass\word`.
 
 use std::cell::RefCell;
 use std::env;
@@ -36,7 +36,7 @@ pub fn start_log_as(log: &Log) {
 }
 
 fn install_subscriber(writer: BoxMakeWriter, default: LevelFilter) {
-    // Warnings of the crate `files` say "The password" or "the password". That suits the libraries, which only log
+    // Some warnings of the crate `files` say "The password" or "the password". That suits the libraries, which only log
     // them. A program prints them where a script may take the word for a prompt, so it says "secret" instead.
     files::report_warnings_with(|warning| report_advice(&warning.replace("he password", "he secret")));
     tracing_subscriber::fmt()

@@ -7,7 +7,8 @@
 //!
 //! * A *person* is a human who types at the terminal, as opposed to a program that drives it, such as expect.
 //! * An *answer* is the line that is given at a prompt within a command, such as the `y` of a confirmation.
-//! * A *directive* is a line that begins with `#!` and controls a test cluster, as in `#! server 1 dies after 2`.
+//! * A *directive* is a line that begins with `#!`, and controls the sessions or a test cluster. An example is
+//!   `#! server 1 dies after 2`.
 //! * To *redact* a line is to replace each character that may belong to a password with `*`.
 
 mod brackets;

@@ -1,5 +1,4 @@
-//! The parts of password redaction that all tools share. To redact a line is to replace each character that may belong
-//! to a password with `*`.
+//! The parts of password redaction that all tools share.
 
 use super::Redact;
 

@@ -44,7 +44,7 @@ pub(super) struct Tty {
     continued: Arc<AtomicBool>,
     /// Set from the arrival of a SIGINT until the signal thread has handled it.
     sigint_pending: Arc<AtomicBool>,
-    /// Set by a Ctrl-C that has arrived as a signal.
+    /// Set by a SIGINT that interrupts a command or a prompt, and does not end the program.
     interrupted: AtomicBool,
     /// Set once a write or a mode change has failed.
     lost: AtomicBool,

@@ -1,8 +1,8 @@
 //! Runs the sessions of `cloudhsm_mgmt_util`, `key_mgmt_util` or `cloudhsm-cli`.
 //!
-//! A program begins with a session of its own tool. On a test cluster, a directive in its input, such as `#! tool`, can
-//! ask for further sessions, also of the other tools. The [`Testbed`] has the clusters that the sessions connect to,
-//! whether those are test clusters or configured ones.
+//! A program begins with a session of its own tool. A directive in its input, such as `#! tool`, can ask for further
+//! sessions. A script with text output can also ask for those of the other tools. The [`Testbed`] has the clusters that
+//! the sessions connect to, whether those are test clusters or configured ones.
 
 use std::path::Path;
 use std::time::Duration;

@@ -36,7 +36,7 @@ pub(super) fn parse<A: Parser>(tool: Tool, words: &[OsString]) -> Result<A, clap
         let before = before(words, &word);
         let follows_password_flag = before.last().is_some_and(|last| is_password_flag(last));
         // An option's invalid value is shown, too, if it is too short to be a password. `shown` then does not get the
-        // preceding words, which could make the value look like one.
+        // preceding words, which could make the value look like a password.
         let is_short_value = place == ContextKind::InvalidValue
             && !follows_password_flag
             && word.len() < *PASSWORD_LENGTHS.start();

@@ -38,7 +38,7 @@ impl<R, W> Script<R, W> {
     }
 
     /// Returns whether a closed pipe keeps this line from running. A blank line and `quit` have no result to lose,
-    /// so they still run, unless the input goes on for more than [`MAX_SKIPPED`] lines.
+    /// so they still run, unless more than [`MAX_SKIPPED`] lines have been read since the pipe was closed.
     pub(super) fn is_cut_off(&self, line: &str) -> bool {
         let Some(closed_at) = self.closed_at else { return false };
         let has_result = !self.is_quit(line) && !line.trim().is_empty();
