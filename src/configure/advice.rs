@@ -1,7 +1,8 @@
 //! Messages that tell the user what to do about a configuration that is missing, incomplete, or for the wrong cluster.
 //!
 //! `hsmd exec` runs a program with a temporary test cluster, and names that cluster's configuration file in the
-//! variable `CLOUDHSM_CONSOLE_CONFIG`. So a program runs under `hsmd exec` if that variable is set.
+//! variable `CLOUDHSM_CONSOLE_CONFIG`. If that variable is set, this module assumes that the program runs under
+//! `hsmd exec`.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -74,7 +75,7 @@ pub fn describe_config_error(error: &ConfigError) -> String {
         );
     }
 
-    // `configure --cluster` writes to the directory of the installed files, so it does not help with a path elsewhere.
+    // By default, `configure --cluster` writes only the installed files, so it is not suggested for a path elsewhere.
     let is_installed = path.parent() == Path::new(CONSOLE_FILE).parent();
     let install = if is_installed { ", and `configure --cluster DIR` installs them" } else { "" };
     format!(

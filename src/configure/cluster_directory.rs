@@ -45,8 +45,8 @@ impl Files {
     /// Stages copies of cloudhsm_mgmt_util.cfg and the CA certificate from the directory `cluster`. The first HSM is
     /// written to cloudhsm_client.cfg, and all HSMs to the file of each [`Component`]. Missing files are created.
     ///
-    /// The directory of a temporary cluster does not have the addresses on which its HSMs listen. For such a cluster,
-    /// `sockets` has those addresses, in the order of the HSMs. Otherwise `sockets` is empty.
+    /// The configuration of a temporary cluster does not have the addresses on which its HSMs listen. For such a
+    /// cluster, `sockets` has those addresses, in the order of the HSMs. Otherwise `sockets` is empty.
     pub(crate) fn copy_cluster(
         &self,
         cluster: &Path,

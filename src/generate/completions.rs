@@ -1,7 +1,7 @@
 //! Generates the shell completion scripts with `clap_complete`, and corrects their text.
 //!
-//! A correction does nothing if the generated text has changed. `tests/terminal/shell_completion.rs` checks the result
-//! by pressing Tab in bash and zsh.
+//! The corrections search for exact text, so they may silently do nothing with another version of `clap_complete`.
+//! `tests/terminal/shell_completion.rs` checks the result by pressing Tab in bash and zsh.
 
 use clap::builder::Str;
 use clap::{Arg, Command, ValueHint};

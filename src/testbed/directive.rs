@@ -34,8 +34,8 @@ pub(crate) enum Directive<'a> {
     Help,
 }
 
-/// The keyword and the *form* of each directive. The form is the syntax, as help and error messages show it. A remark
-/// may follow after a semicolon, which only error messages show.
+/// The keyword and the *form* of each directive. The form is the syntax, as help and error messages show it. A form
+/// may end in a semicolon and a remark. Only error messages show that remark.
 pub(super) const FORMS: [(&str, &str); 11] = [
     ("server", "server N FAULT; `#! help` lists the faults"),
     ("clock", "clock +N minutes, hours or days"),
@@ -63,7 +63,7 @@ pub(super) const HELP: &str = "help";
 /// Returns the text after `#!`, or `None` if the line is not meant as a directive.
 ///
 /// A line that names an interpreter, such as `#!/bin/sh`, is not a directive. If no blank follows `#!`, the first word
-/// must resemble a keyword: `#!clone 2` is a directive, but `#!important` is a comment.
+/// must resemble a keyword other than [`NEXT`]: `#!clone 2` is a directive, but `#!important` is a comment.
 pub(crate) fn directive(line: &str) -> Option<&str> {
     let text = line.trim_start().strip_prefix("#!")?;
     let has_blank = text.starts_with(char::is_whitespace);
@@ -75,7 +75,7 @@ pub(crate) fn directive(line: &str) -> Option<&str> {
 }
 
 /// Returns the form of the directive whose keyword the text begins with. The keyword may have capitals, one typing
-/// error, and digits at its end, as in `Sever1 dies`.
+/// error, and digits at its end, as in `Sever1 dies`. The keyword [`NEXT`] never matches.
 fn intended_form(text: &str) -> Option<&'static str> {
     let word = text.split_whitespace().next()?.to_ascii_lowercase();
     let word = word.trim_end_matches(|character: char| character.is_ascii_digit());

@@ -60,7 +60,7 @@ pub enum TestbedError {
     NoSession(String),
     #[error("interrupted")]
     Interrupted,
-    /// An error, after the option, file or line in which it occurred.
+    /// The option, file or line in which an error has occurred, and that error.
     #[error("{0}: {1}")]
     In(String, Box<Self>),
     #[error("--net: {0}\nThe host must have this address, and no other program may listen on it.")]

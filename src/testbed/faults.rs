@@ -70,8 +70,8 @@ impl Testbed {
 
     /// Records that no tool is connected.
     ///
-    /// If the cluster has no directory, no other program uses its HSMs, so all their connections are closed. The HSMs
-    /// thus drop the tool's logins and session keys before this returns, and the next session cannot see them.
+    /// No other program uses a development cluster that has no directory, so all connections to its HSMs are closed.
+    /// The HSMs thus drop the tool's logins and session keys before this returns, and the next session cannot see them.
     pub(crate) fn end_session(&self) {
         self.tool.set(None);
         let is_private_cluster = self.template.borrow().is_some();

@@ -1,8 +1,9 @@
 //! The [`Testbed`], which is the cluster that a program's sessions connect to. Despite the name, every session starts
 //! here: even an operator's session on a production cluster is opened by `Testbed::open`, and runs under [`Piped`].
 //!
-//! A test cluster is either a *development cluster*, which `--dev` or `--dev-dir` starts, or the cluster of
-//! `hsmd exec`. Only on a test cluster can the testbed do the following:
+//! A *development cluster* is one whose HSMs run inside a program, as they do with `--dev` or `hsmd exec`. A *test
+//! cluster* is a development cluster that this program has started or joined, or the one that `hsmd exec` provides to
+//! this program through a configuration file. Only on a test cluster can the testbed do the following:
 //!
 //! * run a *set-up*, which is a list of commands that create users and keys;
 //! * start a *clone*, which is a second cluster that is created from a backup of the first;
@@ -91,8 +92,8 @@ pub struct Testbed {
     directive_options: Cell<SessionArguments>,
     accounts: RefCell<setup::Accounts>,
     setup_file: Cell<setup::FileState>,
-    /// The policy for the files that commands write. On a test cluster, it keeps exported test keys from overwriting
-    /// the user's own key files.
+    /// The policy for the files that commands write. On a test cluster, a key file that the user already had is copied
+    /// to another name before a command overwrites it.
     protection: Protection,
 }
 

@@ -1,7 +1,7 @@
 //! Decides which printed values, such as key check values, are *stable*, which means the same in the next run. A saved
 //! transcript needs a wildcard in place of every other value.
 //!
-//! Each command reports the [origins](Origin) of its results. A value is random if it comes from a key that the session
+//! A command can report the [origins](Origin) of its results. A value is random if it comes from a key that the session
 //! has generated, from an operation that draws randomness, or from a file that holds the result of either. A key or a
 //! file is stable if everything that went into it is stable.
 //!
@@ -33,8 +33,8 @@ pub(super) enum NextRun {
     SameCluster,
 }
 
-/// Printed values, each after the index of the command that printed it. Only the commands that print such values are
-/// counted.
+/// Printed values, each paired with the index of the command that printed it. Only the commands that print such values
+/// are counted.
 pub(crate) type Printed = HashSet<(usize, String)>;
 
 /// Passes the results of this thread's commands to [`Origins`], with the files that they have used.

@@ -92,8 +92,8 @@ impl From<Operator> for Driver {
 }
 
 impl Piped {
-    /// Takes over the testbed, and makes the console pass its directives to the result. `own_tool` is the tool of this
-    /// program. If the testbed is not a test cluster, directives that need one are ignored with a warning.
+    /// Takes over the testbed, and starts to listen for directives in the console's input. `own_tool` is the tool of
+    /// this program. If the testbed is not a test cluster, directives that need one are ignored with a warning.
     pub fn attach(console: &mut dyn Console, own_tool: Tool, testbed: Testbed, driver: Driver) -> Self {
         let listener = Rc::new(Listener {
             testbed,
@@ -289,7 +289,7 @@ impl Listener {
                 if counts_as_new && self.testbed.arguments() == before {
                     return Ok(None);
                 }
-                // If the next session only replaces an unused one, it stays on the cluster that `#! tool` has chosen.
+                // If the current session counts as new, its replacement stays on the cluster that `#! tool` has chosen.
                 let site = if counts_as_new { self.site.get() } else { None };
                 Ok(Some(Stop::Next(current, site)))
             }

@@ -6,7 +6,8 @@
 //! in a session of its own, in whichever tool accepts it. That session first repeats the set-up's last login. Only
 //! consecutive lines that generate token keys share a session, because connecting would take most of their time.
 //!
-//! A new cluster has only a PRECO. To *activate* the cluster is to change that user's password, which makes it a CO.
+//! A new cluster has a PRECO, but no CO. To *activate* the cluster is to change the PRECO's password, which makes that
+//! user a CO.
 
 use std::path::Path;
 
@@ -116,7 +117,8 @@ impl Testbed {
             let is_command = !line.is_empty() && !line.starts_with('#');
             return if is_command { self.run_command(line, open) } else { Ok(()) };
         };
-        // `#! next` only chooses the numbers of later keys or users, so a shared session can stay open across it.
+        // A directive ends a shared session. The exception is `#! next`, which only chooses the numbers of later keys
+        // or users, and so has the same effect in any session.
         if !matches!(Directive::parse(directive), Ok(Directive::Next(_))) {
             self.finish(open)?;
         }
@@ -256,8 +258,8 @@ impl Testbed {
     }
 
     /// Returns whether a line can share a session with its neighbours, because its result is the same in any session.
-    /// The line must be a complete command that generates token keys, since a session key would outlive its line. And
-    /// no fault may have been injected, since a fault may count connections or requests.
+    /// The line must be a complete command that generates token keys, since a shared session would keep a session key
+    /// for later lines. And no fault may have been injected, since a fault may count connections or requests.
     fn may_share_session(&self, line: &str) -> bool {
         let words: Vec<&str> = line.split_whitespace().take(2).collect();
         let generates = matches!(words[..], ["key", "generate-symmetric" | "generate-asymmetric-pair"]);
