@@ -62,9 +62,9 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
 
 /// Returns the lines that say how to log in.
 ///
-/// A program such as expect may wait for the word "password", and would take the banner for a prompt. So that word is
-/// avoided on a terminal that such a program may have created, which is one where no shell with job control has started
-/// this process.
+/// A program such as expect may wait for the word "password", and would take the banner for a prompt. If standard error
+/// is a terminal and no shell with job control has started this process, such a program may have created the terminal.
+/// The word is then avoided, unless the terminal mode is `full`.
 fn first_steps(testbed: &Testbed, mode: Option<TerminalMode>) -> String {
     let (steps, for_scripts) = match testbed.default_login() {
         Some(line) => (format!("Log in with: {line}\n"), LOGIN_FOR_SCRIPTS),

@@ -81,7 +81,8 @@ impl HsmArguments {
 }
 
 impl Hsms {
-    /// Returns whether the HSMs are a test cluster. Configured HSMs are a test cluster only if `hsmd exec` runs them.
+    /// Returns whether the HSMs are a test cluster. Configured HSMs count as a test cluster only if their configuration
+    /// is in the directory that `CLOUDHSM_CLUSTER_DIR` names, as under `hsmd exec`.
     pub(super) fn kind(&self) -> ClusterKind {
         match &self.source {
             Source::Configured(config) if !config.testbed().supports_directives() => ClusterKind::Other,

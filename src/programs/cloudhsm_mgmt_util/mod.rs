@@ -43,7 +43,6 @@ pub fn main() -> ExitCode {
     let mut arguments = arguments::parse();
     console::start_log();
 
-    // `error_code` is the exit code in case `result` is an error.
     let (result, error_code) = match (arguments.subcommand.take(), arguments.generate) {
         (Some(Subcommands::Sign(sign)), _) => (sign.run().map(|()| 0), code::FAILED),
         (Some(Subcommands::Check(check)), _) => (check.run(), code::WRONG),
@@ -96,7 +95,6 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         completion,
     };
 
-    // The closure gives the warnings and hints that belong at the start of a session.
     program.run(testbed, |session| {
         if let (ToolSession::Console(session), Some(files)) = (session, &files) {
             files.warn(session);

@@ -30,8 +30,7 @@ pub(super) fn is_standard_output(path: &Path) -> bool {
     path == Path::new("-")
 }
 
-/// Replaces the report of an earlier run, if there is one, with a preliminary report on `cases`. If this run is killed,
-/// CI then does not show the old results.
+/// Replaces the report of an earlier run, if there is one, with a preliminary report on `cases`.
 pub(super) fn supersede(path: &Path, cases: &[Case]) {
     let is_output_stream =
         ["/dev/stdout", "/dev/stderr"].iter().any(|it| files::is_same(&path.to_string_lossy(), it));

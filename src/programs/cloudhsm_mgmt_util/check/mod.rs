@@ -280,8 +280,8 @@ impl CheckArguments {
                     return Ok(Playback::default());
                 }
 
-                // A file that `record` has not written may be copied from a person's terminal. Testing that takes a
-                // second play, and so a new cluster.
+                // Unless the file has the comment by which `record` notes skipped prompts, it may have been copied from
+                // a person's terminal. Testing that takes a second play, and so a new cluster.
                 let may_replay_as_person = !runbook.is_recording() && !self.hsms.is_configured();
                 if may_replay_as_person {
                     self.replay_as_program_or_person(hsms, file, &prepared, worker)
@@ -315,8 +315,9 @@ impl CheckArguments {
     /// Plays a file whose session may have been driven by a program or typed by a person. The tools print different
     /// prompts and hints for each.
     ///
-    /// The first play is as a program. If it does not confirm all of the file's lines, the file is played again as a
-    /// person, on a new cluster. The play that confirms more lines is returned, or the first play if they are equal.
+    /// The first play is as a program. If it does not confirm all of the file's lines and has used no pipe or device,
+    /// the file is played again as a person, on a new cluster. The play that confirms more lines is returned, or the
+    /// first play if they are equal.
     fn replay_as_program_or_person(
         &self,
         hsms: &Hsms,
