@@ -1,6 +1,7 @@
-//! Chooses the member from which a joining HSM copies its users and keys.
+//! Chooses the *donor*: the member from which an HSM that joins a cluster copies its users and keys.
 //!
-//! Users are not replicated, so the joining HSM keeps whatever it copies.
+//! The choice matters because replication covers keys, but not users. If the donor's users are out of date, nothing
+//! corrects them on the joining HSM later.
 
 use std::path::{Path, PathBuf};
 
@@ -23,7 +24,7 @@ pub enum DonorError {
     UsersDiffer(PathBuf, PathBuf),
 }
 
-/// Backs up the member that the operator named, which must be in the same cluster as the HSM in `own`.
+/// Backs up the member that the operator named, which must be in the same cluster as the HSM in the directory `own`.
 pub(super) fn named(member: &Path, own: &Path) -> Result<Backup, DonorError> {
     let backup = Backup::of(member)?;
     if read_cluster_name(member)? != read_cluster_name(own)? {
@@ -32,10 +33,12 @@ pub(super) fn named(member: &Path, own: &Path) -> Result<Backup, DonorError> {
     Ok(backup)
 }
 
-/// Backs up one of these members, if they all have the same users. Returns `None` if none is initialized.
+/// Backs up one of the members in these directories, and fails unless they all have the same users. Members that are
+/// not initialized are ignored. Returns `None` if no member is initialized.
 ///
-/// If any are running, the stopped ones are ignored, because they may have missed changes.
+/// If any members are running, the stopped members are ignored too, because they may have missed changes.
 pub(super) fn any(members: &[PathBuf]) -> Result<Option<Backup>, DonorError> {
+    // An HSM has a CSR only until it is initialized.
     let initialized = members.iter().filter(|member| !member.join(CSR).exists());
     let (running, stopped): (Vec<_>, Vec<_>) =
         initialized.partition(|member| is_served(member).unwrap_or(true));

@@ -1,11 +1,13 @@
-//! Creates and administers HSM directories.
+//! Creates and administers HSM directories. Each HSM keeps its settings, certificates and store in a directory of its
+//! own. A cluster's directory has one such directory for each member: `hsm0`, `hsm1` and so on.
 //!
 //! * [`init`] creates clusters, with the keys and certificates of [`pki`].
 //! * [`initialize`](mod@initialize) installs the certificate that the owner's CA issued from a CSR.
 //! * [`backup`] saves a whole HSM, and [`clone`](mod@clone) creates a cluster from a backup.
-//! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster
-//!   directory.
-//! * [`rejoin`] gives a zeroized HSM the users of a [`donor`].
+//! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster directory.
+//!   [`server_lists`] then updates the client configurations in that directory.
+//! * [`zeroize`](mod@zeroize) erases an HSM. [`rejoin`] gives a zeroized HSM the users and keys of a [`donor`], which
+//!   is another member of its cluster.
 //! * [`unlock`](mod@unlock) unlocks a user.
 //! * [`client_files`] writes the files that clients need.
 

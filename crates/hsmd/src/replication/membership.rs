@@ -1,9 +1,9 @@
-//! Authentication between members of a cluster. Either side proves that it holds the cluster's private key: the called
-//! one in the TLS handshake, as it does to a console, and the caller by a signature that is good for this connection
-//! only.
+//! Authentication between members of a cluster. Each side proves that it holds the cluster's private key. The called
+//! member does so in the TLS handshake, as it does for any client. The caller sends a signature that is good for this
+//! connection only.
 //!
-//! The cluster's key does not tell the clusters of one clone family apart, which share it. So both sides also state
-//! their cluster, by a hash of its name, and their node id.
+//! A cluster shares its key with the clones that were made from its backups, so the key does not tell them apart.
+//! Therefore both sides also state their cluster, by a hash of its name, and their node id.
 
 use std::sync::Arc;
 
@@ -31,9 +31,11 @@ pub(super) struct Membership {
     /// The other members in the order of their node ids, beginning with the one after this HSM.
     pub(super) others: Vec<Member>,
     pub(super) tls: Arc<ClientConfig>,
+    /// The hash of the cluster's name.
     cluster: [u8; 32],
     /// The cluster's certificate, with the public key that all members have.
     certificate: Vec<u8>,
+    /// Signs with the cluster's private key.
     attester: Attester,
 }
 
@@ -48,6 +50,7 @@ impl Membership {
     ) -> Option<Self> {
         let node_id = identity.node_id;
         let mut others: Vec<_> = members.iter().filter(|member| member.node_id != node_id).cloned().collect();
+        // `false` sorts first, so the higher node IDs come first. For node 2, the order is 3, 4, 0, 1.
         others.sort_by_key(|member| (member.node_id < node_id, member.node_id));
         let owner = certificates.owner.as_ref().filter(|_| !others.is_empty())?;
         let anchor = Anchor::from_der(&owner.root.0, "".as_ref()).ok()?;
@@ -63,6 +66,7 @@ impl Membership {
         })
     }
 
+    /// Returns what this HSM tells another member about itself. `root` is the root digest of this HSM's keys.
     pub(super) fn info(&self, root: Digest) -> PeerInfo {
         PeerInfo { cluster: self.cluster, node_id: self.node_id, root }
     }
@@ -87,7 +91,8 @@ impl Membership {
         info.cluster == self.cluster && self.others.iter().any(|other| other.node_id == info.node_id)
     }
 
-    /// Returns whether a server's certificate is for the cluster's key. The same CA may have signed other clusters.
+    /// Returns whether a server's certificate is for the cluster's key. The TLS handshake does not show that, because
+    /// the same CA may have signed the certificates of other clusters.
     pub(super) fn has_key(&self, presented: &[u8]) -> bool {
         let key = |der| Some(certificate::parse(der).ok()?.public_key().raw.to_vec());
         key(presented).is_some_and(|presented| key(&self.certificate) == Some(presented))

@@ -1,7 +1,9 @@
 //! The messages between two members of a cluster.
 //!
-//! The frames, the hello and the welcome are the same as for clients. Then the caller sends one [`Proof`]. If the root
-//! digests differ, any number of requests follow, each with one response.
+//! The *caller* is the member that connects in order to pull keys. The frames, and the opening messages called hello
+//! and welcome, are the same as for clients. Then the caller sends one [`Proof`]. The proof and its response each have
+//! the sender's root digest, a hash of all its keys. If the root digests differ, any number of requests follow, each
+//! with one response.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +15,8 @@ use protocol::key::KeyHandle;
 use protocol::message::Resource;
 use protocol::stored_certificate::CertificateId;
 
-/// The version in the hello of a member. No client ever has it.
+/// The protocol version that a member states in its hello, so that it is not taken for a client. No client ever has
+/// this version.
 pub(crate) const PEER: u16 = 0x8001;
 
 /// A caller's claim to be a member, with its signature.
@@ -27,7 +30,7 @@ pub(super) struct Proof {
 /// A member's identity, and the root digest of its keys.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct PeerInfo {
-    /// The hash of the cluster's name, which clones do not share, although they have the same key.
+    /// The hash of the cluster's name. It tells a cluster from its clones, which have the same key but other names.
     pub(super) cluster: [u8; 32],
     pub(super) node_id: u32,
     pub(super) root: Digest,
@@ -48,13 +51,15 @@ pub(super) enum PeerRejectedError {
 /// A request of the caller.
 #[derive(Serialize, Deserialize)]
 pub(super) enum PeerRequest {
-    /// Requests the digest of each bucket.
+    /// Requests the digest of each bucket. The keys are divided into buckets by their handles.
     Buckets,
-    /// Requests the versions in a bucket. The caller lists the deletions that it has there.
+    /// Requests the versions of the keys in the bucket with this number. The caller lists the deletions that it has
+    /// there.
     Bucket(u32, Vec<Deletion>),
     /// Requests keys.
     Keys(Vec<KeyHandle>),
-    /// Requests the versions of all certificates. Only a member that has a bucket for them knows this request.
+    /// Requests the versions of all stored certificates. Earlier releases do not know this request, so it goes only to
+    /// a member that has listed an extra bucket for certificates.
     Certificates,
     /// Requests one certificate.
     Certificate(CertificateId),
@@ -65,7 +70,7 @@ pub(super) enum PeerRequest {
 pub(super) enum PeerResponse {
     Buckets(Vec<Digest>),
     Bucket(Vec<(KeyHandle, Version)>, Vec<Deletion>),
-    /// The keys are masked objects.
+    /// Each key is a masked object: it is encrypted under a key that only the cluster and its clones have.
     Keys(Vec<OfferedKey<Vec<u8>>>),
     Certificates(BTreeMap<CertificateId, CertificateVersion>),
     Certificate(OfferedCertificate),
@@ -77,11 +82,12 @@ pub(super) enum PeerResponse {
 pub struct Deletion {
     pub handle: KeyHandle,
     pub version: Version,
+    /// The node IDs of the members.
     pub seen_by: BTreeSet<u32>,
 }
 
 impl PeerRequest {
-    /// Returns whether the response leads to a copy of this resource.
+    /// Returns whether the caller may copy this key or certificate as a result of the request.
     pub(super) fn copies(&self, resource: &Resource) -> bool {
         match (self, resource) {
             (Self::Keys(handles), Resource::Key(handle)) => handles.contains(handle),
@@ -92,8 +98,8 @@ impl PeerRequest {
 }
 
 impl PeerInfo {
-    /// Returns the bytes that the caller signs. The exporter binds them to one TLS connection, so that nobody can
-    /// replay the signature.
+    /// Returns the bytes that the caller signs. `exporter` is keying material exported from TLS. It binds the bytes to
+    /// one connection, so that nobody can replay the signature.
     pub(super) fn statement(&self, exporter: &[u8; 32]) -> Vec<u8> {
         let Self { cluster, node_id, root: _ } = self;
         [b"hsmd member of a cluster 1".as_slice(), exporter, cluster, &node_id.to_be_bytes()].concat()

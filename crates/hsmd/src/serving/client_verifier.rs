@@ -1,4 +1,4 @@
-//! Verification of client certificates.
+//! Verifies the certificates that clients present in the TLS handshake.
 
 use std::fmt::{self, Debug, Formatter};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::engine::TrustedClients;
 use protocol::certificate::Certificate;
 use wire::certificate::{is_trusted_version_1, is_version_1};
 
-/// Accepts certificates issued by the CA in the settings, or by a trust anchor that a CO has registered.
+/// Accepts certificates issued by the CA in the settings, or by a trust anchor that a crypto officer has registered.
 /// Registered anchors can change while the HSM runs, so each handshake reads them again.
 pub(super) struct ClientVerifier {
     registered: TrustedClients,
@@ -25,7 +25,7 @@ pub(super) struct ClientVerifier {
     provider: Arc<CryptoProvider>,
 }
 
-/// The CAs that `client_ca` names.
+/// The CAs in the file that the setting `client_ca` names.
 pub(super) struct ClientCas {
     pub(super) certificates: Vec<CertificateDer<'static>>,
     pub(super) verifier: Arc<dyn ClientCertVerifier>,
@@ -66,6 +66,8 @@ impl ClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         let configured = self.configured.as_ref();
+        // webpki rejects X.509 version 1, which `openssl x509 -req` of OpenSSL 3.0 creates, so such a certificate is
+        // verified separately.
         if is_version_1(end_entity) {
             let anchors = self.registered.now().trust_anchors;
             let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
@@ -80,8 +82,8 @@ impl ClientVerifier {
         }
         match configured.map(|cas| cas.verifier.verify_client_cert(end_entity, intermediates, now)) {
             Some(Ok(verified)) => Ok(verified),
-            // Otherwise fall back to the registered CAs.
             Some(Err(error)) if self.registered.now().trust_anchors.is_empty() => Err(error),
+            // No configured CA verifies the certificate, so try the registered CAs.
             Some(Err(_)) | None => {
                 self.registered_verifier()?.verify_client_cert(end_entity, intermediates, now)
             }
@@ -110,8 +112,9 @@ impl ClientCertVerifier for ClientVerifier {
         self.configured.as_ref().map_or(&[], |cas| cas.verifier.root_hint_subjects())
     }
 
-    /// While certificates are optional, one from an unknown CA is treated like none. Clients present their
-    /// configured certificate as soon as any CA is registered.
+    /// While certificates are optional, a client with an invalid certificate is treated like a client without a
+    /// certificate. As soon as any CA is registered, all clients present their configured certificates, and a client
+    /// whose CA is not registered must still be able to connect.
     fn verify_client_cert(
         &self,
         end_entity: &CertificateDer<'_>,

@@ -1,4 +1,5 @@
-//! Lasting faults that the owner injects into a running HSM: down, hung, slow or busy.
+//! Lasting faults that the owner of an HSM's directory injects into the running HSM for testing: down, hung, slow or
+//! busy.
 //!
 //! A condition lasts until the next one is set or the HSM restarts. No client can cause one.
 
@@ -22,10 +23,11 @@ pub enum Condition {
     Hung,
     /// The HSM delays each response.
     Slow(Duration),
-    /// The HSM throttles this many cryptographic requests, or all of them.
+    /// The HSM refuses this many cryptographic requests as busy, or all of them if the number is `None`.
     Busy(Option<u32>),
 }
 
+/// Returns whether a request is one that a [busy](Condition::Busy) HSM refuses.
 pub(super) fn is_cryptographic(request: &Request) -> bool {
     use Request::{CreateKeys, GenerateByTemplate, GenerateKey, GenerateRandom, ImportKey, Verify, WrapKey};
     request.service() == Some(Service::UseKey)

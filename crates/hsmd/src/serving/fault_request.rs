@@ -1,4 +1,6 @@
-//! Fault injection requests, and their execution by the HSM.
+//! The requests with which a test injects faults into a running HSM, and their execution by the HSM.
+//!
+//! A fault has *fired* once a request or a connection has met it.
 
 use std::sync::Weak;
 
@@ -9,17 +11,20 @@ use crate::faults::fault::FaultId;
 use crate::faults::spec::{FaultKind, FaultSpec};
 use hsm::Choice;
 
-/// A request to inject or query faults. The response lists the faults that have not fired, or gives the
-/// error.
+/// A request to inject or query faults. Except for [`Fired`](Self::Fired), the response lists the faults that have not
+/// fired. A request that fails gets an error message instead.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum FaultRequest {
-    /// Injects the fault with this specification.
+    /// Injects the fault with this specification, such as `server 1 dies after 2`. With an ID, the sender can later
+    /// find out whether the fault has fired.
     Inject(String, Option<FaultId>),
     /// Only reports the faults that have not fired.
     Report,
-    /// Asks about the fault with this specification. The response lists it if it has fired.
+    /// Asks about the fault with this specification. The response has the fault's ID if the fault has fired, and is
+    /// empty otherwise.
     Fired(String),
-    /// Asks whether a new key or user could get this number. It changes nothing.
+    /// Asks whether a new key could get this handle, or a new user this ID, which a test wants to choose. The request
+    /// changes nothing.
     CheckChoice(Choice),
 }
 
@@ -45,6 +50,7 @@ pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result
 
     if let FaultRequest::Inject(spec, id) = request {
         let fault = spec.parse::<FaultSpec>().map_err(|error| error.to_string())?.what;
+        // Only a fault that counts requests can be asked about later by its specification.
         let id = if fault.counts_requests() { gate.remember(spec, id) } else { id };
         match fault {
             FaultKind::Condition(condition) => gate.set_condition(condition, id).await,

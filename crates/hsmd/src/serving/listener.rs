@@ -1,4 +1,5 @@
-//! A TCP listener that closes while a fault makes the HSM refuse connections.
+//! A TCP listener that closes while an injected fault makes the HSM refuse connections. The [`Gate`] tells the listener
+//! when such a fault begins and ends.
 
 use std::io;
 use std::net::SocketAddr;
@@ -45,7 +46,8 @@ impl Listener {
         self.socket.take().into_iter().for_each(close);
     }
 
-    /// Stops listening until the fault ends.
+    /// Stops listening until the fault ends, and then listens again. Returns `None` if there is no socket whose address
+    /// can be read.
     async fn refuse(&mut self) -> Option<()> {
         let address = self.socket.as_ref()?.local_addr().ok()?;
         self.close();

@@ -2,11 +2,11 @@
 //!
 //! * [`run`] opens an HSM's directory and starts it.
 //! * [`server`] accepts connections, and [`unauthenticated`] limits those without a login.
-//! * [`tls`] presents the HSM's certificate, and `client_verifier` verifies the clients'.
+//! * [`tls`] presents the HSM's certificate, and `client_verifier` verifies the clients' certificates.
 //! * `session` reads the requests of one connection, and passes them to the [`engine`](crate::engine).
 //! * [`requests`] counts requests, and a [`probe`] samples the HSM for monitoring.
-//! * [`control`] serves the owner of the directory, who can inject faults such as a [`condition`]. The `gate`
-//!   applies them.
+//! * [`control`] serves the owner of the directory, who can inject faults for testing, such as a lasting [`condition`].
+//!   The `gate` holds the faults that are in effect.
 
 mod client_verifier;
 pub mod condition;

@@ -1,4 +1,5 @@
-//! Tells a client that the members have changed, so that it need not keep asking.
+//! Tells a client that the cluster's members have changed, so that it need not keep asking. The notice is appended to
+//! the responses to the client's other requests.
 
 use bytes::Bytes;
 
@@ -9,18 +10,21 @@ use protocol::message::{Notice, Response};
 use protocol::release::TWELFTH;
 use wire::frame::{self, MessageError};
 
-/// The members as one connection has last listed them. `None` for a client that has not asked, or cannot read notices.
+/// The list of members that was last sent on one connection. `None` if the client has not asked for the list, or cannot
+/// read notices.
 #[derive(Default)]
 pub(super) struct ListedMembers(Option<Vec<Member>>);
 
 impl ListedMembers {
-    /// Encodes a response for a client of this version, with a notice if its list of members is out of date.
+    /// Encodes a response for a client of this protocol version, with a notice if the client's list of members is out
+    /// of date.
     pub(super) fn encode(
         &mut self,
         response: &Response,
         version: u16,
         engine: &Engine,
     ) -> Result<Bytes, MessageError> {
+        // Clients can read notices from the twelfth protocol version on.
         if let (Ok(Some(Reply::ListMembers(members))), TWELFTH..) = (response, version) {
             self.0 = Some(members.clone());
         }

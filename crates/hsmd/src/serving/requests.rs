@@ -1,4 +1,4 @@
-//! Counts requests by operation and outcome.
+//! Counts an HSM's requests by operation and outcome, for monitoring.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,7 +23,8 @@ struct Outcomes {
 pub struct Count {
     /// The operation, as [`Request::name`] returns it.
     pub operation: &'static str,
-    /// The outcome: `ok`, `refused`, or `dry_run` for a successful dry run.
+    /// The outcome: `ok`, `refused`, or `rehearsed` for a successful dry run, in which the HSM only checks that it
+    /// could make a change.
     pub outcome: &'static str,
     pub times: u64,
 }
@@ -47,8 +48,8 @@ impl Requests {
         counter.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Returns every combination of operation and outcome, even at zero: monitoring cannot see a first
-    /// increase otherwise.
+    /// Returns every combination of operation and outcome, even at zero. If a counter first appeared with the value 1,
+    /// monitoring would not see that as an increase.
     #[must_use]
     pub fn counts(&self) -> Vec<Count> {
         let counts_of = |(operation, outcomes): (&&'static str, &Outcomes)| {

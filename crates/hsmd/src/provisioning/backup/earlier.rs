@@ -1,5 +1,7 @@
-//! Reads the backups of earlier releases. A backup may be a user's only copy, so this support is never
-//! removed.
+//! Reads the backups of earlier releases. A backup may be a user's only copy, so this support is never removed.
+//!
+//! The contents are in postcard, which encodes no field names. The types here therefore repeat the earlier layouts
+//! field by field, and must not change.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -17,7 +19,7 @@ use protocol::device::Member;
 /// The magic bytes of these backups. Two releases used them, with different contents.
 pub(super) const MAGIC: &[u8; 8] = b"CHSMBAK1";
 
-/// The encrypted part of a backup.
+/// The encrypted part of a backup. `H` and `S` are the layouts that one release had for the HSM and for its settings.
 #[derive(Deserialize)]
 struct Content<H, S> {
     hsm: H,
@@ -68,7 +70,7 @@ pub(super) fn decode(plaintext: &[u8]) -> Option<Backup> {
     read::<Hsm, SecondSettings>(plaintext).or_else(|| read::<HsmWithoutCredentials, FirstSettings>(plaintext))
 }
 
-/// Decodes one release's layout. It must consume all bytes, which tells the two layouts apart.
+/// Decodes one release's layout. Returns `None` if any bytes are left over, which tells the two layouts apart.
 fn read<H: DeserializeOwned + Into<Hsm>, S: DeserializeOwned + Serialize>(
     plaintext: &[u8],
 ) -> Option<Backup> {
