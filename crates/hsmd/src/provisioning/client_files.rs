@@ -1,4 +1,7 @@
-//! The files that clients need to reach a cluster. None of them is secret.
+//! Writes the files that clients need to reach a cluster: the CA certificate and their configurations. A directory with
+//! all these files is a *bundle*. None of the files is secret.
+//!
+//! The *console* is the tool `cloudhsm_mgmt_util`.
 
 use std::fs::{self, Permissions};
 use std::io;
@@ -43,7 +46,7 @@ pub enum OtherBundle {
     Replace,
 }
 
-/// The configurations of the components of Client SDK 5, which all have one format.
+/// The names of the configuration files of the components of Client SDK 5, which all have one format.
 const SDK5_CONFIGS: [&str; 5] = [
     PKCS11_CONFIG,
     "cloudhsm-cli.cfg",
@@ -51,10 +54,11 @@ const SDK5_CONFIGS: [&str; 5] = [
     "cloudhsm-dyn.cfg",
     "cloudhsm-openssl-provider.cfg",
 ];
+/// The name of the configuration file that `key_mgmt_util` reads by default.
 const CLIENT_CONFIG: &str = "cloudhsm_client.cfg";
 
-/// Writes the CA certificate and the configurations of all clients, readable by everyone and valid at any
-/// path.
+/// Writes the CA certificate and the configurations of all clients into the directory `out`. New files are readable by
+/// everyone, and the bundle still works after it is moved to another path.
 ///
 /// # Errors
 ///
@@ -84,6 +88,7 @@ pub fn write_bundle_with_sockets(
     other: OtherBundle,
     sockets: &[SocketAddr],
 ) -> Result<(), BundleError> {
+    // The CA certificate and the list of members are read from the cluster's first HSM.
     let hsm = hsm_directories(cluster)?.into_iter().next().unwrap_or_default();
     if hsm.join(CSR).exists() {
         return Err(BundleError::NotInitialized(cluster.to_owned()));
@@ -104,17 +109,23 @@ pub fn write_bundle_with_sockets(
         return Err(BundleError::OtherCluster(file));
     }
 
-    let (console, applications) = configs(&members, Path::new("."));
+    let (console_config, sdk5_config) = configs(&members, Path::new("."));
     let failed = |error| BundleError::Io(out.to_owned(), error);
     fs::create_dir_all(out).map_err(failed)?;
     let names = [CA, CONFIG, CLIENT_CONFIG].into_iter().chain(SDK5_CONFIGS);
-    let new: Vec<_> = names.map(|name| out.join(name)).filter(|path| !path.exists()).collect();
+    let new_files: Vec<_> = names.map(|name| out.join(name)).filter(|path| !path.exists()).collect();
 
     replace_shared(&out.join(CA), &ca)?;
     // `key_mgmt_util` accepts the console's format under the name that it reads by default.
-    [CONFIG, CLIENT_CONFIG].iter().try_for_each(|name| replace_shared_json(&out.join(name), &console))?;
-    SDK5_CONFIGS.iter().try_for_each(|name| replace_shared_json(&out.join(name), &applications))?;
-    new.iter().try_for_each(|path| fs::set_permissions(path, Permissions::from_mode(0o644))).map_err(failed)
+    [CONFIG, CLIENT_CONFIG]
+        .iter()
+        .try_for_each(|name| replace_shared_json(&out.join(name), &console_config))?;
+    SDK5_CONFIGS.iter().try_for_each(|name| replace_shared_json(&out.join(name), &sdk5_config))?;
+    // The new files were created private. A file that existed before keeps its mode.
+    new_files
+        .iter()
+        .try_for_each(|path| fs::set_permissions(path, Permissions::from_mode(0o644)))
+        .map_err(failed)
 }
 
 /// Returns the configurations of the console and of the PKCS #11 library, for a directory that also holds the
@@ -127,19 +138,20 @@ pub fn configs(members: &[Member], directory: &Path) -> (Config, Pkcs11Config) {
     (Config::of(servers).created_in(directory), Pkcs11Config::of(&addresses, &ca).created_in(directory))
 }
 
-/// Writes the client configurations into `staging`, for a cluster directory that will be at `destination`.
+/// Writes the client configurations into `staging`, a temporary directory that will be renamed to the cluster's
+/// directory, `destination`.
 pub(super) fn write_configs(
     staging: &Path,
     members: &[Member],
     destination: &Path,
 ) -> Result<(), WriteError> {
-    let (console, applications) = configs(members, destination);
-    write_json(&staging.join(CONFIG), &console)?;
-    write_json(&staging.join(PKCS11_CONFIG), &applications)
+    let (console_config, sdk5_config) = configs(members, destination);
+    write_json(&staging.join(CONFIG), &console_config)?;
+    write_json(&staging.join(PKCS11_CONFIG), &sdk5_config)
 }
 
-/// Returns the file that shows that `out` belongs to another cluster: either a different CA, or a
-/// configuration that lists none of these members.
+/// Returns the file that shows that `out` belongs to another cluster: either a different CA, or a configuration that
+/// lists none of these members. `hsm` is the directory of one of the members.
 fn foreign_file(out: &Path, hsm: &Path, members: &[Member]) -> Option<PathBuf> {
     if !out.join(CA).exists() {
         return None;

@@ -1,4 +1,7 @@
 //! Creates a cluster from a backup: new HSMs with the same users, keys, handles and CA.
+//!
+//! The new cluster is a *clone* of the source cluster. A cluster and its clones form a *clone family*, within which
+//! users and keys can be copied.
 
 use std::path::Path;
 
@@ -20,15 +23,16 @@ use hsm::audit::AuditRecord;
 use hsm::{Event, Hsm, Identity};
 use protocol::key::HANDLES_PER_NODE;
 
-/// The highest node id after which the key handles of a whole cluster still fit in 32 bits.
+/// The highest node ID that a cluster's first HSM may have. The node ID is the high part of a key handle, and the
+/// handles of all HSMs that follow the first must still fit in 32 bits.
 pub(super) const MAX_FIRST_NODE: u32 = u32::MAX / HANDLES_PER_NODE - MAX_NODES;
 
 /// Creates the directory of a cloned cluster.
 ///
-/// The new HSMs get their own IDs, and node IDs from `first_node` on; by default, those after the source
-/// cluster's. Two HSMs of a clone family must not share a node ID: they would give the same handle to
-/// different keys, which could then not be copied between them. The source's node IDs are rejected, but those
-/// of its other clones are not known here.
+/// The new HSMs get their own IDs, and node IDs from `first_node` on; by default, those after the source cluster's. Two
+/// HSMs of a clone family must not share a node ID: they would give the same handle to different keys, which could then
+/// not be copied between them. This function rejects the source's node IDs, but cannot know the node IDs of the
+/// source's other clones.
 ///
 /// # Errors
 ///
@@ -84,19 +88,20 @@ fn create_clone(
         return Err(InitError::Nodes(new.nodes));
     }
 
-    let source = &backup.settings.members;
-    let next_free = source.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default();
-    let first = first_node.unwrap_or(next_free);
-    if first > MAX_FIRST_NODE {
-        return Err(InitError::FirstNode(first));
+    let source_members = &backup.settings.members;
+    let next_free =
+        source_members.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default();
+    let first_id = first_node.unwrap_or(next_free);
+    if first_id > MAX_FIRST_NODE {
+        return Err(InitError::FirstNode(first_id));
     }
-    let node_ids = first..first.saturating_add(new.nodes);
-    if let Some(taken) = source.iter().find(|member| node_ids.contains(&member.node_id)) {
+    let node_ids = first_id..first_id.saturating_add(new.nodes);
+    if let Some(taken) = source_members.iter().find(|member| node_ids.contains(&member.node_id)) {
         return Err(InitError::NodeTaken(taken.node_id, next_free));
     }
 
     let mut members = members(new, options)?;
-    members.iter_mut().for_each(|member| member.node_id = member.node_id.saturating_add(first));
+    members.iter_mut().for_each(|member| member.node_id = member.node_id.saturating_add(first_id));
     let hsms = members.iter().map(|member| identity(new.names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let manufacturer = certify(&hsms, backup)?;
@@ -141,7 +146,7 @@ pub(super) fn fill_member(
     create_store(directory, backup, |donor| donor.new_member(identity.clone()))
 }
 
-/// Writes the settings, the certificates, and the files that the clone family shares.
+/// Writes a new HSM's settings, its manufacturer's certificates, and the backup's files, which the clone family shares.
 fn write_files(
     directory: &Path,
     settings: &Settings,

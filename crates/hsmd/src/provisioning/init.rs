@@ -1,4 +1,4 @@
-//! Creates new clusters, and standalone HSMs.
+//! Creates the directories of new clusters, and of standalone HSMs.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -28,8 +28,8 @@ use protocol::{ClusterType, Refusal, Secret};
 /// The maximum number of HSMs in a cluster.
 pub const MAX_NODES: u32 = 32;
 
-/// The subdirectory of a cluster's directory that holds the CA's private key, apart from the files that HSMs
-/// and clients need.
+/// The subdirectory of a cluster's directory that holds the CA's private key. This keeps the key separate from the
+/// files that HSMs and clients need.
 const CA_KEY_DIRECTORY: &str = "owner";
 
 /// The parameters of a new cluster.
@@ -37,12 +37,13 @@ const CA_KEY_DIRECTORY: &str = "owner";
 pub struct NewCluster {
     /// The number of HSMs, from 1 to [`MAX_NODES`].
     pub nodes: u32,
-    /// The network address. The HSMs get the addresses that follow it.
+    /// The address just below that of the first HSM. With 10.0.2.8, the HSMs get 10.0.2.9, 10.0.2.10 and so on.
     pub net: Ipv4Addr,
     /// The port of every HSM.
     pub port: u16,
     pub names: Names,
     pub password_hash: HashCost,
+    /// Which CA certifies the cluster's key.
     pub vouching: CaChoice,
 }
 
@@ -54,13 +55,13 @@ pub struct Options {
     pub cluster_type: Option<ClusterType>,
     /// A host name or address shared by all HSMs, which then have consecutive ports.
     pub host: Option<String>,
-    /// Whether the new directory is synced.
+    /// Whether the new directory is synced to disk.
     pub durability: Durability,
 }
 
 impl Options {
-    /// Returns the address that a member binds to. A host other than loopback may be a container's name or a
-    /// mapped address, which cannot be bound, so the wildcard address is used.
+    /// Returns the address that a member binds to. If the HSMs share a `host` other than loopback, that host may be a
+    /// container's name or a mapped address, which cannot be bound. The member then binds to the wildcard address.
     pub(super) fn listen_address(&self, member: &Member) -> Result<SocketAddr, InitError> {
         let Some(host) = &self.host else { return listen_address(member) };
         let address = match host.parse::<IpAddr>() {
@@ -78,8 +79,8 @@ impl Options {
 pub enum Names {
     /// Random IDs, unique to each HSM.
     Random,
-    /// IDs derived from the node ID. They are the same in every development cluster, so transcripts are
-    /// reproducible.
+    /// IDs derived from the node ID. They are the same in every development cluster, so recorded sessions that show
+    /// them are reproducible.
     Numbered,
 }
 
@@ -203,7 +204,7 @@ pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost
     })
 }
 
-/// The parameters that differ between the HSMs of a cluster.
+/// The parameters of one HSM of a new cluster.
 pub(super) struct NewHsm<'a> {
     pub(super) listen: SocketAddr,
     pub(super) identity: &'a Identity,
@@ -211,6 +212,8 @@ pub(super) struct NewHsm<'a> {
     pub(super) cluster_type: Option<ClusterType>,
 }
 
+/// Returns the members of a new cluster, with node IDs from 0. They have consecutive ports if they share a host, and
+/// otherwise consecutive addresses.
 pub(super) fn members(new: &NewCluster, options: &Options) -> Result<Vec<Member>, InitError> {
     (0..new.nodes)
         .map(|node_id| {
@@ -226,12 +229,13 @@ pub(super) fn members(new: &NewCluster, options: &Options) -> Result<Vec<Member>
         .collect()
 }
 
+/// Returns the socket address of a member whose host name is an IPv4 address.
 pub(super) fn listen_address(member: &Member) -> Result<SocketAddr, InitError> {
     let address: Ipv4Addr = member.hostname.parse().map_err(|_| InitError::Net(Ipv4Addr::UNSPECIFIED))?;
     Ok(SocketAddr::new(IpAddr::V4(address), member.port))
 }
 
-/// Populates a new HSM's directory.
+/// Populates a new HSM's directory. `family` has the ID and the key that the cluster will share with its clones.
 pub(super) fn fill(
     directory: &Path,
     hsm: &NewHsm<'_>,
@@ -266,8 +270,8 @@ pub(super) fn fill(
 
 /// Returns the events that create an HSM and its default users.
 ///
-/// The password of the PRECO `admin` is publicly known, so it is hashed at the minimum cost. The AU
-/// `app_user` cannot log in.
+/// The password of `admin`, the precrypto officer (PRECO), is publicly known, so it is hashed at the minimum cost. The
+/// appliance user (AU), `app_user`, cannot log in.
 pub(super) fn first_history(identity: Identity, vault: &Vault) -> Result<Vec<Event>, InitError> {
     let password = Hasher::new(HashCost::LEAST)?
         .hash(
@@ -279,6 +283,7 @@ pub(super) fn first_history(identity: Identity, vault: &Vault) -> Result<Vec<Eve
     let user = |user_type, name, password| {
         UserName::parse(name).map(|name| User::new(user_type, name, password)).map_err(InitError::Users)
     };
+    // This is not a valid hash, so no password matches it.
     let no_password = PasswordHash("!".to_owned());
     Ok(vec![
         Event::Made(identity),
@@ -291,8 +296,8 @@ pub(super) fn new_family() -> Result<Family, InitError> {
     Family::new().map_err(|error| InitError::Key(error.to_string()))
 }
 
-pub(super) fn make_pki(hsms: &[Identity], vouching: CaChoice) -> Result<ClusterPki, InitError> {
-    ClusterPki::generate(hsms, vouching).map_err(|error| InitError::Key(error.to_string()))
+pub(super) fn make_pki(hsms: &[Identity], ca_choice: CaChoice) -> Result<ClusterPki, InitError> {
+    ClusterPki::generate(hsms, ca_choice).map_err(|error| InitError::Key(error.to_string()))
 }
 
 /// Returns a new HSM's ID, serial number and node ID.
@@ -312,6 +317,7 @@ pub fn identity(names: Names, node_id: u32) -> Result<Identity, InitError> {
 /// Returns eleven letters and digits for the ID, and six digits for the serial number.
 fn id_and_serial(names: Names, node_id: u32) -> Result<(String, u32), InitError> {
     const LETTERS: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
+    const ID_LENGTH: usize = 11;
     let mut seed = [0; 16];
     match names {
         Names::Random => rand::fill(&mut seed).map_err(|_| InitError::Key("no random numbers".to_owned()))?,
@@ -321,11 +327,13 @@ fn id_and_serial(names: Names, node_id: u32) -> Result<(String, u32), InitError>
     let letter = |byte: &u8| LETTERS.get(usize::from(byte % 32)).copied().map_or('a', char::from);
     let serial = match names {
         Names::Random => {
-            hash.as_ref().iter().skip(11).take(3).fold(0, |sum, byte| sum * 100 + u32::from(byte % 100))
+            // The three bytes after those of the ID give two decimal digits each.
+            let bytes = hash.as_ref().iter().skip(ID_LENGTH).take(3);
+            bytes.fold(0, |sum, byte| sum * 100 + u32::from(byte % 100))
         }
         Names::Numbered => node_id.saturating_add(1),
     };
-    Ok((hash.as_ref().iter().take(11).map(letter).collect(), serial))
+    Ok((hash.as_ref().iter().take(ID_LENGTH).map(letter).collect(), serial))
 }
 
 fn write_ca_key(directory: &Path, ca_key: &str) -> Result<(), InitError> {
@@ -349,8 +357,8 @@ fn write_for_owner(staging: &Path, hsms: &[Identity], csr: &str, pki: &ClusterPk
     Ok(())
 }
 
-/// Returns the name of a file for the owner. As at AWS, it begins with the cluster's ID, which here is the
-/// first HSM's ID with another prefix.
+/// Returns the name of a file for the owner. As at AWS, the name begins with the cluster's ID, which here is the first
+/// HSM's ID with another prefix. If the first HSM is `hsm-abc`, the CSR is `cluster-abc_ClusterCsr.csr`.
 fn file_for_owner(hsms: &[Identity], name: &str) -> String {
     let letters = hsms.first().map_or("", |hsm| hsm.hsm_id.trim_start_matches("hsm-"));
     format!("cluster-{letters}_{name}")

@@ -25,16 +25,17 @@ pub fn first(
     password_hash: HashCost,
 ) -> Result<(), InitError> {
     let listen = listen_address(member)?;
-    let vouching = CaChoice::SignsCsr;
+    let ca_choice = CaChoice::SignsCsr;
+    // `fill` reads only `password_hash` from these parameters.
     let new = NewCluster {
         nodes: 1,
         net: std::net::Ipv4Addr::LOCALHOST,
         port: member.port,
         names: Names::Random,
         password_hash,
-        vouching,
+        vouching: ca_choice,
     };
-    let pki = make_pki(std::slice::from_ref(identity), vouching)?;
+    let pki = make_pki(std::slice::from_ref(identity), ca_choice)?;
     create_directory(dir, |staging, _| {
         let Some(hardware) = pki.hardware.first() else { return Ok(()) };
         let hsm = NewHsm { listen, identity, hardware, cluster_type: None };
@@ -55,10 +56,10 @@ pub fn joining(
     members: &[Member],
     backup: &Backup,
 ) -> Result<(), InitError> {
-    let own = members.iter().find(|member| member.node_id == identity.node_id);
-    let own = own.ok_or(InitError::FirstNode(identity.node_id))?;
+    let own_entry = members.iter().find(|member| member.node_id == identity.node_id);
+    let own_entry = own_entry.ok_or(InitError::FirstNode(identity.node_id))?;
     let settings =
-        Settings { listen: listen_address(own)?, members: members.to_vec(), ..backup.settings.clone() };
+        Settings { listen: listen_address(own_entry)?, members: members.to_vec(), ..backup.settings.clone() };
     create_directory(dir, |staging, _| fill_member(staging, identity, &settings, backup))
 }
 
@@ -76,7 +77,8 @@ pub fn set_members(directory: &Path, members: &[Member]) -> Result<(), MembersEr
     Ok(replace_json(&directory.join(SETTINGS), &settings)?)
 }
 
-/// Assigns an HSM to the cluster with this name, effective from its next start.
+/// Assigns an HSM to the cluster with this name, effective from the HSM's next start. A cluster's name is a string of
+/// bytes that tells it from every other cluster, even from its clones.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! The key and the certificates of a new cluster.
+//! Generates the key and the certificates of a new cluster.
 //!
 //! Two chains certify the cluster's key. The owner's chain exists once the owner has signed, and is the one
 //! that clients trust. The manufacturer's chain starts with a CA that is new for each cluster: it issues each
@@ -55,7 +55,7 @@ pub(super) enum OwnerPki {
 /// Which CA certifies a new cluster's key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CaChoice {
-    /// A CA generated with the cluster. Its private key is in `owner`, in the cluster's directory.
+    /// A CA generated with the cluster. Its private key is in the subdirectory `owner` of the cluster's directory.
     MadeHere,
     /// The owner's own CA, which signs a CSR. The cluster is uninitialized until the certificate is
     /// installed.
@@ -66,16 +66,17 @@ pub enum CaChoice {
 const VALIDITY: Duration = Duration::days(3652);
 
 impl ClusterPki {
-    /// Generates the key and all certificates, named after the cluster's first HSM.
-    pub(super) fn generate(hsms: &[Identity], vouching: CaChoice) -> Result<Self, Error> {
-        let hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
-        let key = cluster_key(vouching)?;
+    /// Generates the key and all certificates. The subjects of the CAs and of the cluster are derived from the ID of
+    /// the cluster's first HSM.
+    pub(super) fn generate(hsms: &[Identity], ca_choice: CaChoice) -> Result<Self, Error> {
+        let first_hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
+        let key = cluster_key(ca_choice)?;
         let manufacturer = ManufacturerPki::sign(hsms, &key)?;
         Ok(Self {
             key: key.serialize_pem(),
             manufacturer_root: manufacturer.root,
             hardware: manufacturer.hardware,
-            owner: OwnerPki::generate(hsm_id, &key, vouching)?,
+            owner: OwnerPki::generate(first_hsm_id, &key, ca_choice)?,
         })
     }
 }
@@ -95,11 +96,13 @@ impl ManufacturerPki {
     }
 
     fn sign(hsms: &[Identity], cluster_key: &KeyPair) -> Result<Self, Error> {
-        let hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
-        let root =
-            ca_params(&format!("hsmd manufacturer root of {hsm_id}"), BasicConstraints::Constrained(1))?;
+        let first_hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
+        let root = ca_params(
+            &format!("hsmd manufacturer root of {first_hsm_id}"),
+            BasicConstraints::Constrained(1),
+        )?;
         let root = CertifiedIssuer::self_signed(root, generate_key()?)?;
-        let hardware = hsms.iter().map(|hsm| Hardware::generate(hsm, hsm_id, cluster_key, &root));
+        let hardware = hsms.iter().map(|hsm| Hardware::generate(hsm, first_hsm_id, cluster_key, &root));
         Ok(Self { hardware: hardware.collect::<Result<_, _>>()?, root: root.pem() })
     }
 }
@@ -107,12 +110,12 @@ impl ManufacturerPki {
 impl Hardware {
     /// Issues one HSM's certificates.
     ///
-    /// The hardware's common name lacks the prefix that [`wire::certificate`] requires. Otherwise a client
-    /// that trusted the manufacturer's CA would accept the hardware's key, which signs certificates, as the
-    /// cluster's.
+    /// Clients accept a server's certificate only if its common name begins with [`SUBJECT`]. The hardware's common
+    /// name lacks that prefix on purpose. Otherwise a client that trusted the manufacturer's CA would accept the
+    /// hardware's key, which signs certificates, as the cluster's key.
     fn generate(
         hsm: &Identity,
-        hsm_id: &str,
+        first_hsm_id: &str,
         cluster_key: &KeyPair,
         root: &CertifiedIssuer<'_, KeyPair>,
     ) -> Result<Self, Error> {
@@ -120,7 +123,7 @@ impl Hardware {
             ca_params(&format!("hsmd hardware {}", hsm.serial_number), BasicConstraints::Constrained(0))?;
         hardware.use_authority_key_identifier_extension = true;
         let hardware = CertifiedIssuer::signed_by(hardware, generate_key()?, root)?;
-        let mut cluster = params(cluster_name(&unit(hsm_id)))?;
+        let mut cluster = params(cluster_subject(&subject_digits(first_hsm_id)))?;
         cluster.use_authority_key_identifier_extension = true;
         let cluster = cluster.signed_by(cluster_key, &hardware)?;
         Ok(Self { certificate: hardware.pem(), cluster: cluster.pem() })
@@ -128,11 +131,12 @@ impl Hardware {
 }
 
 impl OwnerPki {
-    fn generate(hsm_id: &str, cluster_key: &KeyPair, vouching: CaChoice) -> Result<Self, Error> {
-        let cluster = params(cluster_name(&unit(hsm_id)))?;
-        match vouching {
+    fn generate(first_hsm_id: &str, cluster_key: &KeyPair, ca_choice: CaChoice) -> Result<Self, Error> {
+        let cluster = params(cluster_subject(&subject_digits(first_hsm_id)))?;
+        match ca_choice {
             CaChoice::MadeHere => {
-                let ca = ca_params(&format!("customerCA of {hsm_id}"), BasicConstraints::Unconstrained)?;
+                let ca =
+                    ca_params(&format!("customerCA of {first_hsm_id}"), BasicConstraints::Unconstrained)?;
                 let ca = CertifiedIssuer::self_signed(ca, generate_key()?)?;
                 Ok(Self::Ca {
                     ca: ca.pem(),
@@ -145,10 +149,11 @@ impl OwnerPki {
     }
 }
 
-/// Creates a CSR for an existing cluster key, given in PEM. `unit` comes from the previous subject.
-pub(super) fn request(cluster_key: &str, unit: &str) -> Result<String, Error> {
+/// Creates a CSR for an existing cluster key, given in PEM. `digits` is the part of the common name that identifies the
+/// cluster, taken from an earlier certificate. See [`cluster_subject`].
+pub(super) fn request(cluster_key: &str, digits: &str) -> Result<String, Error> {
     let key = KeyPair::from_pem(cluster_key)?;
-    params(cluster_name(unit))?.serialize_request(&key)?.pem()
+    params(cluster_subject(digits))?.serialize_request(&key)?.pem()
 }
 
 /// Generates a key for a certificate. The curve is P-256, because a test cluster with P-384 starts a third
@@ -157,24 +162,25 @@ pub(crate) fn generate_key() -> Result<KeyPair, Error> {
     KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }
 
-/// Generates the cluster's key. A CSR uses RSA-2048, as at AWS.
-fn cluster_key(vouching: CaChoice) -> Result<KeyPair, Error> {
-    match vouching {
+/// Generates the cluster's key. If the key is for a CSR, it is RSA-2048, as at AWS.
+fn cluster_key(ca_choice: CaChoice) -> Result<KeyPair, Error> {
+    match ca_choice {
         CaChoice::MadeHere => generate_key(),
         CaChoice::SignsCsr => KeyPair::generate_rsa_for(&PKCS_RSA_SHA256, RsaKeySize::_2048),
     }
 }
 
-/// Derives thirty hexadecimal digits from the HSM's ID, for a subject like AWS's.
-fn unit(hsm_id: &str) -> String {
-    let mut digits = HEXUPPER.encode(digest(&SHA256, hsm_id.as_bytes()).as_ref());
+/// Derives the thirty hexadecimal digits that identify a cluster in its [subject](cluster_subject).
+fn subject_digits(first_hsm_id: &str) -> String {
+    let mut digits = HEXUPPER.encode(digest(&SHA256, first_hsm_id.as_bytes()).as_ref());
     digits.truncate(30);
     digits
 }
 
-/// Returns a subject in the form of AWS's CSR.
-fn cluster_name(unit: &str) -> DistinguishedName {
-    let common_name = format!("{SUBJECT}{unit}:PARTN:4, for FIPS mode");
+/// Returns the subject of a cluster's certificate, in the form that AWS's CSR has. The common name is
+/// `HSM:<digits>:PARTN:4, for FIPS mode`.
+fn cluster_subject(digits: &str) -> DistinguishedName {
+    let common_name = format!("{SUBJECT}{digits}:PARTN:4, for FIPS mode");
     let mut name = DistinguishedName::new();
     for (kind, value) in [
         (DnType::CountryName, "US"),

@@ -1,8 +1,9 @@
 //! Gives an uninitialized HSM the users and keys of its cluster, before it gets the certificates that let it
 //! serve.
 //!
-//! An HSM that joined with the default password would let anyone create a user with the name of a key's
-//! owner, and replication would then hand that user the key.
+//! A new or zeroized HSM has only the default users, and the password of its `admin` is publicly known. If the HSM
+//! joined its cluster like that, anyone could create a user with the name of a key's owner, and replication would then
+//! hand that user the key.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -40,26 +41,30 @@ pub enum RejoinError {
     Rename(#[from] ReadError),
 }
 
-/// Copies the users and keys of `member`, or else of a sibling directory, into the stopped HSM in `path`.
-/// Does nothing if the cluster is not activated.
+/// Copies the users and keys of another member, the donor, into the stopped HSM in `path`, which is open as `own`. The
+/// donor is in the directory `member`, or else in a directory beside `path`.
+///
+/// Does nothing if the cluster is not activated, that is, if the donor has no crypto officer yet.
 pub(super) fn rejoin(path: &Path, own: &HsmDirectory, member: Option<&Path>) -> Result<(), RejoinError> {
     let donor = match member {
         Some(member) => Some(donor::named(member, path)?),
         None => sibling(path, own)?,
     };
     let Some(donor) = donor.filter(|donor| donor.hsm.is_activated()) else { return Ok(()) };
-    let (hsm, record) = own.hsm.rejoined(&donor.hsm_for(path)?, Clock::default().now());
-    let new = create_next_store(path, &own.store, &hsm, &record)?;
-    HsmOwner::of(path).give(&new);
-    Ok(fs::rename(new, path.join(STORE)).map_err(unreadable(&path.join(STORE)))?)
+    let (hsm, audit_record) = own.hsm.rejoined(&donor.hsm_for(path)?, Clock::default().now());
+    let next_store = create_next_store(path, &own.store, &hsm, &audit_record)?;
+    HsmOwner::of(path).give(&next_store);
+    Ok(fs::rename(next_store, path.join(STORE)).map_err(unreadable(&path.join(STORE)))?)
 }
 
-/// Backs up another member in the same cluster directory.
+/// Backs up another member in the same cluster directory. Returns `None` if no member there is initialized.
 fn sibling(path: &Path, own: &HsmDirectory) -> Result<Option<Backup>, RejoinError> {
     let name = read_cluster_name(path)?;
     let mut siblings = numbered_directories(&path.join("..")).unwrap_or_default();
     siblings.retain(|sibling| read_cluster_name(sibling).is_ok_and(|other| other == name));
     let donor = donor::any(&siblings)?;
+    // The settings may list members whose directories are elsewhere. Those members may have users even if no member
+    // here has, so a zeroized HSM must not go on without a donor. `max(1)` counts this HSM if `siblings` is empty.
     let has_unseen_members = own.settings.members.len() > siblings.len().max(1);
     let is_activated = donor.as_ref().is_some_and(|donor| donor.hsm.is_activated());
     if !is_activated && has_unseen_members && path.join(ZEROIZED).exists() {

@@ -1,8 +1,8 @@
 //! Adds members to a cluster directory and removes them, whether or not the other HSMs are running.
 //!
 //! Both operations update `members` in every HSM's settings, notify the running HSMs, and update the client
-//! configurations in the directory. After an interruption, removing the member completes a removal or undoes
-//! an addition.
+//! configurations in the directory. If either operation is interrupted, the remedy is to remove the member: that
+//! completes a removal, and undoes an addition.
 
 use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -37,7 +37,8 @@ pub struct NewMember {
     /// The host. The default is the address after the last member's, or the same host if the members share
     /// one.
     pub host: Option<String>,
-    /// The port. The default is the last member's, or the next one on a host that already has members.
+    /// The port. If the host already has members, the default is the port after the highest of theirs. Otherwise it is
+    /// the last member's port.
     pub port: Option<u16>,
     /// The node ID. The default is one more than the highest that the cluster has had.
     pub node_id: Option<u32>,
@@ -112,8 +113,9 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
     };
     let (entry, listen) = roster.next_entry(new, &read_donor()?.settings)?;
     let directory = cluster.join(&entry.directory);
-    // Copy only after updating the lists: once the HSMs list the new member, clients change no user until it
-    // runs.
+    // Users are not replicated, so the new member must not miss a change of users. Once the HSMs list the new member,
+    // clients change no user until that member runs. Therefore update the lists first, and only then read the donor
+    // again for the copy.
     let listed = roster.write_lists(&entry.member, Change::Add);
     let reloaded = roster.reload();
     if let Err(error) = listed.and_then(|()| create(&directory, &entry.member, listen, &read_donor()?, first))
@@ -137,27 +139,28 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
 pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterError> {
     let mut roster = Roster::open(cluster)?;
     let directory = cluster.join(name);
+    // If the member is already recorded as removed, this call repeats an earlier removal, which may have been
+    // interrupted.
     let member = match roster.removed.find(name) {
         Some(entry) => entry.member.clone(),
         None => roster.record_removal(name)?,
     };
 
     roster.write_lists(&member, Change::Remove)?;
-    // If the removal is being repeated, a newer member may have the address by now.
-    if !roster
-        .entries
-        .iter()
-        .any(|entry| entry.member.hostname == member.hostname && entry.member.port == member.port)
-    {
+    // If the removal is being repeated, a newer member may have the address by now. Its entry must stay in the client
+    // configurations.
+    let has_same_address =
+        |entry: &MemberEntry| entry.member.hostname == member.hostname && entry.member.port == member.port;
+    if !roster.entries.iter().any(has_same_address) {
         edit_configs(cluster, &member, Change::Remove)?;
     }
 
     let renamed = cluster.join(format!("{name}.removed"));
     if directory.is_dir() {
-        // Make it a separate cluster in case it is started again: it may hold users and keys that are deleted
-        // later.
+        // The removed HSM may be started again, with users and keys that the cluster has deleted by then. So make it a
+        // separate cluster, under a random name. A new random HSM ID serves as that name.
         set_cluster_name(&directory, identity(Names::Random, member.node_id)?.hsm_id.as_bytes())?;
-        // If the settings are damaged, the HSM cannot start anyway.
+        // Ignore a failure: if the settings are damaged, the HSM cannot start anyway.
         drop(set_members(&directory, std::slice::from_ref(&member)));
         fs::rename(&directory, &renamed).map_err(|error| WriteError::Unwritable(renamed.clone(), error))?;
     }
@@ -181,8 +184,8 @@ struct Roster {
 }
 
 impl Roster {
-    /// Locks and reads the list of members. One HSM's settings suffice, because the member to remove may have
-    /// lost its own.
+    /// Locks and reads the list of members. Settings that cannot be read are skipped, because the member to remove may
+    /// have lost its settings. One HSM's settings suffice.
     fn open(cluster: &Path) -> Result<Self, RosterError> {
         if cluster.join(SETTINGS).exists() {
             return Err(RosterError::SingleHsm(cluster.to_owned()));
@@ -192,7 +195,7 @@ impl Roster {
         let lock = lock.map_err(|error| WriteError::Unwritable(cluster.to_owned(), error))?;
         let removed = read_removed(cluster)?;
         let lists = directories.iter().filter_map(|directory| read_settings(directory).ok());
-        // After an interrupted addition, some lists are shorter.
+        // After an interrupted addition, only some lists have the new member, so take the longest list.
         let members = lists.map(|settings| removed.remaining(settings.members)).max_by_key(Vec::len);
         let members = members.ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
         let entry = |(directory, member)| MemberEntry { directory, member };
@@ -211,13 +214,15 @@ impl Roster {
         template: &Settings,
     ) -> Result<(MemberEntry, SocketAddr), RosterError> {
         let count = u32::try_from(self.entries.len()).unwrap_or(u32::MAX);
+        // `directories` yields the names of the current members' directories, and then the names that are still unused.
         let directory = self.removed.directories().nth(self.entries.len()).filter(|_| count < MAX_NODES);
         let directory = directory.ok_or(InitError::Nodes(count.saturating_add(1)))?;
-        let all = self.entries.iter().chain(&self.removed.0);
-        let lowest = all.map(|entry| entry.member.node_id.saturating_add(1)).max().unwrap_or_default();
-        let node_id = new.node_id.unwrap_or(lowest);
-        if !(lowest..=MAX_FIRST_NODE).contains(&node_id) {
-            return Err(RosterError::NodeId(lowest));
+        let current_and_removed = self.entries.iter().chain(&self.removed.0);
+        let lowest_id =
+            current_and_removed.map(|entry| entry.member.node_id.saturating_add(1)).max().unwrap_or_default();
+        let node_id = new.node_id.unwrap_or(lowest_id);
+        if !(lowest_id..=MAX_FIRST_NODE).contains(&node_id) {
+            return Err(RosterError::NodeId(lowest_id));
         }
         let members: Vec<_> = self.entries.iter().map(|entry| entry.member.clone()).collect();
         let (member, listen) = assign_address(node_id, new, &members, template.listen.ip())?;
@@ -259,15 +264,20 @@ impl Roster {
     fn reload(&self) -> Result<(), RosterError> {
         let reload = |directory: PathBuf| {
             let response = control::request::<Result<(), String>>(&directory, &ControlRequest::ReloadMembers);
-            let reloaded = response.unwrap_or_else(|error| Some(Err(os_error_text(&error))));
-            reloaded.unwrap_or(Ok(())).map_err(|reason| RosterError::NotTold(directory, reason))
+            match response {
+                // `None` means that the HSM is not running.
+                Ok(None | Some(Ok(()))) => Ok(()),
+                Ok(Some(Err(reason))) => Err(RosterError::NotTold(directory, reason)),
+                Err(error) => Err(RosterError::NotTold(directory, os_error_text(&error))),
+            }
         };
         let results: Vec<_> = self.directories().map(reload).collect();
         results.into_iter().collect()
     }
 }
 
-/// Creates the directory of a new member of the cluster of `sibling`.
+/// Creates the directory of a new member, with the users and keys of `donor`. `sibling` is the directory of an existing
+/// member, which supplies the list of members, the cluster's name and the owner of the new files.
 fn create(
     directory: &Path,
     member: &Member,
@@ -286,8 +296,11 @@ fn create(
     })
 }
 
-/// Returns a new member's public address and listen address. `bound` is the address that an existing member
-/// listens on.
+/// Returns a new member, with the address that clients connect to, and the address that it listens on. `bound` is the
+/// address that an existing member listens on.
+///
+/// By default, the new member continues the pattern of the others. If each has its own IPv4 address, `10.0.2.1:2225` is
+/// followed by `10.0.2.2:2225`. If they share a host, `localhost:2225` is followed by `localhost:2226`.
 fn assign_address(
     node_id: u32,
     new: &NewMember,
@@ -318,6 +331,8 @@ fn assign_address(
         return Err(RosterError::AddressTaken(member));
     }
 
+    // Without a `host`, `listen_address` returns the member's own address. With a `host`, it returns a loopback or
+    // wildcard address.
     let binds_own_address = has_own_addresses && member.hostname.parse::<Ipv4Addr>().is_ok();
     let options =
         Options { host: (!binds_own_address).then(|| member.hostname.clone()), ..Options::default() };

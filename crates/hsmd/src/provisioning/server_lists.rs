@@ -32,7 +32,8 @@ pub enum EditError {
 /// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings are
 /// preserved.
 pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> Result<(), EditError> {
-    for (name, list) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
+    // Each file has its list of servers at a different JSON pointer.
+    for (name, pointer) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
         let path = cluster.join(name);
         if !path.exists() {
             continue;
@@ -40,22 +41,24 @@ pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> R
         let text = files::read_regular_text(&path, files::limit::CONFIG).map_err(unreadable(&path))?;
         let invalid = |reason| EditError::Invalid(path.clone(), reason);
         let (mut config, _) = config::read::<Value>(&path, &text).map_err(invalid)?;
-        let servers = config.pointer_mut(list).and_then(Value::as_array_mut);
+        let servers = config.pointer_mut(pointer).and_then(Value::as_array_mut);
         edit_servers(servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?, member, change);
         replace_shared_json(&path, &config)?;
     }
     Ok(())
 }
 
-/// Adds or removes one entry. A new entry is a copy of the last one, so that it uses the same certificates.
+/// Adds or removes one entry. A new entry begins as a copy of the last entry, so that it uses the same certificates.
 fn edit_servers(servers: &mut Vec<Value>, member: &Member, change: Change) {
     let mut entry = servers.last().and_then(Value::as_object).cloned().unwrap_or_default();
+    // Remove the member's entry even before an addition, so that the member is never listed twice.
     servers.retain(|server| {
         let port = server.get("port").and_then(Value::as_u64).unwrap_or(PORT.into());
         server.get("hostname").and_then(Value::as_str) != Some(&member.hostname)
             || port != u64::from(member.port)
     });
     if change == Change::Add {
+        // The copied entry may be disabled. Without this setting, a server is enabled.
         entry.remove("enable");
         entry.entry("name").and_modify(|name| *name = member.hostname.clone().into());
         entry.insert("hostname".to_owned(), member.hostname.clone().into());

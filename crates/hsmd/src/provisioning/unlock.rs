@@ -1,4 +1,4 @@
-//! Unlocks a user, for the owner of an HSM's directory.
+//! Unlocks a user who is locked out after failed logins. This needs no login, only access to the HSM's directory.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -31,15 +31,17 @@ pub enum UnlockError {
 ///
 /// Fails if there is no such user, or the HSM cannot be reached or written.
 pub fn unlock(directory: &Path, user: &Unlock) -> Result<(), UnlockError> {
+    // The directory must be that of one HSM, not that of a cluster.
     if hsm_directories(directory)?.as_slice() != [directory] {
         return Err(DirectoryError::Cluster(directory.to_owned()).into());
     }
-    let running = control::request::<Result<(), Refusal>>(directory, &ControlRequest::Unlock(user.clone()));
-    let running = running.map_err(|error| UnlockError::Running(directory.to_owned(), error))?;
+    let response = control::request::<Result<(), Refusal>>(directory, &ControlRequest::Unlock(user.clone()));
+    let response = response.map_err(|error| UnlockError::Running(directory.to_owned(), error))?;
     let refused = |refusal| UnlockError::Refused(directory.to_owned(), refusal);
-    if let Some(response) = running {
-        return response.map_err(refused);
+    if let Some(result) = response {
+        return result.map_err(refused);
     }
+    // The HSM is not running, so change its store directly.
     let HsmDirectory { mut store, hsm, .. } = HsmDirectory::open(directory)?;
     let events = hsm.unlock(user, Clock::default().now()).map_err(refused)?;
     store.commit(&[&events]).map_err(|error| UnlockError::Store(directory.to_owned(), error))

@@ -1,8 +1,8 @@
 //! Zeroizes an HSM: erases its users, its keys and the owner's certificates, and leaves it uninitialized.
 //!
 //! The HSM keeps its identity, its audit log, and what it had before it was first initialized: the hardware
-//! certificates, the cluster's key and the clone family's key. Repeating an interrupted zeroization completes
-//! it.
+//! certificates, the cluster's key and the key that the cluster shares with its clones. Repeating an interrupted
+//! zeroization completes it.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -84,20 +84,21 @@ impl ZeroizeTarget {
     pub fn zeroize(self) -> Result<(), ZeroizeError> {
         let Self { path, directory: HsmDirectory { store, hsm, vault, .. } } = self;
         let file = |name| path.join(name);
-        let csr = request(&file(KEY), &file(HARDWARE_SIGNED))?;
-        let first = first_history(hsm.identity().clone(), &vault)?;
-        let (hsm, record) = hsm.zeroized(&first, Clock::default().now());
-        let new = create_next_store(&path, &store, &hsm, &record)?;
+        let csr = recreate_csr(&file(KEY), &file(HARDWARE_SIGNED))?;
+        let first_events = first_history(hsm.identity().clone(), &vault)?;
+        let (hsm, audit_record) = hsm.zeroized(&first_events, Clock::default().now());
+        let next_store = create_next_store(&path, &store, &hsm, &audit_record)?;
         let owner = HsmOwner::of(&path);
-        owner.give(&new);
+        owner.give(&next_store);
 
         owner.replace(&file(ZEROIZED), &[])?;
-        // From here on the HSM counts as uninitialized and serves no client, whatever files remain.
+        // Once it has a CSR, the HSM counts as uninitialized and serves no client, whatever files remain.
         owner.replace(&file(CSR), csr.as_bytes())?;
-        // Without the old key, whatever the file system retains of the old store cannot be decrypted.
-        overwrite(&file(MASTER)).map_err(unreadable(&file(MASTER)))?;
+        // The file system may retain parts of the old store. Without the old master key, the keys in those parts cannot
+        // be decrypted.
+        overwrite_with_zeros(&file(MASTER)).map_err(unreadable(&file(MASTER)))?;
         replace(&file(MASTER), random_key()?.as_slice())?;
-        fs::rename(&new, file(STORE)).map_err(unreadable(&file(STORE)))?;
+        fs::rename(&next_store, file(STORE)).map_err(unreadable(&file(STORE)))?;
         drop(store);
         for name in [CERTIFICATE, CA] {
             if file(name).exists() {
@@ -109,16 +110,17 @@ impl ZeroizeTarget {
 }
 
 /// Recreates the CSR that the cluster had when it was new.
-fn request(key: &Path, certificate: &Path) -> Result<String, ZeroizeError> {
+fn recreate_csr(key: &Path, certificate: &Path) -> Result<String, ZeroizeError> {
     let der = load_only(certificate)?;
     let parsed = parse(&der).map_err(|error| PemError::Unusable(certificate.to_owned(), error))?;
     let name = parsed.subject().iter_common_name().next().and_then(|name| name.as_str().ok());
-    let unit = name.and_then(|name| name.strip_prefix(SUBJECT)?.split(':').next()).unwrap_or_default();
+    // The common name is `HSM:<digits>:PARTN:4, for FIPS mode`, and only the digits differ between clusters.
+    let digits = name.and_then(|name| name.strip_prefix(SUBJECT)?.split(':').next()).unwrap_or_default();
     let key = files::read_regular_text(key, files::limit::CONFIG).map_err(unreadable(key))?;
-    pki::request(&key, unit).map_err(|error| ZeroizeError::Csr(error.to_string()))
+    pki::request(&key, digits).map_err(|error| ZeroizeError::Csr(error.to_string()))
 }
 
-fn overwrite(path: &Path) -> io::Result<()> {
+fn overwrite_with_zeros(path: &Path) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).open(path)?;
     let length = usize::try_from(file.metadata()?.len()).unwrap_or_default();
     file.write_all(&vec![0; length])?;

@@ -1,8 +1,11 @@
 //! Tracks which members have seen a deletion.
 //!
 //! A deletion replicates as a version of the key's handle. Once every member has seen it, it is *settled*, and the HSM
-//! drops that version, so that comparisons do not grow with every key ever deleted. The HSM's tombstone for the key's
-//! identity outlasts this, and stops a copy from an old backup.
+//! drops that version, so that comparisons do not grow with every key ever deleted. A settled deletion that the HSM has
+//! dropped is called *forgotten*.
+//!
+//! The HSM also has a tombstone, a separate record of the deleted key's identity. The tombstone outlasts the dropped
+//! version, and keeps a copy from an old backup from bringing the key back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,12 +21,15 @@ pub struct DeletionTracker {
     forgotten: SettledDeletions,
 }
 
-/// Deletions that every member has seen. A member that does not know that yet may still mention them, and one that
-/// joins later may have the keys from an older backup.
+/// Deletions that every member has seen.
+///
+/// The HSM keeps them in memory for two reasons. Another member may still mention a deletion, because it does not know
+/// yet that the deletion is settled. And a member that joins later may have the deleted keys from an older backup.
 #[derive(Clone, Default)]
 pub struct SettledDeletions(BTreeMap<KeyHandle, (Version, History)>);
 
-/// The number of settled deletions that are remembered. One that is not is merely replicated once more.
+/// The maximum number of settled deletions that are remembered. A deletion that is no longer remembered is merely
+/// replicated once more.
 const MAX_SETTLED: usize = 16_384;
 
 impl DeletionTracker {
@@ -34,34 +40,36 @@ impl DeletionTracker {
         Self { node_id, members, seen: BTreeMap::new(), forgotten: SettledDeletions::default() }
     }
 
-    /// Returns the deletions among these versions, which are this HSM's own.
+    /// Picks the deletions from this HSM's own `versions` of keys, and returns each with the members that have seen it.
     #[must_use]
     pub fn of(&self, versions: impl Iterator<Item = (KeyHandle, Version)>) -> Vec<Deletion> {
-        versions.filter(is_deletion).map(|(handle, version)| self.get(handle, version)).collect()
+        versions.filter(is_deletion).map(|(handle, version)| self.known_deletion(handle, version)).collect()
     }
 
-    /// Returns those of a caller's deletions that every member has seen.
+    /// Takes the deletions that another member has `listed`, and returns those that this HSM has already forgotten,
+    /// each marked as seen by every member.
     #[must_use]
     pub fn settled(&self, listed: &[Deletion]) -> Vec<Deletion> {
         let settled = listed.iter().filter(|listed| self.is_forgotten(listed.handle, listed.version));
         settled.map(|listed| Deletion { seen_by: self.members.clone(), ..listed.clone() }).collect()
     }
 
-    /// Records that another member has these deletions, too. `own` returns this HSM's version of a key.
+    /// Records who has seen the deletions that the member `from` has reported. `own` returns this HSM's version of a
+    /// key. A deletion is ignored unless this HSM has the same version.
     pub fn learn(&mut self, reported: &[Deletion], from: u32, own: impl Fn(KeyHandle) -> Option<Version>) {
         for Deletion { handle, version, seen_by } in reported {
             if own(*handle) == Some(*version) {
-                let mut known = self.get(*handle, *version);
+                let mut known = self.known_deletion(*handle, *version);
                 known.seen_by.extend(seen_by.iter().copied().chain([from]));
                 self.seen.insert(*handle, known);
             }
         }
     }
 
-    /// Records that another member has exactly these versions.
+    /// Records that another member has exactly these versions of keys, and so has seen the deletions among them.
     pub fn all_seen_by(&mut self, member: u32, versions: impl Iterator<Item = (KeyHandle, Version)>) {
         for (handle, version) in versions.filter(is_deletion) {
-            let mut known = self.get(handle, version);
+            let mut known = self.known_deletion(handle, version);
             known.seen_by.insert(member);
             self.seen.insert(handle, known);
         }
@@ -80,13 +88,13 @@ impl DeletionTracker {
         self.forgotten.add(settled);
     }
 
-    /// Returns whether this is a deletion that every member has seen.
+    /// Returns whether this is a settled deletion that the HSM has dropped.
     #[must_use]
     pub fn is_forgotten(&self, handle: KeyHandle, version: Version) -> bool {
         self.forgotten.0.get(&handle).is_some_and(|(forgotten, _)| *forgotten == version)
     }
 
-    /// Returns the deletions that every member has seen.
+    /// Returns the settled deletions that the HSM has dropped.
     #[must_use]
     pub fn forgotten(&self) -> &SettledDeletions {
         &self.forgotten
@@ -97,7 +105,8 @@ impl DeletionTracker {
         self.forgotten = forgotten;
     }
 
-    fn get(&self, handle: KeyHandle, version: Version) -> Deletion {
+    /// Returns what is known of this deletion. Without a record of this version, only this HSM has seen the deletion.
+    fn known_deletion(&self, handle: KeyHandle, version: Version) -> Deletion {
         let known = self.seen.get(&handle).filter(|known| known.version == version);
         let new = || Deletion { handle, version, seen_by: BTreeSet::from([self.node_id]) };
         known.cloned().unwrap_or_else(new)
@@ -105,7 +114,8 @@ impl DeletionTracker {
 }
 
 impl SettledDeletions {
-    /// Returns the first `count` deletions, as an HSM would offer them.
+    /// Returns the `count` deletions with the lowest handles, in the form in which an HSM offers keys to another
+    /// member.
     #[must_use]
     pub fn first(&self, count: usize) -> Vec<OfferedKey<CopiedKey>> {
         let offer = |(handle, (version, past)): (&KeyHandle, &(Version, History))| OfferedKey {
@@ -131,10 +141,12 @@ impl SettledDeletions {
 
     /// Adds deletions that an HSM offers.
     pub fn add(&mut self, offered: Vec<OfferedKey<CopiedKey>>) {
-        self.extend(Self(offered.into_iter().map(|one| (one.handle, (one.version, one.past))).collect()));
+        self.extend(Self(
+            offered.into_iter().map(|offer| (offer.handle, (offer.version, offer.past))).collect(),
+        ));
     }
 
-    /// Adds the deletions of another set.
+    /// Adds the deletions of another set. If there are then too many, those with the lowest handles are dropped.
     pub fn extend(&mut self, other: Self) {
         self.0.extend(other.0);
         self.drop_first(self.0.len().saturating_sub(MAX_SETTLED));

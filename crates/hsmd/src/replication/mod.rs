@@ -1,15 +1,19 @@
 //! Replication of keys: the HSMs of one cluster bring each other up to date.
 //!
-//! This is anti-entropy: each HSM regularly compares what it has with another member, and pulls what is newer.
-//! `schedule` decides when to contact which member. `pull` is the client side of such an exchange, `serve` the server
-//! side, and `message` their protocol, which begins with a proof of `membership`. They compare a `view`: a hash tree
-//! whose root is equal if all keys are. A deletion replicates until every member has seen it ([`deletions`]), and
-//! [`peers`] is what an HSM knows of the others.
+//! This is anti-entropy: each HSM regularly compares what it has with another member, and pulls what is newer. One such
+//! contact is an *exchange*, and the other members are the HSM's *peers*.
 //!
-//! No clock orders the versions of a key; its history does. Versions that have diverged merge to what both allow, so
-//! deletion and revocation win. Only a deliberate restoration and a deletion are ordered by their times. The crate
-//! [`hsm`] makes these decisions. This module adds that no copy is merged while a client changes the key; the engine's
-//! `reservations` explain why.
+//! * `schedule` decides when to contact which member.
+//! * `pull` is the client side of an exchange, and `serve` is the server side.
+//! * `message` defines their protocol, which begins with a proof of `membership`.
+//! * A `view` is a hash tree of an HSM's keys. Two HSMs with equal keys have equal root digests.
+//! * [`deletions`] tracks each deletion until it is *settled*, which means that every member has seen it.
+//! * [`peers`] records what an HSM knows of the other members.
+//!
+//! No clock orders the versions of a key; its history does. If two HSMs have changed a key independently, the merged
+//! key allows only what both versions allow, so deletion and revocation win. Only a deliberate restoration and a
+//! deletion are ordered by their times. The crate [`hsm`] makes these decisions. This module adds the rule that no copy
+//! of a key is merged while a client changes that key; the engine's `reservations` explain why.
 
 pub mod deletions;
 mod membership;
@@ -53,6 +57,7 @@ pub struct Replica {
     pub engine: Engine,
     pub worker: Worker,
     pub limits: Limits,
+    /// The HSM's replication state.
     #[doc(alias = "replication")]
     pub part: Arc<Replication>,
 }
@@ -61,27 +66,29 @@ pub struct Replica {
 pub struct Replication {
     identity: Identity,
     certificates: Certificates,
+    /// Signs with the cluster's private key.
     attester: Attester,
     /// The time between exchanges; `None` if replication is off.
     interval: Option<Duration>,
     state: Mutex<ReplicationState>,
+    /// Signals that `state` has been updated, so that the exchanges start over with the new peer group.
     changed: Notify,
 }
 
 struct ReplicationState {
-    /// Tells the cluster from others of its clone family.
+    /// The cluster's name. A cluster and its clones have the same key, so only their names tell them apart.
     name: Vec<u8>,
     members: Vec<Member>,
     group: Option<Arc<PeerGroup>>,
-    /// The deletions that all members had seen.
-    forgotten: SettledDeletions,
-    /// Whether members have joined since, which have not seen those deletions.
-    has_joined: bool,
+    /// The settled deletions that no peer group holds at present. The next peer group takes them over.
+    settled: SettledDeletions,
+    /// Whether a member has joined that has not seen the settled deletions.
+    has_new_member: bool,
 }
 
 impl Replication {
-    /// Creates the state of an HSM among these members. The cluster's name is the manufacturer's root certificate,
-    /// which HSMs that were created together share, and no clone has.
+    /// Creates the state of an HSM among these members. At first, the cluster's name is the manufacturer's root
+    /// certificate. HSMs that were created together share that certificate, and a clone has a different one.
     #[must_use]
     pub fn new(
         identity: &Identity,
@@ -97,10 +104,11 @@ impl Replication {
             name,
             members: members.to_vec(),
             group: None,
-            forgotten: SettledDeletions::default(),
-            has_joined: false,
+            settled: SettledDeletions::default(),
+            has_new_member: false,
         });
         let replication = Self { identity, certificates, attester, interval, state, changed: Notify::new() };
+        // An update without a change creates the first peer group.
         replication.update(|_| ());
         replication
     }
@@ -122,29 +130,33 @@ impl Replication {
         membership::cluster_id(&self.lock().name)
     }
 
-    /// Replaces the members, and drops what was known of them. If any has joined, the settled deletions replicate
-    /// again, because it may come from a backup that has the keys.
+    /// Replaces the members, and drops what was known of them. If a member has joined, the settled deletions replicate
+    /// again, because that member may come from a backup that still has the deleted keys.
     pub(crate) fn set_members(&self, members: &[Member]) {
         self.update(|state| {
-            state.has_joined |= members.iter().any(|member| !state.members.contains(member));
+            state.has_new_member |= members.iter().any(|member| !state.members.contains(member));
             state.members = members.to_vec();
         });
     }
 
-    /// Returns how often an HSM without other members drops its deletions, which nobody else has to see.
+    /// Returns the interval at which an HSM without other members drops its records of deletions, which nobody else has
+    /// to see. Returns `None` if the HSM has other members, or replication is off.
     fn interval_alone(&self) -> Option<Duration> {
         let is_own = |member: &Member| member.node_id == self.identity.node_id;
         self.interval.filter(|_| self.lock().members.iter().all(is_own))
     }
 
+    /// Changes the state, and replaces the peer group. Only the settled deletions pass from the old group to the new
+    /// one.
     fn update(&self, apply: impl FnOnce(&mut ReplicationState)) {
         let mut state = self.lock();
         apply(&mut state);
-        if let Some(before) = state.group.take() {
-            let peers = before.peers();
-            state.has_joined |= !peers.recalled.is_empty();
-            state.forgotten.extend(peers.recalled.clone());
-            state.forgotten.extend(peers.deletions.forgotten().clone());
+        if let Some(old_group) = state.group.take() {
+            let peers = old_group.peers();
+            // The old group may not have finished restoring the deletions for a member that joined earlier.
+            state.has_new_member |= !peers.recalled.is_empty();
+            state.settled.extend(peers.recalled.clone());
+            state.settled.extend(peers.deletions.forgotten().clone());
         }
         state.group = self.new_peer_group(&mut state).map(Arc::new);
         self.changed.notify_one();
@@ -156,11 +168,11 @@ impl Replication {
         let membership =
             Membership::new(&self.identity, &state.name, &state.members, certificates, attester)?;
         let group = PeerGroup::new(membership, self.interval?);
-        let forgotten = std::mem::take(&mut state.forgotten);
-        if std::mem::take(&mut state.has_joined) {
-            group.peers().recalled = forgotten;
+        let settled = std::mem::take(&mut state.settled);
+        if std::mem::take(&mut state.has_new_member) {
+            group.peers().recalled = settled;
         } else {
-            group.peers().deletions.set_forgotten(forgotten);
+            group.peers().deletions.set_forgotten(settled);
         }
         Some(group)
     }
@@ -191,7 +203,8 @@ impl PeerGroup {
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Marks the keys of a page that replication cannot merge.
+    /// Takes one response of a list of key fingerprints, and notes in it which of its keys replication cannot merge
+    /// with another member's key under the same handle.
     pub(crate) fn mark_unordered(&self, page: &mut KeyFingerprints) {
         let unordered = self.peers().unordered();
         if !unordered.is_empty() {
@@ -200,8 +213,8 @@ impl PeerGroup {
         }
     }
 
-    /// Returns the current view of this HSM's keys. It is recomputed only after a change, and not on the threads that
-    /// serve clients.
+    /// Returns the current view of this HSM's keys. The view is recomputed only after a change, and not on the threads
+    /// that serve clients. Returns `None` if the HSM is stopping.
     async fn view(&self, engine: &Engine) -> Option<Arc<View>> {
         let hsm = engine.snapshot().await?;
         let number = {
@@ -209,8 +222,8 @@ impl PeerGroup {
             if let Some(view) = peers.view.clone().filter(|view| view.is_of(&hsm)) {
                 return Some(view);
             }
-            peers.views = peers.views.saturating_add(1);
-            peers.views
+            peers.last_view_number = peers.last_view_number.saturating_add(1);
+            peers.last_view_number
         };
         let view = Arc::new(task::spawn_blocking(move || View::of(hsm, number)).await.ok()?);
         self.peers().view = Some(Arc::clone(&view));

@@ -1,4 +1,7 @@
-//! The known state of the other members, for scheduling and monitoring.
+//! What an HSM knows of the other members of its cluster, for scheduling and monitoring.
+//!
+//! An *exchange* is one contact in which this HSM pulls newer keys from another member. A *view* is a hash tree of an
+//! HSM's keys at one moment, and its *root* is the digest of all those keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,45 +16,53 @@ pub use crate::deprecated::Figures;
 
 /// The state of all other members.
 pub struct PeerTable {
+    /// The cached view of this HSM's own keys.
     pub(super) view: Option<Arc<View>>,
-    pub(super) views: u64,
+    pub(super) last_view_number: u64,
     pub(super) deletions: DeletionTracker,
-    /// Settled deletions to restore before the next exchange, because a member has joined.
+    /// Deletions that this HSM had dropped because every member had seen them. A member has joined since, so the next
+    /// exchange first restores them.
     pub(super) recalled: SettledDeletions,
+    /// The other members, by node ID.
     pub(super) members: BTreeMap<u32, Peer>,
-    /// The members that have called and reported different keys.
+    /// The members that have connected to this HSM and reported different keys. Each gets an exchange ahead of the
+    /// schedule.
     pub(super) hints: BTreeSet<u32>,
-    followed: u64,
+    replicated_keys: u64,
 }
 
 /// The state of one other member.
 #[derive(Default)]
 pub(super) struct Peer {
-    /// The views of the last exchange that took nothing. While both stay the same, another exchange is pointless.
+    /// The two sides' views in the last exchange that took no key. While both views stay the same, another exchange is
+    /// pointless.
     pub(super) compared: Option<ComparedViews>,
     /// The error of the last exchange.
     pub(super) failure: Option<PeerFailure>,
-    /// The keys that are newer there, each with the reason why this HSM has not taken it, if known.
+    /// The keys that the member has in a newer version, each with the reason why this HSM has not taken it, if known.
     pub(super) behind: BTreeMap<KeyHandle, Option<Refusal>>,
-    /// The handles under which the two HSMs have different keys.
+    /// The handles under which the two HSMs have different keys, which cannot be merged.
     pub(super) unordered: BTreeSet<KeyHandle>,
 }
 
 /// A failed exchange with a member.
 pub(super) struct PeerFailure {
     reason: String,
+    /// Whether the log has a warning about this failure.
     is_reported: bool,
 }
 
 impl Peer {
-    /// Records a failed exchange, and returns whether it deserves a warning. A member that is unreachable once is most
-    /// likely being started or restarted.
+    /// Records a failed exchange, and returns whether it deserves a warning. A failure that was already logged does
+    /// not. Neither does a member that is unreachable for the first time, because it is most likely being started or
+    /// restarted.
     pub(super) fn fail(&mut self, reason: String, is_unreachable: bool) -> bool {
-        let before = self.failure.take();
-        let is_transient = before.is_none() && is_unreachable;
-        let is_known = before.is_some_and(|before| before.is_reported && before.reason == reason);
+        let previous = self.failure.take();
+        let is_transient = previous.is_none() && is_unreachable;
+        let is_already_logged =
+            previous.is_some_and(|previous| previous.is_reported && previous.reason == reason);
         self.failure = Some(PeerFailure { reason, is_reported: !is_transient });
-        !(is_transient || is_known)
+        !(is_transient || is_already_logged)
     }
 
     /// Records a successful exchange, and returns whether an earlier failure was logged.
@@ -59,8 +70,8 @@ impl Peer {
         self.failure.take().is_some_and(|failure| failure.is_reported)
     }
 
-    /// Sets the keys that are not taken yet. The reason why one was not taken last time stays known.
-    pub(super) fn progress(&mut self, behind: &BTreeMap<KeyHandle, Option<Refusal>>) {
+    /// Sets the newer keys that this HSM has not taken yet. A key that was already listed keeps its recorded reason.
+    pub(super) fn set_behind(&mut self, behind: &BTreeMap<KeyHandle, Option<Refusal>>) {
         self.behind.retain(|handle, _| behind.contains_key(handle));
         behind.iter().for_each(|(handle, reason)| {
             self.behind.entry(*handle).or_insert(*reason);
@@ -88,12 +99,12 @@ impl PeerTable {
     pub(super) fn new(node_id: u32, others: impl Iterator<Item = u32> + Clone) -> Self {
         Self {
             view: None,
-            views: 0,
+            last_view_number: 0,
             deletions: DeletionTracker::new(node_id, others.clone()),
             recalled: SettledDeletions::default(),
             members: others.map(|other| (other, Peer::default())).collect(),
             hints: BTreeSet::new(),
-            followed: 0,
+            replicated_keys: 0,
         }
     }
 
@@ -103,7 +114,7 @@ impl PeerTable {
         let peers = || self.members.values();
         let behind: BTreeSet<_> = peers().flat_map(|peer| peer.behind.keys()).collect();
         ReplicationStats {
-            followed: self.followed,
+            followed: self.replicated_keys,
             behind: behind.len(),
             unordered: self.unordered().len(),
             unreached: peers().filter(|peer| peer.failure.is_some()).count(),
@@ -116,14 +127,14 @@ impl PeerTable {
         self.members.values().flat_map(|peer| &peer.unordered).copied().collect()
     }
 
-    /// Returns whether a member has been unreachable once, which is not logged yet.
-    pub(super) fn is_missed(&self, node_id: u32) -> bool {
+    /// Returns whether a member has been unreachable just once, so that the failure is not logged yet.
+    pub(super) fn awaits_retry(&self, node_id: u32) -> bool {
         let failure = self.members.get(&node_id).and_then(|peer| peer.failure.as_ref());
         failure.is_some_and(|failure| !failure.is_reported)
     }
 
     pub(super) fn count_replicated(&mut self, keys: usize) {
-        self.followed = self.followed.saturating_add(keys as u64);
+        self.replicated_keys = self.replicated_keys.saturating_add(keys as u64);
     }
 
     pub(super) fn peer(&mut self, node_id: u32) -> &mut Peer {
@@ -135,8 +146,8 @@ impl PeerTable {
         self.members.get(&node_id).is_some_and(|peer| peer.compared == Some((view.number, root)))
     }
 
-    /// Schedules an exchange with a member that has reported different keys, unless it would bring nothing new. Returns
-    /// whether it was newly scheduled.
+    /// Schedules an exchange with a member that has reported different keys, unless the exchange would bring nothing
+    /// new. Returns whether the exchange was newly scheduled.
     pub(super) fn hint(&mut self, node_id: u32, view: &View, root: Digest) -> bool {
         !self.is_compared(node_id, view, root) && self.hints.insert(node_id)
     }

@@ -1,4 +1,8 @@
-//! The client side of an exchange: it compares keys with another member, and takes those that are newer.
+//! The client side of an exchange: this HSM compares its keys with those of another member, and takes the newer keys.
+//!
+//! Each side has a [`View`], a hash tree of its keys. The exchange compares the root digests, then the digests of the
+//! buckets, and then the versions of the keys in the buckets that differ. A deletion is *settled* once every member has
+//! seen it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -70,8 +74,11 @@ impl ExchangeError {
 /// The result of an exchange.
 #[derive(Default)]
 pub(super) struct ExchangeOutcome {
+    /// The number of keys that were created, changed or deleted on this HSM.
     pub(super) taken: usize,
+    /// The newer keys that this HSM has not taken, each with the reason, if it is known.
     pub(super) behind: BTreeMap<KeyHandle, Option<Refusal>>,
+    /// The handles under which the two HSMs have different keys, which cannot be merged.
     pub(super) unordered: BTreeSet<KeyHandle>,
 }
 
@@ -79,7 +86,9 @@ pub(super) struct ExchangeOutcome {
 struct Exchange<'a> {
     group: &'a PeerGroup,
     replica: &'a Replica,
+    /// The connection. A request takes it, and puts it back only on success.
     link: Option<Link>,
+    /// The node ID of the other member.
     peer: u32,
     /// Whether something was left for later, because a client was changing it on either side. Then the next exchange
     /// must not be skipped, even if both views stay the same.
@@ -97,10 +106,10 @@ pub(super) async fn exchange(
     let link = Link::open_as(PEER, &address, tls, &replica.limits).await?;
     let mut exchange =
         Exchange { group, replica, link: Some(link), peer: member.node_id, has_deferred: false };
-    exchange.recall().await?;
+    exchange.restore_deletions().await?;
     let view = group.view(&replica.engine).await.ok_or(ExchangeError::Stopping)?;
-    let root = exchange.authenticate(&view).await?;
-    let outcome = exchange.compare(&view, root).await;
+    let their_root = exchange.authenticate(&view).await?;
+    let outcome = exchange.compare(&view, their_root).await;
     if let Some(link) = exchange.link {
         link.close(&replica.limits).await;
     }
@@ -108,8 +117,9 @@ pub(super) async fn exchange(
 }
 
 impl Exchange<'_> {
-    /// Restores the settled deletions, so that they replicate to members that have joined.
-    async fn recall(&self) -> Result<(), ExchangeError> {
+    /// If a member has joined, restores the settled deletions that this HSM had dropped, so that they replicate to the
+    /// new member.
+    async fn restore_deletions(&self) -> Result<(), ExchangeError> {
         loop {
             let recalled = self.group.peers().recalled.first(BATCH);
             let count = recalled.len();
@@ -117,7 +127,7 @@ impl Exchange<'_> {
                 return Ok(());
             }
             let change = move |hsm: &Hsm, now| {
-                // A key that exists again was restored on purpose.
+                // If a deleted key exists again, someone has restored it on purpose, so do not delete it again.
                 let deleted = recalled.into_iter().filter(|offered| hsm.version(offered.handle).is_none());
                 Ok(hsm.replicate_keys(deleted.collect(), now).events)
             };
@@ -143,29 +153,37 @@ impl Exchange<'_> {
         Ok(info.root)
     }
 
-    async fn compare(&mut self, view: &View, root: Digest) -> Result<Option<ExchangeOutcome>, ExchangeError> {
-        if root == view.root {
+    /// Pulls whatever is newer on the other member, whose root digest is `their_root`. Returns `None` if neither side
+    /// has changed since an exchange that took nothing.
+    async fn compare(
+        &mut self,
+        view: &View,
+        their_root: Digest,
+    ) -> Result<Option<ExchangeOutcome>, ExchangeError> {
+        if their_root == view.root {
             self.group.peers().deletions.all_seen_by(self.peer, view.all());
-            self.forget().await;
+            self.forget_settled().await;
             return Ok(Some(ExchangeOutcome::default()));
         }
-        if self.group.peers().is_compared(self.peer, view, root) {
+        if self.group.peers().is_compared(self.peer, view, their_root) {
             return Ok(None);
         }
         let wanted = self.outdated_keys(view).await?;
         let outcome = self.pull_keys(wanted).await?;
         if outcome.taken == 0 && !self.has_deferred {
-            self.group.peers().peer(self.peer).compared = Some((view.number, root));
+            self.group.peers().peer(self.peer).compared = Some((view.number, their_root));
         }
-        self.forget().await;
+        self.forget_settled().await;
         Ok(Some(outcome))
     }
 
-    /// Returns the keys that the other member has in a version that this HSM never had.
+    /// Returns the keys that the other member has in a version that this HSM never had. Along the way, this pulls newer
+    /// certificates, and tells the member which deletions this HSM has.
     async fn outdated_keys(&mut self, view: &View) -> Result<Vec<KeyHandle>, ExchangeError> {
         let PeerResponse::Buckets(theirs) = self.send(&PeerRequest::Buckets).await? else {
             return Err(MessageError.into());
         };
+        // A member that stores certificates lists one more bucket for them, after the buckets of keys.
         if theirs.len() > BUCKETS as usize && theirs.last() != view.buckets.last() {
             self.pull_certificates(view).await?;
         }
@@ -188,9 +206,11 @@ impl Exchange<'_> {
         Ok(wanted)
     }
 
+    /// Pulls the newer certificates, except those that clients of this HSM are changing meanwhile.
     async fn pull_certificates(&mut self, view: &View) -> Result<(), ExchangeError> {
         let watch = self.replica.engine.reservations.watch();
-        // The other member does not say which certificates it has left out.
+        // The other member leaves out the certificates that its clients are changing, and does not say so. Assume that
+        // it has left some out.
         self.has_deferred = true;
         let PeerResponse::Certificates(theirs) = self.send(&PeerRequest::Certificates).await? else {
             return Err(MessageError.into());
@@ -214,8 +234,8 @@ impl Exchange<'_> {
         let mut outcome = ExchangeOutcome::default();
         outcome.behind.extend(wanted.iter().map(|handle| (*handle, None)));
         for batch in wanted.chunks(BATCH) {
-            // Monitoring shows the progress.
-            self.group.peers().peer(self.peer).progress(&outcome.behind);
+            // Publish the keys that are still to be taken, so that monitoring shows the progress.
+            self.group.peers().peer(self.peer).set_behind(&outcome.behind);
             let watch = self.replica.engine.reservations.watch();
             let PeerResponse::Keys(offered) = self.send(&PeerRequest::Keys(batch.to_vec())).await? else {
                 return Err(MessageError.into());
@@ -233,7 +253,8 @@ impl Exchange<'_> {
         Ok(outcome)
     }
 
-    /// Merges a batch, except for keys that clients have been changing since it was requested.
+    /// Merges a batch, except for the keys that clients have been changing since the batch was requested. `watch` has
+    /// collected those keys. The offered keys are *masked*, that is, encrypted for the transfer.
     async fn merge_batch(
         &self,
         offered: Vec<OfferedKey<Vec<u8>>>,
@@ -244,22 +265,25 @@ impl Exchange<'_> {
                 CopiedObject::Key(key) => Ok(key),
                 CopiedObject::User(_) => Err(Refusal::MaskedObjectInvalid),
             };
-            let fits = |offered: &OfferedKey<CopiedKey>| {
+            let has_matching_handle = |offered: &OfferedKey<CopiedKey>| {
                 offered.key.as_ref().is_none_or(|key| key.handle == offered.handle)
             };
             let unmasked = offered.into_iter().map(|offered| offered.map(unmask));
-            unmasked.filter(|offered| offered.as_ref().map_or(true, fits)).collect::<Result<Vec<_>, _>>()
+            // An offer whose key has another handle is skipped. An error passes the filter, and fails the whole batch.
+            unmasked
+                .filter(|offered| offered.as_ref().map_or(true, has_matching_handle))
+                .collect::<Result<Vec<_>, _>>()
         });
         let mut offered = unmasked.await.ok_or(ExchangeError::Stopping)?.map_err(ExchangeError::Refused)?;
 
         let (sender, receiver) = oneshot::channel();
         let change = move |hsm: &Hsm, now| {
-            // The engine runs this closure exclusively, so no commit can come between the check and the events. A
-            // deletion is taken regardless, because it wins over any change.
+            // The engine runs this closure exclusively, so no commit can come between the check and the events. An
+            // offer without a key is a deletion. It is taken regardless, because a deletion wins over any change.
             offered.retain(|offered| offered.key.is_none() || !watch.has_seen(Resource::Key(offered.handle)));
             let decided = offered.len();
             let ReplicationOutcome { events, taken, waiting, unordered } = hsm.replicate_keys(offered, now);
-            // The exchange may have been cancelled.
+            // Sending fails only if the exchange has been cancelled.
             let _ = sender.send(BatchOutcome { decided, taken: taken.len(), waiting, unordered });
             Ok(events)
         };
@@ -268,19 +292,20 @@ impl Exchange<'_> {
         receiver.await.map_err(|_| ExchangeError::Stopping)
     }
 
-    /// Drops the deletions that every member has seen. This happens only at the end of an exchange: a key still on its
-    /// way from a member that had not seen its deletion would otherwise return.
-    async fn forget(&self) {
+    /// Drops the deletions that every member has seen. This happens only at the end of an exchange. Before that, a copy
+    /// of a deleted key may still be on its way, sent before the member saw the deletion, and without the record of the
+    /// deletion that copy would bring the key back.
+    async fn forget_settled(&self) {
         let settled = self.group.peers().deletions.to_forget();
         if settled.is_empty() {
             return;
         }
         let Some(view) = self.group.view(&self.replica.engine).await else { return };
         let handles: Vec<_> = settled.iter().map(|(handle, _)| *handle).collect();
-        let known = view.hsm.offer(&handles);
+        let remembered = view.hsm.offer(&handles);
         let changed = self.replica.engine.transact(move |hsm, _| Ok(hsm.forgotten(&settled))).await;
         if changed.is_ok() {
-            self.group.peers().deletions.forget(known);
+            self.group.peers().deletions.forget(remembered);
         }
     }
 
@@ -297,8 +322,10 @@ impl Exchange<'_> {
 
 /// The result of one batch.
 struct BatchOutcome {
+    /// The number of keys that this HSM has decided on. The other keys of the batch are left for a later exchange.
     decided: usize,
     taken: usize,
+    /// The newer keys that cannot be taken yet, for example because a user is missing.
     waiting: Vec<(KeyHandle, Refusal)>,
     unordered: Vec<KeyHandle>,
 }

@@ -1,5 +1,8 @@
-//! When an HSM contacts which member: all of them after its start, then one in each interval, and any that calls with
-//! different keys. Each HSM begins with its successor, so in each round every member is contacted once.
+//! Decides when an HSM has an *exchange* with which member, that is, contacts the member to pull newer keys.
+//!
+//! After its start, the HSM contacts all other members. Then it contacts one member in each interval, in rotation, and
+//! also any member that has connected and reported different keys. Each HSM begins the rotation at the node ID after
+//! its own, so that the HSMs do not all contact the same member at once.
 
 use std::future::pending;
 use std::time::Duration;
@@ -17,13 +20,15 @@ use protocol::key::KeyHandle;
 /// The minimum pause between two exchanges, however many members call.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The time until an unreachable member is retried: most are only being started or restarted.
+/// The time until an unreachable member is retried, unless the interval is shorter. Most unreachable members are only
+/// being started or restarted.
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 
 /// The number of keys that the log names; the rest are only counted.
 const MAX_LOGGED_KEYS: usize = 8;
 
-/// Runs exchanges with the other members until it is cancelled.
+/// Runs exchanges with the other members until the future is dropped. Starts over whenever the members or the cluster's
+/// name change.
 pub(crate) async fn replicate(replica: Replica) {
     let replication = &replica.part;
     loop {
@@ -34,23 +39,25 @@ pub(crate) async fn replicate(replica: Replica) {
                 None => forget_alone(replication, &replica.engine).await,
             }
         };
-        // `biased` consumes an earlier notification first, which would otherwise cancel an exchange during its
-        // handshake.
+        // A notification may be left from an earlier change. `biased` consumes it before an exchange begins. Otherwise
+        // the notification could cancel that exchange during its handshake.
         tokio::select! { biased; () = replication.changed.notified() => {}, () = running => {} }
     }
 }
 
+/// Regularly drops the records of deletions on an HSM that has no other member to tell of them. Never returns.
 async fn forget_alone(replication: &Replication, engine: &Engine) {
     let Some(interval) = replication.interval_alone() else { return pending().await };
     loop {
         sleep(interval).await;
         let Some(hsm) = engine.snapshot().await else { return pending().await };
-        let seen: Vec<_> = hsm.deletions().collect();
-        let handles: Vec<_> = seen.iter().map(|(handle, _)| *handle).collect();
-        // An HSM that joins may have the keys.
-        let known = hsm.offer(&handles);
-        if !seen.is_empty() && engine.transact(move |hsm, _| Ok(hsm.forgotten(&seen))).await.is_ok() {
-            replication.lock().forgotten.add(known);
+        let deletions: Vec<_> = hsm.deletions().collect();
+        let handles: Vec<_> = deletions.iter().map(|(handle, _)| *handle).collect();
+        // Keep the deletions in memory, because an HSM that joins later may still have the keys.
+        let remembered = hsm.offer(&handles);
+        if !deletions.is_empty() && engine.transact(move |hsm, _| Ok(hsm.forgotten(&deletions))).await.is_ok()
+        {
+            replication.lock().settled.add(remembered);
         }
     }
 }
@@ -61,14 +68,15 @@ async fn run_exchanges(group: &PeerGroup, replica: &Replica) {
         sleep(PAUSE).await;
     }
 
-    let mut next = group.membership.others.iter().cycle();
-    let mut due = Instant::now() + group.pause();
+    let mut rotation = group.membership.others.iter().cycle();
+    let mut due = Instant::now() + group.time_to_next_exchange();
     loop {
         let is_due = tokio::select! {
             () = sleep_until(due) => true,
             () = group.hinted.notified() => false,
         };
 
+        // These members have connected to this HSM and reported different keys.
         let hinted = std::mem::take(&mut group.peers().hints);
         let others = group.membership.others.iter();
         for member in others.filter(|member| hinted.contains(&member.node_id)) {
@@ -77,24 +85,24 @@ async fn run_exchanges(group: &PeerGroup, replica: &Replica) {
         }
 
         if is_due {
-            let member = group.missed().or_else(|| next.next());
+            let member = group.member_to_retry().or_else(|| rotation.next());
             if let Some(member) = member.filter(|member| !hinted.contains(&member.node_id)) {
                 group.exchange_with(replica, member).await;
             }
-            due = Instant::now() + group.pause();
+            due = Instant::now() + group.time_to_next_exchange();
         }
     }
 }
 
 impl PeerGroup {
     /// Returns a member that was unreachable, and has not been retried yet.
-    fn missed(&self) -> Option<&Member> {
+    fn member_to_retry(&self) -> Option<&Member> {
         let peers = self.peers();
-        self.membership.others.iter().find(|member| peers.is_missed(member.node_id))
+        self.membership.others.iter().find(|member| peers.awaits_retry(member.node_id))
     }
 
-    fn pause(&self) -> Duration {
-        if self.missed().is_some() { RETRY_DELAY.min(self.interval) } else { self.interval }
+    fn time_to_next_exchange(&self) -> Duration {
+        if self.member_to_retry().is_some() { RETRY_DELAY.min(self.interval) } else { self.interval }
     }
 
     async fn exchange_with(&self, replica: &Replica, member: &Member) {
@@ -102,7 +110,8 @@ impl PeerGroup {
         self.record(&replica.hsm_id, member, result);
     }
 
-    /// Records the outcome of an exchange, and logs what is new.
+    /// Records the outcome of an exchange, and logs what is new. `Ok(None)` means that neither side has changed since
+    /// the last comparison.
     fn record(&self, hsm_id: &str, member: &Member, result: Result<Option<ExchangeOutcome>, ExchangeError>) {
         let node = member.node_id;
         let mut peers = self.peers();
@@ -128,17 +137,17 @@ impl PeerGroup {
 
         let is_new =
             |(handle, reason): &(&KeyHandle, &Option<Refusal>)| peer.behind.get(handle) != Some(reason);
-        let waiting: Vec<_> = behind.iter().filter(is_new).collect();
-        for (handle, reason) in waiting.iter().take(MAX_LOGGED_KEYS) {
+        let newly_waiting: Vec<_> = behind.iter().filter(is_new).collect();
+        for (handle, reason) in newly_waiting.iter().take(MAX_LOGGED_KEYS) {
             let reason = reason.map(Refusal::text);
             tracing::warn!(%hsm_id, node, key = %handle, reason, "a newer key waits");
         }
 
-        let changed: Vec<_> = unordered.difference(&peer.unordered).collect();
-        for handle in changed.iter().take(MAX_LOGGED_KEYS) {
+        let newly_unordered: Vec<_> = unordered.difference(&peer.unordered).collect();
+        for handle in newly_unordered.iter().take(MAX_LOGGED_KEYS) {
             tracing::warn!(%hsm_id, node, key = %handle, "changed on both HSMs: it stays as it is, as they may be different keys");
         }
-        if waiting.len() > MAX_LOGGED_KEYS || changed.len() > MAX_LOGGED_KEYS {
+        if newly_waiting.len() > MAX_LOGGED_KEYS || newly_unordered.len() > MAX_LOGGED_KEYS {
             let waiting = behind.len();
             let changed = unordered.len();
             tracing::warn!(%hsm_id, node, waiting, changed, "more keys wait, or were changed on both HSMs");

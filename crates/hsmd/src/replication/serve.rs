@@ -1,4 +1,5 @@
-//! The server side of an exchange. It reveals nothing to a caller that has not proved to be a member of this cluster.
+//! The server side of an exchange, in which another member, the *caller*, pulls newer keys from this HSM. The server
+//! reveals nothing to a caller that has not proved to be a member of this cluster.
 
 use std::io;
 use std::sync::Arc;
@@ -41,6 +42,7 @@ pub(crate) async fn admit_peer(
 /// A caller that has proved to be a member.
 pub(crate) struct AuthenticatedPeer(PeerInfo);
 
+/// Verifies a caller's proof. Returns the response to send, and the caller if it is accepted.
 async fn authenticate(
     frames: &mut Connection,
     replica: &Replica,
@@ -81,7 +83,8 @@ pub(crate) async fn serve_peer(
 }
 
 impl PeerGroup {
-    /// Records a calling member's root digest, and schedules an exchange with it if that differs.
+    /// Records a calling member's root digest, which is the hash of all its keys. If the digest equals this HSM's, the
+    /// member has seen all of this HSM's deletions. Otherwise this HSM schedules its own exchange with the member.
     fn record_call(&self, info: &PeerInfo, view: &View) {
         let mut peers = self.peers();
         if info.root == view.root {
@@ -93,10 +96,12 @@ impl PeerGroup {
 
     /// Returns the response to a request; `None` if the HSM is stopping, or its store fails.
     async fn respond(&self, request: PeerRequest, caller: u32, replica: &Replica) -> Option<PeerResponse> {
-        // Reservations are read before the snapshot. A change that ends in between is then in the snapshot, and one that
-        // begins in between also reserves the key on the caller, whose watch discards the copy.
+        // A client reserves a key on the HSMs while it changes the key, and a reserved key must not be copied. Read the
+        // reservations before taking the snapshot. If a change ends between these two steps, it is in the snapshot. If
+        // a change begins between them, it also reserves the key on the caller, which then discards the copy.
         let reserved = replica.engine.reservations.reserved(|resource| request.copies(resource));
-        // This avoids `view`, which hashes all keys again after each change: an exchange has hundreds of requests.
+        // Use a plain snapshot instead of `self.view`, which hashes all keys again after each change. That would be
+        // slow, because an exchange can have hundreds of requests.
         let hsm = replica.engine.snapshot().await?;
 
         match request {
@@ -120,6 +125,8 @@ impl PeerGroup {
         }
     }
 
+    /// Returns the versions of the keys in a bucket, and the deletions to report: this HSM's own, and those that the
+    /// caller has `listed` although every member has already seen them.
     fn bucket(
         &self,
         hsm: &Hsm,
@@ -135,6 +142,7 @@ impl PeerGroup {
         (versions, own.into_iter().chain(settled).collect())
     }
 
+    /// Returns at most one batch of keys, encrypted for the transfer, and records their export in the audit log.
     async fn keys(
         &self,
         hsm: &Hsm,
@@ -144,25 +152,27 @@ impl PeerGroup {
     ) -> Option<PeerResponse> {
         let handles = handles.get(..pull::BATCH.min(handles.len()))?;
         let mut offered = hsm.offer(handles);
-        // A member drops the whole batch if it cannot decode one part of it. Every release that replicates knows the
-        // second version, so most batches need no check.
+        // The caller drops the whole batch if it cannot decode one part of it, so leave out whatever is too new for its
+        // protocol version. Every release that replicates knows the second version, so for most batches there is no
+        // need to ask for the caller's version.
         if offered.iter().any(|offered| offered.since() > SECOND)
             && let Some(version) = self.version_of(caller, replica).await
         {
             offered = offered.into_iter().filter_map(|offered| offered.as_known_to(version)).collect();
         }
-        let listed = offered.iter().filter(|offered| offered.key.is_some());
-        let listed: Vec<_> = listed.map(|offered| offered.handle).collect();
+        let exported = offered.iter().filter(|offered| offered.key.is_some());
+        let exported: Vec<_> = exported.map(|offered| offered.handle).collect();
         let masked = replica.worker.with_vault(move |vault| {
             let mask = |key| vault.mask(CopiedObject::Key(key));
             offered.into_iter().map(|offered| offered.map(mask)).collect::<Result<_, _>>()
         });
         let masked = masked.await?.ok()?;
-        replica.engine.transact(move |hsm, now| Ok(hsm.offered(&listed, now))).await.ok()?;
+        replica.engine.transact(move |hsm, now| Ok(hsm.offered(&exported, now))).await.ok()?;
         Some(PeerResponse::Keys(masked))
     }
 
-    /// Returns a member's protocol version. Its hello as a member has none, so this connects to it as a client.
+    /// Returns a member's protocol version. A member that calls for an exchange states only the fixed version `PEER`,
+    /// so this function connects to the member as a client would.
     async fn version_of(&self, node_id: u32, replica: &Replica) -> Option<u16> {
         let member = self.membership.others.iter().find(|member| member.node_id == node_id)?;
         let address = Address::Named(member.hostname.clone(), member.port);

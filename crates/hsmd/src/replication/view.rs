@@ -1,4 +1,7 @@
-//! The versions of all keys, in a form that is quick to compare.
+//! A *view* has the versions of all keys of an HSM, in a form that is quick to compare with another member's.
+//!
+//! The keys are divided into buckets by their handles. Each bucket has a digest, and the root digest is the hash of the
+//! buckets' digests. If the roots of two HSMs differ, only the buckets with different digests have to be compared.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +11,8 @@ use serde::{Deserialize, Serialize};
 use hsm::{Hsm, Version};
 use protocol::key::KeyHandle;
 
-/// A hash of versions, which is equal on HSMs with equal keys. Only hashes of keys go into it.
+/// A hash of versions, which is equal on HSMs with equal keys. No key goes into it directly, because a version has only
+/// a hash of its key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Digest([u8; 32]);
 
@@ -22,28 +26,30 @@ pub(super) struct View {
     pub(super) hsm: Hsm,
     pub(super) root: Digest,
     pub(super) buckets: Vec<Digest>,
+    /// The version of each key, by the number of its bucket and its handle.
     versions: BTreeMap<(u32, KeyHandle), Version>,
 }
 
 impl View {
     pub(super) fn of(hsm: Hsm, number: u64) -> Self {
         let versions: BTreeMap<_, _> =
-            hsm.versions().map(|(handle, version)| ((bucket(handle), handle), version)).collect();
-        let all = |number| versions.range((number, KeyHandle(0))..=(number, KeyHandle(u32::MAX)));
-        let mut buckets: Vec<Digest> = (0..BUCKETS).map(|number| digest(all(number))).collect();
-        // Certificates have one more bucket, which earlier releases ignore.
+            hsm.versions().map(|(handle, version)| ((bucket_of(handle), handle), version)).collect();
+        let in_bucket = |number| versions.range((number, KeyHandle(0))..=(number, KeyHandle(u32::MAX)));
+        let mut buckets: Vec<Digest> = (0..BUCKETS).map(|number| digest(in_bucket(number))).collect();
+        // If the HSM stores certificates, they have one more bucket, which earlier releases ignore.
         let certificates = hsm.certificate_versions();
         buckets.extend((!certificates.is_empty()).then(|| digest(certificates.iter())));
         Self { root: digest(buckets.iter()), number, buckets, versions, hsm }
     }
 
+    /// Returns whether the view is still up to date for this state of the HSM.
     pub(super) fn is_of(&self, hsm: &Hsm) -> bool {
         self.hsm.has_keys_and_users_of(hsm)
     }
 
     pub(super) fn bucket(&self, number: u32) -> impl Iterator<Item = (KeyHandle, Version)> {
-        let all = self.versions.range((number, KeyHandle(0))..=(number, KeyHandle(u32::MAX)));
-        all.map(|((_, handle), version)| (*handle, *version))
+        let in_bucket = self.versions.range((number, KeyHandle(0))..=(number, KeyHandle(u32::MAX)));
+        in_bucket.map(|((_, handle), version)| (*handle, *version))
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = (KeyHandle, Version)> {
@@ -53,12 +59,12 @@ impl View {
 
 /// Returns what [`View::bucket`] would, without hashing the keys of the other buckets.
 pub(super) fn versions_in_bucket(hsm: &Hsm, number: u32) -> Vec<(KeyHandle, Version)> {
-    let mut versions: Vec<_> = hsm.versions_where(|handle| bucket(*handle) == number).collect();
+    let mut versions: Vec<_> = hsm.versions_where(|handle| bucket_of(*handle) == number).collect();
     versions.sort_by_key(|(handle, _)| *handle);
     versions
 }
 
-fn bucket(handle: KeyHandle) -> u32 {
+fn bucket_of(handle: KeyHandle) -> u32 {
     handle.0 % BUCKETS
 }
 

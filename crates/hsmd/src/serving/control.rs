@@ -35,10 +35,11 @@ pub enum ControlRequest {
     Unlock(Unlock),
     /// Reads the audit records after a sequence number. The response is a `Result<AuditPart, String>`.
     AuditPart(u64),
-    /// Prunes the audit log, given the bounds of an exported segment. The response is a `Result<(), String>`.
+    /// Removes a segment that has been exported from the audit log, given the segment's start and end. The response is
+    /// a `Result<(), String>`.
     Prune(AuditHead, AuditHead),
-    /// Sets a condition, as `hsmd fault` of earlier releases does. The response is `true`, once it is in
-    /// effect.
+    /// Sets a lasting fault. `hsmd fault` of earlier releases sends this request. The response is `true`, once the
+    /// fault is in effect.
     SetCondition(Condition),
     /// Injects or queries faults. The response is a `Result<Vec<FaultId>, String>`.
     Fault(FaultRequest),
@@ -50,7 +51,12 @@ pub enum ControlRequest {
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A listening control socket. Dropping it removes its file.
-pub struct Control(Socket, Weak<Shared>, PathBuf);
+pub struct Control {
+    socket: Socket,
+    /// The running HSM, for the requests that need more than its engine. Empty until `with_hsm` sets it.
+    hsm: Weak<Shared>,
+    directory: PathBuf,
+}
 
 impl Control {
     /// Listens in the directory of an HSM whose store this process has open.
@@ -59,22 +65,26 @@ impl Control {
     ///
     /// Fails if the socket cannot be created.
     pub fn listen(directory: &Path) -> io::Result<Self> {
-        Socket::listen(directory).map(|socket| Self(socket, Weak::new(), directory.to_owned()))
+        Socket::listen(directory).map(|socket| Self {
+            socket,
+            hsm: Weak::new(),
+            directory: directory.to_owned(),
+        })
     }
 
-    pub(super) fn with_faults(self, hsm: &Arc<Shared>) -> Self {
-        Self(self.0, Arc::downgrade(hsm), self.2)
+    pub(super) fn with_hsm(self, hsm: &Arc<Shared>) -> Self {
+        Self { hsm: Arc::downgrade(hsm), ..self }
     }
 
     /// Serves requests until `stop`.
     pub async fn serve(self, engine: Engine, stop: CancellationToken) {
         let handler = move |request| {
             let engine = engine.clone();
-            let hsm = self.1.clone();
-            let directory = self.2.clone();
+            let hsm = self.hsm.clone();
+            let directory = self.directory.clone();
             async move { handle(request, &engine, &hsm, &directory).await }
         };
-        self.0.serve(handler, stop).await;
+        self.socket.serve(handler, stop).await;
     }
 }
 
@@ -107,13 +117,13 @@ async fn handle(
             let part = engine
                 .with_store(move |store| store.audit_part(after).map_err(|error| error.to_string()))
                 .await;
-            encode(&part.unwrap_or_else(closed))
+            encode(&part.unwrap_or_else(store_failed))
         }
         ControlRequest::Prune(from, to) => {
             let pruned = engine
                 .with_store(move |store| store.prune(&from, &to).map_err(|error| error.to_string()))
                 .await;
-            encode(&pruned.unwrap_or_else(closed))
+            encode(&pruned.unwrap_or_else(store_failed))
         }
     }
 }
@@ -121,13 +131,15 @@ async fn handle(
 async fn reload_members(hsm: &Shared, directory: &Path) -> Result<(), String> {
     let members = read_settings(directory).map_err(|error| error.to_string())?.members;
     tracing::info!(hsm_id = %hsm.hsm_id, members = members.len(), "the members have changed");
+    // Replication, which is `part`, and the engine each have a list of the members.
     hsm.part.set_members(&members);
     hsm.engine.set_members(members).await;
-    // The engine runs its jobs in order, so after this one clients get the new list.
+    // The status itself is not needed. The engine runs its jobs in order, so once it has responded, clients get the new
+    // list.
     hsm.engine.status().await.map(drop).ok_or_else(|| "it is stopping".to_owned())
 }
 
-fn closed<T>() -> Result<T, String> {
+fn store_failed<T>() -> Result<T, String> {
     Err("the store failed, and cannot be read now".to_owned())
 }
 

@@ -1,7 +1,15 @@
-//! The faults that are in effect on one HSM.
+//! The *gate* holds the faults that a test has injected into one HSM.
 //!
-//! Listeners, connections and requests consult the gate. Only the HSM's owner changes it, and a restart
-//! clears it.
+//! Listeners, connections and requests consult the gate. Only the HSM's owner changes it, and a restart clears it.
+//!
+//! Three kinds of fault can be in effect at once:
+//!
+//! * A [`Condition`] lasts, and makes the whole HSM down, hung, slow or busy.
+//! * A [`ConnectionFault`] applies to new connections.
+//! * A scheduled [`Fault`] hits one request, after a given number of responses.
+//!
+//! A fault has *fired* once a request or a connection has met it. A test can have a fault *watched* under an ID, to
+//! learn later whether the fault has fired.
 
 use std::collections::BTreeMap;
 use std::mem;
@@ -33,11 +41,13 @@ struct State {
     is_dead: bool,
     /// The pending fault, and the number of responses before it is due.
     scheduled: Option<(usize, Fault)>,
-    /// The number of addresses that the HSM serves. `listeners` counts those that are being listened on.
+    /// The number of addresses that the HSM serves.
     addresses: usize,
+    /// The number of those addresses that the HSM is listening on now.
     listeners: usize,
     /// The connections opened since all were last closed.
     connections: TaskTracker,
+    /// Closes those connections when it is cancelled.
     hang_up: CancellationToken,
     watched: Watched,
 }
@@ -46,12 +56,14 @@ struct State {
 #[derive(Default)]
 struct Watched {
     unfired: Vec<FaultId>,
+    /// This field and the next two are slots. Each has the ID of the watched fault of its kind that can still fire.
     connection_fault: Option<FaultId>,
     scheduled: Option<FaultId>,
     busy: Option<FaultId>,
-    /// The latest injection of each fault that counts requests, by its specification.
+    /// The ID of the latest injection of each fault that counts requests, by its specification, such as
+    /// `server 1 dies after 2`.
     counted: BTreeMap<String, FaultId>,
-    /// The number of such injections.
+    /// The number of injections of faults that count requests.
     injections: u64,
 }
 
@@ -62,6 +74,7 @@ pub(super) struct Admission {
     /// Cancelled when a fault closes the connection.
     pub(super) hang_up: CancellationToken,
     gate: Gate,
+    /// Makes [`Gate::hang_up`] wait until this connection has ended.
     _open: TaskTrackerToken,
 }
 
@@ -93,8 +106,10 @@ impl Gate {
     pub(crate) async fn set_condition(&self, condition: Condition, id: Option<FaultId>) {
         self.state.send_modify(|state| {
             state.condition = condition;
-            // Clients may now drop their connections unnoticed, so count the connection fault as fired.
+            // Under the new condition, clients may drop their connections and meet the connection fault without the
+            // gate noticing. So count that fault as fired.
             state.watched.fire(|watched| &mut watched.connection_fault);
+            // The only condition that is watched is one that refuses a given number of requests.
             let is_counted = matches!(condition, Condition::Busy(Some(1..)));
             state.watched.watch(|watched| &mut watched.busy, id.filter(|_| is_counted));
         });
@@ -114,8 +129,8 @@ impl Gate {
                 state.condition = Condition::Up;
                 state.scheduled = None;
             }
-            // A client without a working connection hits the fault with its next request, so only others can
-            // miss it.
+            // A client without a working connection meets the fault with its next request. Only a client that keeps a
+            // working connection can miss the fault, so watch the fault only if there may be such a client.
             let may_be_missed = connection_fault != ConnectionFault::Open
                 && state.condition == Condition::Up
                 && !state.connections.is_empty();
@@ -126,6 +141,7 @@ impl Gate {
         self.wait_for_listeners().await
     }
 
+    /// Schedules a fault that is due after this many responses. It replaces any fault that was scheduled before.
     pub(crate) fn fail_after(&self, responses: usize, fault: Fault, id: Option<FaultId>) {
         self.state.send_modify(|state| {
             state.scheduled = Some((responses, fault));
@@ -140,7 +156,8 @@ impl Gate {
         connections.wait().await;
     }
 
-    /// Stops listening, and then closes all connections, so that no client can reconnect in between.
+    /// Makes the HSM seem to have died. It stops listening before it closes all connections, so that no client can
+    /// reconnect in between.
     pub(super) async fn die(&self) {
         self.state.send_modify(|state| state.connection_fault = ConnectionFault::Refuses);
         // Closing a listener cannot fail.
@@ -153,12 +170,14 @@ impl Gate {
         self.state.borrow().watched.unfired.clone()
     }
 
-    /// Remembers the id under which a fault that counts requests is watched. One without an id gets one.
+    /// Remembers the ID of a fault that counts requests, so that [`fired`](Self::fired) can find the fault by its
+    /// specification. Returns the ID, which is generated if `id` is `None`.
     pub(super) fn remember(&self, spec: String, id: Option<FaultId>) -> Option<FaultId> {
         let mut id = id;
         self.state.send_modify(|State { watched, .. }| {
             watched.injections += 1;
-            // The ids that clients choose begin with a process id, and are far below these.
+            // Generated IDs count down from the maximum. The IDs that tests choose have a process ID in their upper 32
+            // bits, and so are far lower.
             watched.counted.insert(spec, *id.get_or_insert(FaultId(u64::MAX - watched.injections)));
         });
         id
@@ -171,6 +190,7 @@ impl Gate {
         Ok(Some(*id).filter(|id| !watched.unfired.contains(id)))
     }
 
+    /// Tells all connections to close, and returns a tracker with which to wait for them.
     fn begin_hang_up(&self) -> TaskTracker {
         let mut connections = TaskTracker::new();
         self.state.send_modify(|state| {
@@ -180,10 +200,13 @@ impl Gate {
         connections
     }
 
+    /// Waits until the listeners match the connection fault: all closed if the HSM refuses connections, or else all
+    /// open.
     async fn wait_for_listeners(&self) -> Result<(), ListenError> {
         let are_settled = |state: &State| {
-            state.listeners
-                == if state.connection_fault == ConnectionFault::Refuses { 0 } else { state.addresses }
+            let expected =
+                if state.connection_fault == ConnectionFault::Refuses { 0 } else { state.addresses };
+            state.listeners == expected
         };
         timeout(LISTEN_TIMEOUT, self.until(are_settled)).await.map_err(|_| ListenError)
     }
@@ -215,18 +238,22 @@ impl Gate {
         }
     }
 
+    /// Waits until the HSM is to refuse connections.
     pub(super) async fn refusing(&self) {
         self.until(|state| state.connection_fault == ConnectionFault::Refuses).await;
     }
 
+    /// Waits until the HSM is to accept connections.
     pub(super) async fn accepting(&self) {
         self.until(|state| state.connection_fault != ConnectionFault::Refuses).await;
     }
 
+    /// Waits until the HSM is not dead, down or hung.
     pub(super) async fn online(&self) {
         self.until(State::is_online).await;
     }
 
+    /// Waits until the HSM is dead, down or hung.
     pub(super) async fn offline(&self) {
         self.until(|state| !state.is_online()).await;
     }
@@ -238,6 +265,7 @@ impl Gate {
             Condition::Up | Condition::Busy(_) => return,
             Condition::Down | Condition::Hung => {}
             Condition::Slow(delay) => {
+                // A change of the condition ends the delay early.
                 tokio::select! { () = sleep(delay) => {}, () = self.until(|now| now.condition != before) => {} }
             }
         }
@@ -248,7 +276,8 @@ impl Gate {
     /// throttled, so that a test can count the requests that are.
     pub(super) fn throttle(&self, request: &Request) -> Result<(), Refusal> {
         let is_busy = matches!(self.state.borrow().condition, Condition::Busy(_));
-        let take_one = |state: &mut State| match &mut state.condition {
+        // Returns whether to refuse the request, and counts the refusal if their number is limited.
+        let use_up_refusal = |state: &mut State| match &mut state.condition {
             Condition::Busy(Some(left @ 1..)) => {
                 *left -= 1;
                 state.watched.fire(|watched| &mut watched.busy);
@@ -256,7 +285,7 @@ impl Gate {
             }
             other => *other == Condition::Busy(None),
         };
-        if is_busy && is_cryptographic(request) && self.state.send_if_modified(take_one) {
+        if is_busy && is_cryptographic(request) && self.state.send_if_modified(use_up_refusal) {
             Err(Refusal::Busy)
         } else {
             Ok(())
@@ -265,6 +294,7 @@ impl Gate {
 
     /// Counts a request, and returns the fault that it triggers, if any.
     pub(super) fn count_request(&self) -> Option<Fault> {
+        // Usually no fault is scheduled, and then the state need not be locked for writing.
         self.state.borrow().scheduled?;
         let mut triggered = None;
         self.state.send_modify(|state| match &mut state.scheduled {
@@ -274,7 +304,8 @@ impl Gate {
         triggered
     }
 
-    /// Returns whether to close a connection right after the current response.
+    /// Returns whether to close a connection right after the current response. That is what [`Fault::ClosesBefore`]
+    /// does: it closes the connection before the next request.
     pub(super) fn closes_after_response(&self) -> bool {
         let is_due = |state: &State| state.scheduled == Some((0, Fault::ClosesBefore));
         let was_due = is_due(&self.state.borrow());
@@ -307,12 +338,14 @@ impl State {
 }
 
 impl Watched {
-    /// Starts tracking a fault. The one that occupied `slot` before can no longer fire.
+    /// Starts watching the fault `id`, if there is one, in the field that `slot` selects. A fault that was in that
+    /// field before can no longer fire, and stays in `unfired`.
     fn watch(&mut self, slot: fn(&mut Self) -> &mut Option<FaultId>, id: Option<FaultId>) {
         *slot(self) = id;
         self.unfired.extend(id);
     }
 
+    /// Records that the fault in the field that `slot` selects has fired.
     fn fire(&mut self, slot: fn(&mut Self) -> &mut Option<FaultId>) {
         let fired = slot(self).take();
         self.unfired.retain(|id| Some(*id) != fired);
@@ -320,8 +353,8 @@ impl Watched {
 }
 
 impl Drop for Admission {
-    /// A refused connection never reaches the gate, but a client that loses its connection will try to
-    /// reconnect.
+    /// Counts the connection fault as fired. The client that loses this connection will try to reconnect, and so meet
+    /// the fault. The gate cannot wait for that attempt, because a refused connection never reaches the gate.
     fn drop(&mut self) {
         self.gate.fire_connection_fault();
     }

@@ -39,7 +39,7 @@ pub struct ProbeReport {
     pub following: ReplicationStats,
     /// The requests served so far. Empty once the HSM has stopped.
     pub requests: Vec<Count>,
-    /// The engine's status, or `None` if it does not respond.
+    /// The status of the engine, which executes the HSM's requests, or `None` if the engine does not respond.
     pub status: Option<Status>,
 }
 
@@ -60,17 +60,17 @@ impl Probe {
             return ProbeReport { hsm_id, ..ProbeReport::default() };
         };
         let status = timeout(TIMEOUT, shared.engine.status()).await.ok().flatten();
-        let free = shared.connections.available_permits();
-        let connections = shared.max_connections.saturating_sub(free);
+        let free_connections = shared.connections.available_permits();
+        let connections = shared.max_connections.saturating_sub(free_connections);
         let unauthenticated = &shared.strangers;
-        let replication = shared.part.peer_group().map(|replication| replication.peers().stats());
+        let replication_stats = shared.part.peer_group().map(|group| group.peers().stats());
         ProbeReport {
             hsm_id,
             connections,
             without_login: unauthenticated.len(),
             pushed_out: unauthenticated.evicted(),
             timed_out: unauthenticated.timed_out(),
-            following: replication.unwrap_or_default(),
+            following: replication_stats.unwrap_or_default(),
             requests: shared.requests.counts(),
             status,
         }

@@ -43,9 +43,11 @@ pub struct RunningHsm {
     pub hsm_id: String,
     /// The address that it listens on, with the actual port if port 0 was requested.
     pub address: SocketAddr,
-    /// A weak reference, because an HSM stops when the last strong reference is dropped.
+    /// The parts that the HSM's connections share. The reference is weak, because the HSM cannot stop until the last
+    /// strong reference is dropped.
     pub(crate) shared: Weak<Shared>,
     stop: CancellationToken,
+    /// The task that serves `address`.
     serving: task::JoinHandle<()>,
     /// The tasks that serve additional addresses.
     extra_listeners: Vec<task::JoinHandle<()>>,
@@ -114,7 +116,7 @@ impl RunningHsm {
     }
 
     /// Like [`start`](Self::start), for a directory that this process has just created, and deletes when it exits.
-    /// Nothing is synced, and the records of logins and session keys are written late.
+    /// Nothing is synced to disk, and the audit records of logins and session keys are written late.
     ///
     /// # Errors
     ///
@@ -125,7 +127,7 @@ impl RunningHsm {
     }
 
     fn serve(directory: &Path, opened: HsmDirectory, start: StartOptions) -> Result<Self, RunError> {
-        let StartOptions { listen, clock, max_connections: file_limit } = start;
+        let StartOptions { listen, clock, max_connections: descriptor_limit } = start;
         let HsmDirectory { settings, store, hsm, key, certificates, vault } = opened;
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
 
@@ -143,11 +145,12 @@ impl RunningHsm {
         warn_if_unmanageable(&hsm, &certificates);
 
         let Settings { members, max_connections, without_login, max_idle_seconds, .. } = settings;
-        let max_connections = file_limit.map_or(max_connections, |limit| limit.min(max_connections));
+        let max_connections = descriptor_limit.map_or(max_connections, |limit| limit.min(max_connections));
         let attester = Attester::new(&key).map_err(TlsError::from)?;
         let interval = settings.follow_keys_seconds.map(|seconds| Duration::from_secs(seconds.into()));
-        let part = Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
-        part.set_name(read_cluster_name(directory)?);
+        let replication =
+            Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
+        replication.set_name(read_cluster_name(directory)?);
 
         let gate = Gate::new(clock.clone());
         let (engine, engine_task) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
@@ -167,7 +170,7 @@ impl RunningHsm {
             troubles: Throttle::default(),
             requests: Requests::default(),
             gate,
-            part: Arc::new(part),
+            part: Arc::new(replication),
         });
 
         let weak = Arc::downgrade(&shared);
@@ -198,7 +201,8 @@ impl RunningHsm {
         Ok(())
     }
 
-    /// Returns whether the HSM is still serving: neither of its tasks has ended, for example by a panic.
+    /// Returns whether the HSM is still serving: neither its main listener nor its engine has ended, for example by a
+    /// panic.
     #[must_use]
     pub fn is_alive(&self) -> bool {
         !self.serving.is_finished() && !self.engine_task.is_finished()
@@ -210,8 +214,8 @@ impl RunningHsm {
         self.shared.upgrade().map(|shared| shared.engine.clone())
     }
 
-    /// Like [`start_replication`](Self::start_replication), for HSMs that were created separately. All that use the same
-    /// name form one cluster.
+    /// Like [`start_replication`](Self::start_replication), for HSMs that were created separately. All HSMs that use
+    /// the same name form one cluster.
     pub fn start_replication_in(&self, cluster: &str) {
         if let Some(shared) = self.shared.upgrade() {
             shared.part.set_name(cluster);
@@ -252,7 +256,8 @@ impl RunningHsm {
             let replica = shared.replica();
             let gate = shared.gate.clone();
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(async move {
-                // An HSM that comes back online starts over, and so contacts every member at once.
+                // Replication pauses while an injected fault keeps the HSM offline. Afterwards it starts over, and so
+                // contacts every member without waiting for the interval.
                 loop {
                     gate.online().await;
                     tokio::select! { () = replicate(replica.clone()) => return, () = gate.offline() => {} }
@@ -286,11 +291,12 @@ fn serve_control_socket(
     let control = Control::listen(directory).inspect_err(|error| {
         tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
     });
-    Some(tokio::spawn(control.ok()?.with_faults(shared).serve(shared.engine.clone(), stop.clone())))
+    Some(tokio::spawn(control.ok()?.with_hsm(shared).serve(shared.engine.clone(), stop.clone())))
 }
 
-/// Returns the additional address of an HSM on the default port, which start scripts probe. Returns `None` if
-/// a member may need that port.
+/// Returns the second address that an HSM listens on. An HSM on the default port, 2225, also listens on 2223, the port
+/// of AWS's client daemon, which start scripts probe. Returns `None` if the HSM is on another port, or a member is
+/// configured with port 2223.
 fn client_address(address: SocketAddr, members: &[Member]) -> Option<SocketAddr> {
     let is_free = members.iter().all(|member| member.port != CLIENT_PORT);
     (address.port() == PORT && is_free).then(|| SocketAddr::new(address.ip(), CLIENT_PORT))

@@ -1,8 +1,8 @@
 //! Backups: a whole HSM in one encrypted file, from which a cluster can be cloned.
 //!
-//! A backup is `CHSMBAK2`, followed by its contents under AES-256-GCM. The key is in a separate file, which
-//! is created by the first backup that names it. Anyone with both files can create an HSM with all keys and
-//! passwords.
+//! A backup file has the magic bytes `CHSMBAK2`, followed by its contents under AES-256-GCM. The key is in a separate
+//! file. Several backups may use the same key file, and the first of them creates it. Anyone with both files can create
+//! an HSM with all keys and passwords.
 
 mod earlier;
 
@@ -30,10 +30,10 @@ pub struct Backup {
     /// The HSM as of its last acknowledged change.
     pub hsm: Hsm,
     pub settings: Settings,
-    /// The files that a clone shares with its source, by name: the cluster's key and certificates, and the
-    /// family's key.
+    /// The files that a clone shares with its source, by name: the cluster's key and certificates, and the key of the
+    /// clone family, which consists of a cluster and all its clones.
     pub files: BTreeMap<String, Zeroizing<Vec<u8>>>,
-    /// The master key that encrypts the keys in `hsm`. A clone gets its own.
+    /// The master key that encrypts the keys in `hsm`. A clone gets a new master key.
     master: Zeroizing<Vec<u8>>,
 }
 
@@ -99,6 +99,7 @@ impl Backup {
     ///
     /// Fails if a running HSM does not respond, or the directory cannot be read.
     pub fn of(directory: &Path) -> Result<Self, BackupError> {
+        // The directory must be that of one HSM, not that of a cluster.
         if hsm_directories(directory)?.as_slice() != [directory] {
             return Err(DirectoryError::Cluster(directory.to_owned()).into());
         }
@@ -111,14 +112,17 @@ impl Backup {
                 Some(snapshot) => Hsm::read_snapshot(&Zeroizing::new(snapshot))
                     .map_err(|_| no_response(io::ErrorKind::InvalidData.into()))?,
                 None => {
+                    // The HSM is not running, so read its store directly.
                     let path = directory.join(STORE);
-                    Store::open_to_read(&path).map_err(|error| DirectoryError::Store(path, error))?.1
+                    let (_, hsm) =
+                        Store::open_to_read(&path).map_err(|error| DirectoryError::Store(path, error))?;
+                    hsm
                 }
             };
         Self::with(directory, hsm)
     }
 
-    /// Creates a backup from an HSM's directory and its given state.
+    /// Creates a backup from the files in an HSM's directory and from `hsm`, the state of that HSM.
     ///
     /// # Errors
     ///
@@ -129,7 +133,8 @@ impl Backup {
         }
         let settings = read_settings(directory)?;
         let read = |name: &str| read(&directory.join(name), limit::CONFIG);
-        // Include the client CA if it is in the HSM's directory, because a clone's settings refer to it too.
+        // The settings may name a CA for client certificates. A relative path starts at the HSM's directory, and a
+        // clone's settings will have the same path, so include that file.
         let client_ca =
             settings.client_ca.as_ref().filter(|file| file.is_relative()).and_then(|file| file.to_str());
         let names: BTreeSet<&str> = SHARED.into_iter().chain(client_ca).collect();
@@ -150,7 +155,7 @@ impl Backup {
         let secret = read_or_create_key(key)?;
         let plaintext = self.encode().ok_or(CryptoError)?;
         let sealed = vault::seal_with(&secret, MAGIC, &plaintext)?;
-        // If this fails, keep the key: another process may just have made a backup with it.
+        // If this write fails, keep even a new key file: another process may just have made a backup with it.
         Ok(write_new(backup, &[MAGIC.as_slice(), &sealed].concat())?)
     }
 
@@ -177,6 +182,7 @@ impl Backup {
         let content = decode(&plaintext).ok_or_else(|| with_path(BackupError::Newer))?;
         let unusable = || BackupError::Keys(backup.to_owned());
         let vault = content.vault().ok_or_else(unusable)?;
+        // `rewrapped` serves only to visit every key and decrypt it. The HSM that it returns is discarded.
         content
             .hsm
             .rewrapped(|material| vault.value(material).map(|_| material.clone()))

@@ -1,8 +1,9 @@
 //! Initializes a cluster: installs the certificate that the owner's CA issued from the CSR.
 //!
-//! Everything is validated first, with every HSM's store open so that none can start meanwhile. Then each HSM
-//! gets the users and keys of the cluster's other members, if any, and both certificates. The CSRs are
-//! removed last; until then the certificates have no effect.
+//! Everything is validated first, with every HSM's store open so that none can start meanwhile. Then each HSM gets the
+//! users and keys of the cluster's other members, if any. It also gets the cluster's certificate and the CA's
+//! certificate, which is called the *trust anchor*. The CSRs are removed last; until then the certificates have no
+//! effect.
 //!
 //! Repeating an interrupted initialization completes it: an HSM without a CSR is skipped if it has the same
 //! certificates.
@@ -27,7 +28,8 @@ use wire::pem_file::PemError;
 pub use crate::deprecated::{Given, Signed};
 pub use signed::{PemInput, SignedCertificates, Source};
 
-/// An error from initializing a cluster. Nothing was changed, except after [`Unwritable`](Self::Unwritable).
+/// An error from initializing a cluster. Nothing was changed, except perhaps after [`Unwritable`](Self::Unwritable) or
+/// [`Rejoin`](Self::Rejoin).
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum InitializeError {
@@ -83,13 +85,14 @@ pub fn initialize(dir: &Path, signed: &SignedCertificates) -> Result<(), Initial
     let hsms: Vec<StoppedHsm> =
         hsm_directories(dir)?.into_iter().map(open_stopped).collect::<Result<_, _>>()?;
     let is_uninitialized = |hsm: &StoppedHsm| hsm.directory.certificates.owner.is_none();
-    // If the HSMs were initialized one by one, the cluster's directory still lacks the CA.
+    // If the HSMs were initialized one by one, the cluster's directory still lacks the CA certificate. There is then
+    // something left to do, although every HSM is initialized.
     if !hsms.iter().any(is_uninitialized) && dir.join(CA).exists() {
         return Err(InitializeError::Already(dir.to_owned()));
     }
     let (owner, anchor) = signed.check_all(&hsms)?;
     let ca_directory = client_ca_directory(dir, &hsms, &anchor)?;
-    // This closes the other HSMs' stores, so that they can be copied from.
+    // Dropping the initialized HSMs closes their stores, so that `rejoin` can copy users and keys from them.
     let uninitialized: Vec<StoppedHsm> = hsms.into_iter().filter(is_uninitialized).collect();
     for hsm in &uninitialized {
         rejoin(&hsm.path, &hsm.directory, signed.member())?;
@@ -121,9 +124,11 @@ fn client_ca_directory<'a>(
     anchor: &Anchor,
 ) -> Result<Option<&'a Path>, InitializeError> {
     let path = dir.join(CA);
-    match (hsms.iter().any(|hsm| hsm.path == dir), Anchor::load(&path)) {
+    let is_hsm_directory = hsms.iter().any(|hsm| hsm.path == dir);
+    match (is_hsm_directory, Anchor::load(&path)) {
         (true, _) => Ok(None),
         (false, Err(AnchorError::Missing(_))) => Ok(Some(dir)),
+        // An existing file may have the anchor's whole chain, or only its root.
         (false, Ok(existing)) if existing == *anchor || existing.chain() == [anchor.der()] => Ok(None),
         (false, Ok(_) | Err(_)) => Err(InitializeError::OtherConsoleCa(path)),
     }

@@ -1,4 +1,5 @@
-//! The owner's two certificate files, and their validation against the cluster's key.
+//! Reads and validates the two files with which a cluster is initialized: the cluster's certificate, and the trust
+//! anchor, which is the chain of the CA that issued the certificate.
 
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -38,7 +39,8 @@ pub enum Source {
 /// Certificates in PEM, and the name that error messages use for them.
 pub struct PemInput {
     name: PathBuf,
-    /// The contents, or `None` to read the file `name` on demand, so that other mistakes are reported first.
+    /// The contents, or `None` if they are in the file `name`. The file is read only when it is needed, so that other
+    /// mistakes, such as a running HSM, are reported first.
     pem: Option<Vec<u8>>,
 }
 
@@ -72,7 +74,7 @@ impl PemInput {
 }
 
 impl SignedCertificates {
-    /// Reads the certificates of another HSM of the cluster.
+    /// Refers to the certificates in the directory of another HSM of the cluster.
     #[must_use]
     pub fn by_member(directory: &Path) -> Self {
         let [certificate, trust_anchor] = [CERTIFICATE, CA].map(|name| PemInput::file(directory.join(name)));
@@ -134,8 +136,8 @@ impl SignedCertificates {
 /// The maximum size of a trust anchor at AWS, in bytes of PEM.
 pub(super) const MAX_ANCHOR: usize = 16 * 1024;
 
-/// Checks that the CAs chain to a self-signed root, may sign certificates, and have key types that AWS's
-/// guide allows.
+/// Checks that the CAs are valid at `now`, and chain to a self-signed root that may sign certificates. An anchor from
+/// the owner must also have key types and a size that AWS's guide allows.
 fn check_anchor(
     path: &Path,
     chain: &[CertificateDer<'_>],
@@ -145,7 +147,8 @@ fn check_anchor(
     let unusable = |error| PemError::Unusable(path.to_owned(), error);
     let cas =
         chain.iter().map(|der| certificate::parse(der)).collect::<Result<Vec<_>, _>>().map_err(unusable)?;
-    // A member's CA may be from `hsmd cluster init`, or from an earlier release with other rules.
+    // Some rules apply only to a new anchor from the owner. The anchor that a member already has may be from
+    // `hsmd cluster init`, or from an earlier release with other rules.
     let is_new = from == Source::Owner;
     let mut keys = cas.iter().map(|ca| KeyAlgorithm::of(ca.public_key()));
     if let Some(key) = keys.find(|key| is_new && !is_allowed(key)) {
@@ -155,8 +158,10 @@ fn check_anchor(
     if is_new && anchor_pem(&anchor).len() > MAX_ANCHOR {
         return Err(InitializeError::AnchorSize(path.to_owned()));
     }
-    let is_constrained = |ca: &X509Certificate<'_>| !is_new || ca.extensions().is_empty() || ca.is_ca();
-    if !cas.last().is_some_and(|root| may_sign_certificates(root) && is_constrained(root)) {
+    // A new root that has any extensions must also state in them that it is a CA.
+    let meets_rule_for_new_roots =
+        |root: &X509Certificate<'_>| !is_new || root.extensions().is_empty() || root.is_ca();
+    if !cas.last().is_some_and(|root| may_sign_certificates(root) && meets_rule_for_new_roots(root)) {
         return Err(InitializeError::NotACa(path.to_owned()));
     }
     cas.iter().try_for_each(|ca| certificate::check_dates(ca, now)).map_err(unusable)?;
@@ -176,7 +181,8 @@ pub(super) fn anchor_pem(anchor: &Anchor) -> String {
     anchor.chain().iter().map(|der| Certificate(der.clone()).pem()).collect()
 }
 
-/// Returns whether a root may sign certificates. As in OpenSSL, one without these extensions may.
+/// Returns whether a root may sign certificates. As in OpenSSL, the extensions for basic constraints and key usage can
+/// forbid that, but may be absent.
 fn may_sign_certificates(ca: &X509Certificate<'_>) -> bool {
     let is_ca = ca.basic_constraints().is_ok_and(|found| found.is_none_or(|found| found.value.ca));
     is_ca && ca.key_usage().is_ok_and(|found| found.is_none_or(|found| found.value.key_cert_sign()))
