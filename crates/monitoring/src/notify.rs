@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 use hsmd::serving::probe::{Probe, sample_all};
 
-/// Reports that all HSMs are listening.
+/// Reports that all HSMs are listening. `hsms` is their number.
 pub fn ready(hsms: usize) {
     notify(&[Ready, Status(&format!("HSMs listening: {hsms}"))]);
 }
@@ -30,7 +30,8 @@ pub fn stopping() {
 
 /// Feeds the watchdog while every running HSM responds. Returns at once if there is no watchdog, and otherwise never.
 ///
-/// If one HSM hangs, on its disk for example, systemd restarts the whole process.
+/// `running` returns a probe for each HSM that is running at that moment. If one HSM hangs, on its disk for example,
+/// the watchdog is not fed, and systemd restarts the whole process.
 pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
     let Some(limit) = sd_notify::watchdog_enabled().filter(|limit| !limit.is_zero()) else { return };
     loop {

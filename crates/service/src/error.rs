@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-/// An exception of the service model.
+/// An exception of the service model, which is AWS's definition of the API. Each variant holds its message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "named as in the service model")]
 pub enum ApiError {

@@ -1,4 +1,4 @@
-//! A minimal HTTP client, for the two commands that send one request to the local service.
+//! A minimal HTTP client, with which `check` and `describe` send their requests to `hsmd service`.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -14,6 +14,7 @@ const MAX_RESPONSE: u64 = 4 * 1024 * 1024;
 
 /// A response, without its headers.
 pub(crate) struct Response {
+    /// Whether the status is 200.
     pub(crate) is_ok: bool,
     pub(crate) body: String,
 }

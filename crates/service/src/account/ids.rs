@@ -10,9 +10,10 @@ use crate::model::text::{Kind, Text};
 use hsm::Identity;
 use hsmd::provisioning::init::{Names, identity};
 
-/// Generates an ID of a prefix, such as `cluster-`, and eleven letters and digits.
+/// Generates an ID that consists of a prefix, such as `cluster-`, and eleven letters and digits.
 pub(super) fn generate_id<K: Kind>(state: &State, prefix: &str) -> Result<Text<K>, ApiError> {
     loop {
+        // HSM IDs have the same form, so take the random part of a new HSM ID. The node ID, 0, does not affect it.
         let identity = identity(Names::Random, 0).map_err(ApiError::internal)?;
         let letters = identity.hsm_id.trim_start_matches("hsm-");
         let id = Text::parse(&format!("{prefix}{letters}")).map_err(ApiError::internal)?;
@@ -22,7 +23,7 @@ pub(super) fn generate_id<K: Kind>(state: &State, prefix: &str) -> Result<Text<K
     }
 }
 
-/// Generates the ID and identity of a new HSM.
+/// Generates the ID of a new HSM, and its identity, which consists of that ID, a serial number and `node_id`.
 pub(super) fn generate_hsm_id(state: &State, node_id: u32) -> Result<(HsmId, Identity), ApiError> {
     loop {
         let identity = identity(Names::Random, node_id).map_err(ApiError::internal)?;
@@ -39,6 +40,7 @@ pub(super) fn generate_ec2_id(state: &State, prefix: &str) -> Result<String, Api
         let mut random = [0; 9];
         rand::fill(&mut random).map_err(|_| ApiError::internal("no random numbers"))?;
         let digits = HEXLOWER.encode(&random);
+        // Nine bytes give 18 digits, so the first digit is dropped.
         let id = format!("{prefix}{}", digits.get(1..).unwrap_or_default());
         if !state.used.contains(&id) {
             return Ok(id);

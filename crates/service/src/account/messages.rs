@@ -1,4 +1,4 @@
-//! Error messages that several operations share.
+//! Checks and error messages that several API operations share.
 
 use crate::error::ApiError;
 use crate::model::backup::BackupState;

@@ -1,4 +1,7 @@
 //! The ports on which HSMs can be reached from other machines, or from outside a container.
+//!
+//! An HSM's own address is a loopback address. With `--hsm-ports`, each HSM also listens on all interfaces, on a port
+//! of its own.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -27,8 +30,12 @@ impl Ports {
         if first > last { Err(invalid()) } else { Ok(Self { first, last }) }
     }
 
-    /// Returns an HSM's public address, or `None` if its port would be outside the range. The hundreds, tens and units
-    /// of the offset are the zero-based numbers of the cluster, the zone and the HSM.
+    /// Returns the address on all interfaces for the HSM with this loopback address, or `None` if the HSM gets no port.
+    ///
+    /// A loopback address has the form 127.NET.ZONE.HOST, and the first one is 127.10.1.4. The port is the first of the
+    /// range, plus 100 for each earlier NET, 10 for each earlier ZONE, and 1 for each earlier HOST. In the range
+    /// 20000-20199, 127.11.2.5 thus gets port 20111. An HSM gets no port if that would be beyond the range, or if its
+    /// ZONE or HOST is beyond the tenth.
     pub(super) fn published(self, hsm: SocketAddr) -> Option<SocketAddr> {
         let IpAddr::V4(address) = hsm.ip() else { return None };
         let [_, net, zone, host] = address.octets();
