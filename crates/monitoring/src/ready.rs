@@ -28,7 +28,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a service that has only just been started may take to create its directory.
 const CREATION_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Waits until every HSM in a directory is listening or, in an account's directory, the API service.
+/// Waits until every HSM in a directory is listening. If the directory belongs to `hsmd service`, waits until that API
+/// service is listening instead.
 ///
 /// # Errors
 ///
@@ -36,18 +37,18 @@ const CREATION_TIMEOUT: Duration = Duration::from_secs(5);
 pub fn wait(dir: &Path, limit: Duration) -> Result<(), WaitError> {
     let start = Instant::now();
     loop {
-        let missing = match hsm_directories(dir) {
+        let not_running = match hsm_directories(dir) {
             Ok(directories) => first_not_running(&directories)?,
-            // A directory without HSMs may be an account's.
+            // The directory has no HSMs, so it may belong to `hsmd service`, whose control socket is directly in it.
             Err(DirectoryError::Foreign(directory)) => first_not_running(&[directory])?,
             Err(DirectoryError::Missing(_)) if start.elapsed() < CREATION_TIMEOUT.min(limit) => {
                 Some(dir.to_owned())
             }
             Err(error) => return Err(error.into()),
         };
-        let Some(idle) = missing else { return Ok(()) };
+        let Some(directory) = not_running else { return Ok(()) };
         if start.elapsed() >= limit {
-            return Err(WaitError::TimedOut(idle, limit.as_secs()));
+            return Err(WaitError::TimedOut(directory, limit.as_secs()));
         }
         thread::sleep(POLL_INTERVAL);
     }

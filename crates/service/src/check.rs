@@ -30,15 +30,16 @@ const REQUEST: &str = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: cl
 ///
 /// Fails if the service does not respond or reports an unhealthy HSM.
 pub fn check(listen: SocketAddr) -> Result<(), HealthCheckError> {
-    let address = reachable(listen);
+    let address = address_to_connect_to(listen);
     let response = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT)
         .and_then(|tcp| exchange(tcp, REQUEST.as_bytes()));
     let response = response.map_err(|error| HealthCheckError::Unreachable(address, error))?;
     if response.is_ok { Ok(()) } else { Err(HealthCheckError::Troubles(response.body.trim_end().to_owned())) }
 }
 
-/// Replaces a wildcard address with the loopback address.
-fn reachable(listen: SocketAddr) -> SocketAddr {
+/// Returns the address at which a listener can be reached. A wildcard address, such as 0.0.0.0, becomes the loopback
+/// address.
+fn address_to_connect_to(listen: SocketAddr) -> SocketAddr {
     let ip = match listen.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),

@@ -1,4 +1,5 @@
-//! The control socket in the account's directory, for requests that AWS's API has no operation for.
+//! Both ends of the control socket, which `hsmd service` creates in its directory for requests that AWS's API has no
+//! operation for. The only such request is for a backup on demand, and `hsmd service backup` sends it.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -33,19 +34,21 @@ impl Control {
     pub(super) fn listen(dir: &Path, account: Account, stop: CancellationToken) -> JoinHandle<()> {
         let socket = Socket::listen(dir);
         tokio::spawn(async move {
-            let handle = move |request| {
+            let handler = move |request| {
                 let account = account.clone();
                 async move { handle(request, &account).await }
             };
             match socket {
-                Ok(socket) => socket.serve(handle, stop).await,
-                // A socket's path is limited to about 100 bytes, for example. The API works without the socket.
+                Ok(socket) => socket.serve(handler, stop).await,
+                // The socket could not be created, for example because its path is limited to about 100 bytes. The API
+                // works without the socket, so the service goes on.
                 Err(error) => tracing::warn!(%error, "on-demand backups are unavailable"),
             }
         })
     }
 }
 
+/// Runs a request, and returns the encoded response, or `None` if it cannot be encoded.
 async fn handle(request: ControlRequest, account: &Account) -> Option<zeroize::Zeroizing<Vec<u8>>> {
     match request {
         ControlRequest::BackUp(cluster) => {
@@ -81,7 +84,9 @@ pub fn back_up(dir: &Path, cluster: ClusterId) -> Result<BackupId, OnDemandBacku
     let response =
         socket::request::<Result<BackupId, String>>(dir, &ControlRequest::BackUp(cluster), TIMEOUT);
     let response = response.map_err(|error| OnDemandBackupError::Unanswered(dir.to_owned(), error))?;
-    response
-        .ok_or_else(|| OnDemandBackupError::NotRunning(dir.to_owned()))?
-        .map_err(OnDemandBackupError::Refused)
+    match response {
+        Some(Ok(backup)) => Ok(backup),
+        Some(Err(reason)) => Err(OnDemandBackupError::Refused(reason)),
+        None => Err(OnDemandBackupError::NotRunning(dir.to_owned())),
+    }
 }

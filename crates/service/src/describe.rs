@@ -1,4 +1,5 @@
-//! A `DescribeClusters` client, with which the configure tools find a cluster's HSMs by its ID.
+//! A client for the `DescribeClusters` operation of `hsmd service`. The configure tools, which write the clients'
+//! configuration files, use it to find the addresses of a cluster's HSMs from the cluster's ID.
 
 use std::io;
 use std::net::TcpStream;
@@ -68,13 +69,15 @@ impl ClusterLookup {
         let region = named_region.as_deref().unwrap_or(DEFAULT_REGION);
         let region = Region::parse(region).map_err(|_| DescribeError::Region(region.to_owned()))?;
 
-        // Without credentials the request is unsigned, and the service searches the region of its own `--region`.
+        // Without credentials, the request is unsigned and names no region. The service then looks for the cluster in
+        // its default region, which `hsmd service --region` sets.
         let credentials = environment_credentials();
         let is_unsigned = credentials.is_none();
         let mut description = describe(&endpoint, cluster, &region, credentials)?;
 
-        // Only a signature can name another region. A service that has answered an unsigned request verifies no
-        // signature, so any keys will do.
+        // If the unsigned request found nothing, the cluster may be in the region that the user has named. A request
+        // can name a region only in its signature, so ask again with a signed request. Made-up keys will do, because a
+        // service that has answered an unsigned request verifies no signatures.
         if description.is_none() && is_unsigned && named_region.is_some() {
             let placeholder = Credentials::new("placeholder", "placeholder", None, None, "placeholder");
             description = describe(&endpoint, cluster, &region, Some(placeholder))?;
@@ -102,6 +105,7 @@ fn describe(
     region: &Region,
     credentials: Option<Credentials>,
 ) -> Result<Option<Value>, DescribeError> {
+    // The endpoint must have the form `http://HOST:PORT`, with nothing but slashes after it.
     let host = endpoint.strip_prefix("http://").map(|rest| rest.trim_end_matches('/'));
     let host = host.filter(|host| host.contains(':') && !host.contains('/'));
     let host = host.ok_or_else(|| DescribeError::Endpoint(endpoint.to_owned()))?;
@@ -111,13 +115,13 @@ fn describe(
     let response = TcpStream::connect(host).and_then(|tcp| exchange(tcp, request.as_bytes()));
     let response = response.map_err(|error| DescribeError::Unreachable(endpoint.to_owned(), error))?;
 
-    let read: Value = serde_json::from_str(&response.body).unwrap_or_default();
+    let document: Value = serde_json::from_str(&response.body).unwrap_or_default();
     if !response.is_ok {
-        let message = read.get("Message").or_else(|| read.get("message")).and_then(Value::as_str);
+        let message = document.get("Message").or_else(|| document.get("message")).and_then(Value::as_str);
         let message = message.unwrap_or("the request was refused");
         return Err(DescribeError::Refused(endpoint.to_owned(), message.to_owned()));
     }
-    Ok(read.pointer("/Clusters/0").cloned())
+    Ok(document.pointer("/Clusters/0").cloned())
 }
 
 /// Builds the request, and signs it for the region if there are credentials. An unsigned request names no region.
@@ -130,16 +134,17 @@ fn request(
     let headers = [
         ("host", host),
         ("content-type", "application/x-amz-json-1.1"),
+        // `BaldrApiService` is the name of the CloudHSM API in AWS's protocol.
         ("x-amz-target", "BaldrApiService.DescribeClusters"),
     ];
     let mut head = "POST / HTTP/1.1\r\nConnection: close\r\n".to_owned();
-    let mut add = |name: &str, value: &str| head.push_str(&format!("{name}: {value}\r\n"));
-    headers.iter().for_each(|(name, value)| add(name, value));
-    add("content-length", &body.len().to_string());
+    let mut add_header = |name: &str, value: &str| head.push_str(&format!("{name}: {value}\r\n"));
+    headers.iter().for_each(|(name, value)| add_header(name, value));
+    add_header("content-length", &body.len().to_string());
 
     if let Some(credentials) = credentials {
         let identity = credentials.into();
-        let signed = SigningParams::builder()
+        let signing_instructions = SigningParams::builder()
             .identity(&identity)
             .region(region.as_str())
             .name("cloudhsm")
@@ -153,8 +158,8 @@ fn request(
                 let request = SignableRequest::new("POST", &url, headers.into_iter(), body).ok()?;
                 Some(sign(request, &parameters.into()).ok()?.into_parts().0)
             });
-        let signed = signed.ok_or(DescribeError::Credentials)?;
-        signed.headers().for_each(|(name, value)| add(name, value));
+        let signing_instructions = signing_instructions.ok_or(DescribeError::Credentials)?;
+        signing_instructions.headers().for_each(|(name, value)| add_header(name, value));
     }
 
     Ok(format!("{head}\r\n{body}"))

@@ -1,4 +1,5 @@
-//! AWS's shared files, `~/.aws/config` and `~/.aws/credentials`, and the region that a client finds through them.
+//! Reads the files that AWS's CLI and SDKs share, `~/.aws/config` and `~/.aws/credentials`, and finds the region that
+//! they configure. Each `[section]` of such a file is a profile.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -29,27 +30,29 @@ pub(crate) fn configured_region() -> Result<Option<String>, ProfileError> {
     let name = variable(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"]).unwrap_or_else(|| "default".to_owned());
     let mut credentials = shared_file("AWS_SHARED_CREDENTIALS_FILE", "credentials")?;
     let mut config = shared_file("AWS_CONFIG_FILE", "config")?;
-    // The SDKs search in this order. In `config`, only the default profile may lack the prefix.
+    // The SDKs search the sections in this order. The profile `dev` is `[dev]` in `credentials`, but `[profile dev]` in
+    // `config`. Only the default profile may also be a plain `[default]` in `config`.
     let sections = [
         credentials.remove(&name),
         config.remove(&format!("profile {name}")),
         config.remove(&name).filter(|_| name == "default"),
     ];
     let region = sections.into_iter().flatten().find_map(|mut profile| profile.remove("region"));
-    // A comment may follow the value.
+    // A comment may follow the value, as in `us-east-1 # Virginia`, so only the first word counts.
     Ok(region.and_then(|region| region.split_whitespace().next().map(str::to_owned)))
 }
 
-/// Returns the first of these environment variables that is not empty.
+/// Returns the value of the first of these environment variables that is set and not empty.
 pub(crate) fn variable(names: &[&str]) -> Option<String> {
     names.iter().filter_map(|name| env::var(name).ok()).find(|value| !value.is_empty())
 }
 
-/// Reads the file that a variable names, or else the one in `~/.aws`. A missing file has no profiles.
-fn shared_file(named_by: &str, name: &str) -> Result<BTreeMap<String, Profile>, ProfileError> {
-    let path = variable(&[named_by]).unwrap_or_else(|| format!("~/.aws/{name}"));
+/// Reads the profiles in the file that the environment variable `path_variable` names, or else in `~/.aws/{name}`. A
+/// missing file has no profiles.
+fn shared_file(path_variable: &str, name: &str) -> Result<BTreeMap<String, Profile>, ProfileError> {
+    let path = variable(&[path_variable]).unwrap_or_else(|| format!("~/.aws/{name}"));
     let path = match path.strip_prefix("~/").zip(env::home_dir()) {
-        Some((below, home)) => home.join(below),
+        Some((relative, home)) => home.join(relative),
         None => PathBuf::from(path),
     };
     match read_text_or_pipe(&path, limit::CONFIG).map_err(unreadable(&path)) {
@@ -58,26 +61,32 @@ fn shared_file(named_by: &str, name: &str) -> Result<BTreeMap<String, Profile>, 
     }
 }
 
-/// Parses the sections of a file. As in the AWS CLI, a later setting replaces an earlier one, and the lines that are
-/// indented below a setting belong to it.
+/// Parses the sections of a file. As in the AWS CLI, a later setting replaces an earlier one.
+///
+/// A setting without a value is the parent of the lines that are indented below it. These nested settings are skipped,
+/// so this `region` is not the profile's region:
+///
+/// ```text
+/// s3 =
+///     region = eu-west-1
+/// ```
 pub(crate) fn profiles(path: &Path, text: &str) -> Result<BTreeMap<String, Profile>, ProfileError> {
     let mut profiles = BTreeMap::<String, Profile>::new();
     let mut current: Option<&mut Profile> = None;
-    // The indentation of the last setting, if that has no value on its own line.
-    let mut parent = None;
+    // This is set while the lines below a setting without a value are being read.
+    let mut parent_indentation = None;
 
-    for (whole, number) in text.lines().zip(1..) {
-        let line = whole.trim();
-        let indentation = whole.len().saturating_sub(whole.trim_start().len());
-        if line.is_empty()
-            || line.starts_with(['#', ';'])
-            || parent.is_some_and(|parent| indentation > parent)
-        {
+    for (untrimmed, number) in text.lines().zip(1..) {
+        let line = untrimmed.trim();
+        let indentation = untrimmed.len().saturating_sub(untrimmed.trim_start().len());
+        let is_nested = parent_indentation.is_some_and(|parent| indentation > parent);
+        if line.is_empty() || line.starts_with(['#', ';']) || is_nested {
             continue;
         }
 
-        parent = None;
+        parent_indentation = None;
         if let Some((name, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+            // Spacing in the name does not count: `[ profile   dev ]` is `[profile dev]`.
             current =
                 Some(profiles.entry(name.split_whitespace().collect::<Vec<_>>().join(" ")).or_default());
             continue;
@@ -87,7 +96,7 @@ pub(crate) fn profiles(path: &Path, text: &str) -> Result<BTreeMap<String, Profi
             return Err(ProfileError::Line { path: path.to_owned(), line: number });
         };
         if value.trim().is_empty() {
-            parent = Some(indentation);
+            parent_indentation = Some(indentation);
         } else {
             profile.insert(name.trim().to_ascii_lowercase(), Zeroizing::new(value.trim().to_owned()));
         }

@@ -1,4 +1,5 @@
-//! `hsmd service`: opens an account's directory and serves its API until a signal arrives.
+//! The main function of `hsmd service`. It opens the directory that stores the emulated AWS account, and serves the
+//! CloudHSM API for that account until a signal arrives.
 
 use std::io;
 use std::net::SocketAddr;
@@ -54,9 +55,10 @@ pub enum ServiceError {
 /// Fails if the directory, the address or the credentials are unusable. No HSM is left running then.
 pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
     let Options { listen, credentials, default_region, account } = options;
-    let policy = policy(listen, credentials.as_deref())?;
+    let policy = access_policy(listen, credentials.as_deref())?;
 
     process::protect_memory();
+    // The number of HSMs is not known in advance, so raise the limit on open files as far as possible.
     process::allow_all_files();
     // Install the handlers first, so that a signal during start-up also stops the HSMs cleanly.
     let mut signals = Signals::listen()?;
@@ -81,14 +83,16 @@ pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
     notify::stopping();
     tracing::info!("stopping");
     stop.cancel();
-    // The panic hook has already reported any panic.
+    // Waiting for a task fails if the task has panicked, and the panic hook has already reported that.
     let _ = serving.await;
     let _ = control.await;
     account.close().await;
     Ok(())
 }
 
-fn policy(listen: SocketAddr, credentials: Option<&Path>) -> Result<AccessPolicy, ServiceError> {
+/// Decides which callers the API accepts. Without a credentials file it accepts anyone, so it must listen on a loopback
+/// address.
+fn access_policy(listen: SocketAddr, credentials: Option<&Path>) -> Result<AccessPolicy, ServiceError> {
     let Some(file) = credentials else {
         if !listen.ip().to_canonical().is_loopback() {
             return Err(ServiceError::Unguarded(listen));
@@ -101,6 +105,7 @@ fn policy(listen: SocketAddr, credentials: Option<&Path>) -> Result<AccessPolicy
     Ok(AccessPolicy::Owners(credentials))
 }
 
+/// The signals that stop the service.
 struct Signals {
     terminate: Signal,
     interrupt: Signal,
@@ -108,8 +113,11 @@ struct Signals {
 
 impl Signals {
     fn listen() -> Result<Self, ServiceError> {
-        let to = |kind| signal(kind).map_err(ServiceError::Signals);
-        Ok(Self { terminate: to(SignalKind::terminate())?, interrupt: to(SignalKind::interrupt())? })
+        let listen_for = |kind| signal(kind).map_err(ServiceError::Signals);
+        Ok(Self {
+            terminate: listen_for(SignalKind::terminate())?,
+            interrupt: listen_for(SignalKind::interrupt())?,
+        })
     }
 
     async fn next(&mut self) {

@@ -69,12 +69,12 @@ impl MetricsServer {
         let hsms: Arc<[Probe]> = hsms.into();
         let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
         while let Some((tcp, client)) = server::accept(&self.listener, &stop).await {
-            let permit = Arc::clone(&permits).acquire_owned();
-            let permit = tokio::select! { permit = permit => permit, () = stop.cancelled() => return };
+            let acquiring = Arc::clone(&permits).acquire_owned();
+            let permit = tokio::select! { permit = acquiring => permit, () = stop.cancelled() => return };
             let hsms = Arc::clone(&hsms);
             tokio::spawn(async move {
                 let _permit = permit;
-                match timeout(TIMEOUT, connection(tcp, hsms)).await {
+                match timeout(TIMEOUT, serve_connection(tcp, hsms)).await {
                     Ok(Ok(())) => {}
                     Ok(Err(error)) => tracing::debug!(%client, %error, "a request for metrics failed"),
                     Err(_) => tracing::debug!(%client, "a request for metrics timed out"),
@@ -84,7 +84,7 @@ impl MetricsServer {
     }
 }
 
-async fn connection(tcp: TcpStream, hsms: Arc<[Probe]>) -> hyper::Result<()> {
+async fn serve_connection(tcp: TcpStream, hsms: Arc<[Probe]>) -> hyper::Result<()> {
     let service = service_fn(|request| {
         let hsms = Arc::clone(&hsms);
         async move { Ok::<_, Infallible>(handle(&request, &hsms).await) }
@@ -115,6 +115,7 @@ async fn metrics(hsms: &[Probe]) -> Response<String> {
 }
 
 async fn health(hsms: &[Probe]) -> Response<String> {
+    // This endpoint reports an uninitialized HSM as unhealthy.
     let problems = page::health_problems(&sample_all(hsms).await, Waiting::IsTrouble);
     if problems.is_empty() {
         return text(StatusCode::OK, "ok\n");
@@ -126,9 +127,9 @@ fn text(status: StatusCode, text: &str) -> Response<String> {
     response(status, PLAIN, text.to_owned())
 }
 
-fn response(status: StatusCode, content: HeaderValue, body: String) -> Response<String> {
+fn response(status: StatusCode, content_type: HeaderValue, body: String) -> Response<String> {
     let mut response = Response::new(body);
     *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, content);
+    response.headers_mut().insert(CONTENT_TYPE, content_type);
     response
 }

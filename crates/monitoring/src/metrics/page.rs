@@ -1,6 +1,6 @@
-//! Renders the metrics and health pages.
+//! Renders the bodies of the responses to `/metrics` and `/health`, from one sample of each HSM's status.
 //!
-//! Anyone can read them, so labels hold only HSM IDs and operation names, never the name of a user or a key.
+//! Anyone can read these pages, so a metric's labels never hold the name of a user or a key.
 
 use std::fmt;
 
@@ -31,51 +31,56 @@ enum Kind {
     Counter,
 }
 
-/// The source of a metric's value. Only the first is available when an HSM's engine does not respond.
+/// The part of a sample from which a metric's value is read, with the function that reads it.
+///
+/// An HSM's engine is the part that runs its requests. If the engine does not respond, the sample has no [`Status`],
+/// and only the metrics of `Report` have a value.
 enum Source {
-    Sight(fn(&ProbeReport) -> u64),
+    Report(fn(&ProbeReport) -> u64),
     Status(fn(&Status) -> u64),
     Totals(fn(&Totals) -> u64),
     Counters(fn(&Counters) -> u64),
 }
 
+/// The metrics that have one value for each HSM. In their help texts, a member is an HSM of the same cluster.
+/// `following` has the statistics of the replication that copies keys between members.
 const METRICS: [Metric; 20] = [
-    gauge("up", "Whether the HSM answers.", Source::Sight(|sample| u64::from(sample.status.is_some()))),
-    gauge("connections", "Open connections.", Source::Sight(|sample| sample.connections as u64)),
+    gauge("up", "Whether the HSM answers.", Source::Report(|sample| u64::from(sample.status.is_some()))),
+    gauge("connections", "Open connections.", Source::Report(|sample| sample.connections as u64)),
     gauge(
         "connections_without_login",
         "Open connections without a login.",
-        Source::Sight(|sample| sample.without_login as u64),
+        Source::Report(|sample| sample.without_login as u64),
     ),
     counter(
         "pushed_out",
         "Connections without a login closed to make room for others.",
-        Source::Sight(|sample| sample.pushed_out),
+        Source::Report(|sample| sample.pushed_out),
     ),
     counter(
         "no_login_in_time",
         "Connections closed because nobody logged in in time.",
-        Source::Sight(|sample| sample.timed_out),
+        Source::Report(|sample| sample.timed_out),
     ),
     counter(
         "keys_followed",
         "Keys made, changed or deleted as another member has them.",
-        Source::Sight(|sample| sample.following.followed),
+        Source::Report(|sample| sample.following.followed),
     ),
     gauge(
         "keys_behind",
         "Keys that another member has in a newer version.",
-        Source::Sight(|sample| sample.following.behind as u64),
+        Source::Report(|sample| sample.following.behind as u64),
     ),
     gauge(
         "keys_unordered",
         "Handles that name another key on another member.",
-        Source::Sight(|sample| sample.following.unordered as u64),
+        Source::Report(|sample| sample.following.unordered as u64),
     ),
     gauge(
         "members_unreached",
         "Members with which the last replication exchange failed.",
-        Source::Sight(|sample| sample.following.unreached as u64),
+        Source::Report(|sample| sample.following.unreached as u64),
     ),
     gauge("takes_changes", "Whether the HSM takes changes.", Source::Status(takes_changes)),
     gauge("logged_in_sessions", "Connections with a login.", Source::Totals(|totals| totals.logins as u64)),
@@ -119,7 +124,7 @@ pub fn metrics(samples: Vec<ProbeReport>) -> Result<String, fmt::Error> {
     Ok(page)
 }
 
-/// Whether an uninitialized HSM counts as healthy.
+/// Whether an HSM that is still waiting for its cluster to be initialized counts as healthy.
 #[derive(Clone, Copy)]
 pub enum Waiting {
     /// Unhealthy: the cluster is expected to be in use.
@@ -128,10 +133,12 @@ pub enum Waiting {
     IsWell,
 }
 
-/// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy.
+/// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy. `waiting` says how to
+/// treat an uninitialized HSM.
 pub fn health_problems(samples: &[ProbeReport], waiting: Waiting) -> String {
     let lines = samples.iter().filter_map(|sample| {
-        let problem = match (sample.status.map(|status| status.changes), waiting) {
+        let write_state = sample.status.map(|status| status.changes);
+        let problem = match (write_state, waiting) {
             (Some(WriteState::Taken), _) | (Some(WriteState::NotInitialized), Waiting::IsWell) => {
                 return None;
             }
@@ -146,23 +153,25 @@ pub fn health_problems(samples: &[ProbeReport], waiting: Waiting) -> String {
     lines.collect()
 }
 
+/// The metrics page, which consists of one sample for each HSM.
 #[derive(Debug)]
 struct Page(Vec<ProbeReport>);
 
 impl Collector for Page {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        // A gauge, because Prometheus's own text format, which promtool reads, lacks the type `info`.
+        // OpenMetrics has the type `info` for a metric such as `build_info`. Prometheus's own text format, which
+        // promtool reads, lacks that type, so the metric is a gauge that is always 1.
         let mut build = encoder.encode_descriptor("build_info", "The program.", None, MetricType::Gauge)?;
         ConstGauge::new(1_u64).encode(build.encode_family(&[("version", env!("CARGO_PKG_VERSION"))])?)?;
         for definition in &METRICS {
-            self.definition(definition, &mut encoder)?;
+            self.encode_metric(definition, &mut encoder)?;
         }
-        self.requests(&mut encoder)
+        self.encode_request_counts(&mut encoder)
     }
 }
 
 impl Page {
-    fn definition(&self, definition: &Metric, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
+    fn encode_metric(&self, definition: &Metric, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let Metric { name, help, kind, source } = definition;
         let metric_type = match kind {
             Kind::Gauge => MetricType::Gauge,
@@ -181,7 +190,7 @@ impl Page {
         Ok(())
     }
 
-    fn requests(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
+    fn encode_request_counts(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let help = "Answered requests by operation and outcome.";
         let mut family = encoder.encode_descriptor("requests", help, None, MetricType::Counter)?;
         for sample in &self.0 {
@@ -196,13 +205,14 @@ impl Page {
 }
 
 impl Source {
+    /// Returns the metric's value in a sample, or `None` if that needs the status and the sample has none.
     fn value(&self, sample: &ProbeReport) -> Option<u64> {
         let status = sample.status.as_ref();
         match self {
-            Self::Sight(definition) => Some(definition(sample)),
-            Self::Status(definition) => Some(definition(status?)),
-            Self::Totals(definition) => Some(definition(&status?.totals)),
-            Self::Counters(definition) => Some(definition(&status?.counters)),
+            Self::Report(read) => Some(read(sample)),
+            Self::Status(read) => Some(read(status?)),
+            Self::Totals(read) => Some(read(&status?.totals)),
+            Self::Counters(read) => Some(read(&status?.counters)),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Backup files. The key that decrypts a backup is stored next to it.
+//! Reads and copies the files of a backup. A backup has two: the encrypted contents, such as `ID.backup`, and next to
+//! that file the key that decrypts it, `ID.backup.key`.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,7 @@ use hsmd::storage::private_files::replace;
 
 /// The raw contents of a backup file and of its key file.
 pub(super) struct BackupFiles {
-    sealed: Vec<u8>,
+    encrypted: Vec<u8>,
     key: Zeroizing<Vec<u8>>,
 }
 
@@ -20,12 +21,12 @@ impl BackupFiles {
             files::read_regular(&path, files::limit::STATE)
                 .map_err(|error| ApiError::internal(format!("{}: {error}", path.display())))
         };
-        Ok(Self { sealed: read(backup.to_owned())?, key: Zeroizing::new(read(key_file(backup))?) })
+        Ok(Self { encrypted: read(backup.to_owned())?, key: Zeroizing::new(read(key_file(backup))?) })
     }
 
     pub(super) fn write(&self, backup: &Path) -> Result<(), ApiError> {
         replace(&key_file(backup), &self.key).map_err(ApiError::internal)?;
-        replace(backup, &self.sealed).map_err(ApiError::internal)
+        replace(backup, &self.encrypted).map_err(ApiError::internal)
     }
 }
 

@@ -1,4 +1,6 @@
-//! The API operations on backups, and the backups that the account takes automatically.
+//! The API operations on backups, and the taking of backups, for which the API has no operation.
+//!
+//! A backup has a *record* in the account's state (`state::Backup`), and *contents* in a file (`Backup`).
 
 use std::sync::Arc;
 
@@ -21,9 +23,14 @@ use crate::model::names::{BackupId, ClusterId, HsmId, Region};
 use crate::model::timestamp::Timestamp;
 use hsmd::provisioning::backup::{Backup, key_file};
 
+/// The number of backups in a response to `DescribeBackups` if the request has no `MaxResults`.
+const DEFAULT_PAGE_SIZE: usize = 50;
+
 impl Core {
-    /// Backs up an HSM, from its live state if it is running. The caller must commit the returned record: otherwise the
-    /// file is removed as an orphan.
+    /// Backs up an HSM, from its live state if it is running. Returns the backup's ID, record and contents.
+    ///
+    /// This writes the backup's files, but the caller must commit the record. Otherwise the next cleanup removes the
+    /// files, because the state does not refer to them.
     pub(super) async fn back_up(
         &self,
         state: &State,
@@ -33,10 +40,10 @@ impl Core {
         let id: BackupId = generate_id(state, "backup-")?;
         let directory = self.paths.hsm(cluster_id, hsm);
         let path = self.paths.backup(&id);
-        let running = self.supervisor.snapshot(hsm).await;
+        let snapshot = self.supervisor.snapshot(hsm).await;
 
         let result = blocking(move || {
-            let result = match running {
+            let result = match snapshot {
                 Some(hsm) => Backup::with(&directory, hsm),
                 None => Backup::of(&directory),
             };
@@ -47,7 +54,8 @@ impl Core {
         let backup = result.await?;
 
         if cluster.phase == Phase::Initialized && backup.hsm.is_activated() {
-            // The activation may have gone unnoticed so far, and this HSM may be about to be deleted.
+            // The cluster has been activated, by a change of its first user's password, but the account has not noticed
+            // that yet. Record it now, because this HSM, which shows the activation, may be about to be deleted.
             self.activate(cluster_id).await;
         }
 
@@ -67,13 +75,14 @@ impl Core {
         Ok((id, record, backup))
     }
 
-    /// Backs up the most recently managed HSM. Returns `None` if the cluster has no HSM.
-    pub(super) async fn back_up_newest(
+    /// Backs up a cluster from the HSM that has the latest audit record, and commits the backup's record. Returns
+    /// `None` if the cluster has no HSM.
+    pub(super) async fn back_up_cluster(
         &self,
         id: &ClusterId,
         cluster: &Cluster,
     ) -> Result<Option<BackupId>, ApiError> {
-        let Some(hsm) = self.newest(id, cluster).await else { return Ok(None) };
+        let Some(hsm) = self.most_recently_managed(id, cluster).await else { return Ok(None) };
         let (backup_id, record, _) = self.back_up(&self.state(), (id, cluster), &hsm).await?;
         self.commit(|state| state.add_backup(Some((backup_id.clone(), record)))).await?;
         Ok(Some(backup_id))
@@ -88,7 +97,7 @@ impl Core {
         if cluster.phase == Phase::Uninitialized {
             return Err(ApiError::InvalidRequest(format!("Cluster {id} is not initialized.")));
         }
-        let result = self.back_up_newest(&id, cluster).await?;
+        let result = self.back_up_cluster(&id, cluster).await?;
         result.ok_or_else(|| {
             let reason =
                 format!("Cluster {id} has no HSM; the backup of its last one is in DescribeBackups.");
@@ -120,17 +129,13 @@ impl Core {
         blocking(move || BackupFiles::read(&from)?.write(&to)).await?;
 
         let copy = CopyOrigin { at: now, region: region.clone(), backup: input.backup_id.clone() };
-        let never_expires = false;
-        let gone_at = None;
-        let policy = None;
-        let region = input.destination_region;
         let backup = state::Backup {
-            region,
+            region: input.destination_region,
             copy: Some(copy),
-            never_expires,
-            gone_at,
+            never_expires: false,
+            gone_at: None,
             tags,
-            policy,
+            policy: None,
             ..source.clone()
         };
         self.commit(|state| {
@@ -155,22 +160,23 @@ impl Core {
     ) -> Result<DescribeBackupsOutput, ApiError> {
         let state = self.state();
         let moment = self.moment();
+        // `Shared` asks for the backups that other accounts have shared with this one, and there are no other accounts.
         let is_listed = |backup: &&state::Backup| backup.region == *region && input.shared != Some(true);
         let mut found: Vec<_> = state.backups.iter().filter(|(_, backup)| is_listed(backup)).collect();
 
         for (field, values) in input.filters.iter().flat_map(Filters::iter) {
-            let is_any = |text: &str| values.iter().any(|value| value == text);
+            let is_in_values = |text: &str| values.iter().any(|value| value == text);
             let is_wanted: &dyn Fn(&(&BackupId, &state::Backup)) -> bool = match field {
-                "backupIds" => &|(id, _)| is_any(id.as_str()),
+                "backupIds" => &|(id, _)| is_in_values(id.as_str()),
                 "sourceBackupIds" => {
-                    &|(_, backup)| backup.copy.as_ref().is_some_and(|copy| is_any(copy.backup.as_str()))
+                    &|(_, backup)| backup.copy.as_ref().is_some_and(|copy| is_in_values(copy.backup.as_str()))
                 }
-                "clusterIds" => &|(_, backup)| is_any(backup.cluster.as_str()),
-                "states" => &|(_, backup)| is_any(&name_of(&backup.state(moment))),
+                "clusterIds" => &|(_, backup)| is_in_values(backup.cluster.as_str()),
+                "states" => &|(_, backup)| is_in_values(&name_of(&backup.state(moment))),
                 "neverExpires" => &|(_, backup)| {
-                    // Python clients send `True`.
-                    let listed = backup.never_expires.to_string();
-                    values.iter().any(|value| value.eq_ignore_ascii_case(&listed))
+                    // Case is ignored, because Python clients send `True` instead of `true`.
+                    let never_expires = backup.never_expires.to_string();
+                    values.iter().any(|value| value.eq_ignore_ascii_case(&never_expires))
                 },
                 _ => {
                     let known = "backupIds, sourceBackupIds, clusterIds, states, neverExpires";
@@ -185,12 +191,13 @@ impl Core {
             Some(false) | None => SortKey::newest_first,
         };
         let found = found.into_iter().map(|(id, backup)| (sort_key(backup.created, id), (id, backup)));
-        let (listed, next_token) =
-            page(found.collect(), input.next_token.as_ref(), input.max_results.map_or(50, UpTo::get))?;
+        let max = input.max_results.map_or(DEFAULT_PAGE_SIZE, UpTo::get);
+        let (listed, next_token) = page(found.collect(), input.next_token.as_ref(), max)?;
         let backups = listed.into_iter().map(|(id, backup)| backup.describe(id, moment)).collect();
         Ok(DescribeBackupsOutput { backups, next_token })
     }
 
+    /// Marks a backup as pending deletion. The backup can be restored until `gone_at`, when it is erased.
     pub(super) async fn delete_backup(
         self: Arc<Self>,
         region: Region,
@@ -198,9 +205,10 @@ impl Core {
     ) -> Result<BackupOutput, ApiError> {
         let gone_at = self.now().saturating_add(RESTORE_PERIOD);
         ensure_ready(&input.backup_id, self.backup_state(&region, &input.backup_id)?)?;
-        self.set_backup(&region, &input.backup_id, |backup| backup.gone_at = Some(gone_at)).await
+        self.update_backup(&region, &input.backup_id, |backup| backup.gone_at = Some(gone_at)).await
     }
 
+    /// Cancels the pending deletion of a backup. Despite the operation's name, no HSM is restored.
     pub(super) async fn restore_backup(
         self: Arc<Self>,
         region: Region,
@@ -209,7 +217,7 @@ impl Core {
         let id = input.backup_id;
         match self.backup_state(&region, &id)? {
             BackupState::PendingDeletion => {
-                self.set_backup(&region, &id, |backup| backup.gone_at = None).await
+                self.update_backup(&region, &id, |backup| backup.gone_at = None).await
             }
             state @ (BackupState::Ready | BackupState::CreateInProgress | BackupState::Deleted) => {
                 let reason = format!("Backup {id} is in state {}, not PENDING_DELETION.", name_of(&state));
@@ -225,14 +233,15 @@ impl Core {
     ) -> Result<BackupOutput, ApiError> {
         ensure_ready(&input.backup_id, self.backup_state(&region, &input.backup_id)?)?;
         let never_expires = input.never_expires;
-        self.set_backup(&region, &input.backup_id, |backup| backup.never_expires = never_expires).await
+        self.update_backup(&region, &input.backup_id, |backup| backup.never_expires = never_expires).await
     }
 
     fn backup_state(&self, region: &Region, id: &BackupId) -> Result<BackupState, ApiError> {
         Ok(self.state().backup(region, id)?.state(self.moment()))
     }
 
-    async fn set_backup(
+    /// Commits a change to a backup's record, and returns the backup's new description.
+    async fn update_backup(
         &self,
         region: &Region,
         id: &BackupId,
@@ -250,7 +259,7 @@ impl Core {
 }
 
 /// Returns the retention period in days, if the request specifies one.
-pub(super) fn retention(policy: Option<&BackupRetentionPolicy>) -> Result<Option<u16>, ApiError> {
+pub(super) fn requested_retention(policy: Option<&BackupRetentionPolicy>) -> Result<Option<u16>, ApiError> {
     let Some(policy) = policy else { return Ok(None) };
     let days = policy.value.as_ref().and_then(|value| value.as_str().parse().ok());
     match days.filter(|days| (7..=379).contains(days)) {

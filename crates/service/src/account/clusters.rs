@@ -1,13 +1,16 @@
 //! The API operations that create, describe and delete clusters.
+//!
+//! A cluster is *activated* when a client changes the password of its first user, the precrypto officer (PRECO). That
+//! happens on an HSM and not through the API, so this module also detects it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::backup_files::{BackupFiles, read_backup};
-use super::backups::retention;
+use super::backups::requested_retention;
 use super::core::{Core, blocking};
 use super::directory::create_private_directory;
-use super::hsm_types::{enforced, mode};
+use super::hsm_types::{enforced_type, validated_mode};
 use super::ids::{generate_ec2_id, generate_id};
 use super::messages::{ensure_ready, name_of, unknown_filter};
 use super::net::free_net;
@@ -23,6 +26,9 @@ use crate::model::cluster::{
 use crate::model::names::{AvailabilityZone, BackupArn, BackupId, ClusterId, Region, SubnetId};
 use hsmd::storage::directory::CERTIFICATE;
 
+/// The number of clusters in a response to `DescribeClusters` if the request has no `MaxResults`.
+const DEFAULT_PAGE_SIZE: usize = 25;
+
 impl Core {
     pub(super) async fn create_cluster(
         self: Arc<Self>,
@@ -31,13 +37,14 @@ impl Core {
     ) -> Result<ClusterOutput, ApiError> {
         let state = self.state();
         let id: ClusterId = generate_id(&state, "cluster-")?;
-        let retention_days = retention(input.backup_retention_policy.as_ref())?.unwrap_or(RETENTION_DAYS);
-        let subnets = subnets(&region, input.subnet_ids.into_vec(), &self.options.subnets)?;
+        let retention_days =
+            requested_retention(input.backup_retention_policy.as_ref())?.unwrap_or(RETENTION_DAYS);
+        let subnets = assign_zones(&region, input.subnet_ids.into_vec(), &self.options.subnets)?;
         let source = match &input.source_backup_id {
-            Some(source) => Some(self.source(&state, &region, source)?),
+            Some(source) => Some(self.source_backup(&state, &region, source)?),
             None => None,
         };
-        let mode = mode(&input.hsm_type, input.mode, source.as_ref().map(|(_, backup)| backup))?;
+        let mode = validated_mode(&input.hsm_type, input.mode, source.as_ref().map(|(_, backup)| backup))?;
         let tags = to_tags(input.tag_list)?.unwrap_or_default();
 
         let net = free_net(&state, self.options.port)?;
@@ -53,7 +60,7 @@ impl Core {
             phase: initial.phase,
             step: (Step::Create, now),
             retention_days,
-            enforced: enforced(&input.hsm_type, mode),
+            enforced: enforced_type(&input.hsm_type, mode),
             hsm_type: input.hsm_type,
             rollback: None,
             mode,
@@ -76,12 +83,13 @@ impl Core {
             .await?;
 
         let created = self.cluster_output(&state, &id)?.cluster;
-        // AWS omits these members here; they first appear in DescribeClusters.
+        // AWS omits the security group and the tags from this response. They first appear in DescribeClusters.
         Ok(ClusterOutput { cluster: model::Cluster { security_group: None, tag_list: None, ..created } })
     }
 
-    /// Looks up the backup that a new cluster is restored from.
-    fn source(
+    /// Looks up the backup that a new cluster is restored from. `source` is either the backup's ID, or its ARN, as in
+    /// `arn:aws:cloudhsm:REGION:ACCOUNT:backup/ID`.
+    fn source_backup(
         &self,
         state: &State,
         region: &Region,
@@ -92,14 +100,15 @@ impl Core {
             None => (None, source.as_str()),
         };
         let id = BackupId::parse(id).map_err(ApiError::internal)?;
+        // Skip `arn:aws:cloudhsm`. A plain ID has no parts, and so no region or account to check.
         let mut parts = arn.into_iter().flat_map(|arn| arn.split(':').skip(3));
-        if let (Some(other), Some(account)) = (parts.next(), parts.next()) {
+        if let (Some(source_region), Some(account)) = (parts.next(), parts.next()) {
             if account != ACCOUNT {
                 let reason =
                     format!("Backup {source} belongs to another account and is not shared with this one.");
                 return Err(ApiError::AccessDenied(reason));
             }
-            if other != region.as_str() {
+            if source_region != region.as_str() {
                 let reason =
                     format!("Backup {source} is not in {region}: copy it there with CopyBackupToRegion.");
                 return Err(ApiError::InvalidRequest(reason));
@@ -110,8 +119,9 @@ impl Core {
         Ok((id, backup.clone()))
     }
 
-    /// Copies a backup into the cluster's directory, so that the first HSM can be created even if the backup is deleted
-    /// meanwhile.
+    /// Copies a backup into a new cluster's directory as its *seed*, from which its first HSM will be restored. Because
+    /// of the copy, that works even if the backup is deleted meanwhile. Returns what the cluster inherits from the
+    /// backup.
     async fn seed_from_backup(
         &self,
         id: &ClusterId,
@@ -133,11 +143,13 @@ impl Core {
         Ok(InitialState { phase, certificate, family: family.clone() })
     }
 
+    /// Describes a cluster for the response to an operation that has changed it.
     pub(super) fn cluster_output(&self, state: &State, id: &ClusterId) -> Result<ClusterOutput, ApiError> {
         let cluster = state.clusters.get(id).ok_or_else(|| ApiError::internal("the cluster is gone"))?;
         let mut moment = self.moment();
-        // As at AWS, the response shows the in-progress state, however briefly that lasts.
-        moment.now = cluster.step.1;
+        // As at AWS, the response shows an in-progress state, however briefly that lasts. The cluster is therefore
+        // described as it was when its last transition began.
+        moment.now = cluster.step_began();
         Ok(ClusterOutput { cluster: self.describe_cluster(id, cluster, moment)? })
     }
 
@@ -147,9 +159,10 @@ impl Core {
         input: DescribeClusters,
     ) -> Result<DescribeClustersOutput, ApiError> {
         self.notice_activations(region).await;
-        // Read the time first, so that every HSM that is reported as ACTIVE has been started by the next line.
+        // With `--pace`, a new HSM becomes ACTIVE at a certain time, and must be running before it is reported as such.
+        // Read the time first, so that the next line starts every HSM that is ACTIVE at that time.
         let moment = self.moment();
-        self.start_due().await?;
+        self.start_joined_hsms().await?;
 
         let state = self.state();
         let mut found: Vec<(&ClusterId, &Cluster)> =
@@ -164,28 +177,31 @@ impl Core {
             found.retain(is_wanted);
         }
 
-        // Deleted clusters sort last: scripts take the first entry, even after deleting a cluster and creating another.
+        // A deleted cluster stays listed for a while. It sorts last, because scripts take the first entry, even after
+        // deleting a cluster and creating another.
         let sort_key = |id, cluster: &Cluster| {
             let is_deleted = cluster.phase == Phase::Deleted;
             if is_deleted {
-                SortKey::last(cluster.created, id)
+                SortKey::after_oldest_first(cluster.created, id)
             } else {
                 SortKey::oldest_first(cluster.created, id)
             }
         };
 
         let found = found.into_iter().map(|(id, cluster)| (sort_key(id, cluster), (id, cluster)));
-        let (items, next_token) =
-            page(found.collect(), input.next_token.as_ref(), input.max_results.map_or(25, UpTo::get))?;
+        let max = input.max_results.map_or(DEFAULT_PAGE_SIZE, UpTo::get);
+        let (items, next_token) = page(found.collect(), input.next_token.as_ref(), max)?;
         let clusters = items.into_iter().map(|(id, cluster)| self.describe_cluster(id, cluster, moment));
         Ok(DescribeClustersOutput { clusters: clusters.collect::<Result<_, _>>()?, next_token })
     }
 
-    /// Marks clusters as ACTIVE once the PRECO's password has been changed on one of their HSMs.
+    /// Marks each initialized cluster of a region as ACTIVE if the PRECO's password has been changed on one of its
+    /// HSMs.
     pub(super) async fn notice_activations(&self, region: &Region) {
         let state = self.state();
-        let waits = |cluster: &&Cluster| cluster.phase == Phase::Initialized && cluster.region == *region;
-        let waiting = state.clusters.iter().filter(|(_, cluster)| waits(cluster));
+        let awaits_activation =
+            |cluster: &&Cluster| cluster.phase == Phase::Initialized && cluster.region == *region;
+        let waiting = state.clusters.iter().filter(|(_, cluster)| awaits_activation(cluster));
         for (id, cluster) in waiting {
             for hsm in cluster.hsms.keys() {
                 if self.supervisor.snapshot(hsm).await.is_some_and(|hsm| hsm.is_activated()) {
@@ -196,6 +212,7 @@ impl Core {
         }
     }
 
+    /// Commits that a cluster has been activated. A failure is only logged.
     pub(super) async fn activate(&self, id: &ClusterId) {
         let done = self.commit(|state| {
             if let Some(cluster) = state.clusters.get_mut(id)
@@ -206,7 +223,7 @@ impl Core {
         });
         match done.await {
             Ok(_) => tracing::info!(cluster = %id, "activated"),
-            // The next call detects the activation again.
+            // The next call of `notice_activations` detects the activation again.
             Err(error) => tracing::warn!(cluster = %id, %error, "cannot store that the cluster is activated"),
         }
     }
@@ -233,7 +250,7 @@ impl Core {
                 }
             })
             .await?;
-        self.clean().await;
+        self.remove_orphaned_files().await;
         self.cluster_output(&state, &id)
     }
 
@@ -251,21 +268,23 @@ impl Core {
 struct InitialState {
     phase: Phase,
     certificate: Option<String>,
+    /// The cluster's own ID or, if it is restored from a backup, the ID of the original cluster that it descends from.
     family: ClusterId,
 }
 
-/// Assigns each distinct subnet to an Availability Zone: the one configured with `--subnet`, or else the first unused
-/// one.
-fn subnets(
+/// Assigns each distinct subnet to an Availability Zone. There is no EC2 to ask, so a subnet gets the zone that
+/// `--subnet` has configured for it, or else the first unused zone: `us-east-1a`, then `us-east-1b`, and so on.
+fn assign_zones(
     region: &Region,
     ids: Vec<SubnetId>,
     configured: &BTreeMap<SubnetId, AvailabilityZone>,
 ) -> Result<BTreeMap<AvailabilityZone, SubnetId>, ApiError> {
     let mut subnets = BTreeMap::new();
     let mut seen = BTreeSet::new();
-    let different = ids.into_iter().filter(|subnet| seen.insert(subnet.clone()));
-    let (known, others): (Vec<_>, Vec<_>) = different.partition(|subnet| configured.contains_key(subnet));
-    for subnet in known {
+    let distinct = ids.into_iter().filter(|subnet| seen.insert(subnet.clone()));
+    let (with_zone, without_zone): (Vec<_>, Vec<_>) =
+        distinct.partition(|subnet| configured.contains_key(subnet));
+    for subnet in with_zone {
         let Some(zone) = configured.get(&subnet) else { continue };
         if !zone.as_str().starts_with(region.as_str()) {
             return Err(ApiError::InvalidRequest(format!("Subnet {subnet} is in {zone}, not in {region}.")));
@@ -277,7 +296,7 @@ fn subnets(
         }
     }
     let mut letters = 'a'..='z';
-    for subnet in others {
+    for subnet in without_zone {
         let zones = letters.by_ref().map(|letter| AvailabilityZone::parse(&format!("{region}{letter}")));
         let free = zones.flatten().find(|zone| !subnets.contains_key(zone));
         subnets.insert(free.ok_or_else(|| ApiError::internal("no zone is left"))?, subnet);

@@ -1,4 +1,7 @@
 //! The shared internals of an account: its state, its locks and its running HSMs.
+//!
+//! The sibling modules implement the API operations as methods of [`Core`]. An operation changes the state by a
+//! *commit*, which writes the whole state to the account's state file.
 
 use std::fs::File;
 use std::future::Future;
@@ -14,16 +17,20 @@ use super::supervisor::Supervisor;
 use crate::error::ApiError;
 use crate::model::names::{BackupId, ClusterId, Region};
 
+/// Everything that the handles to one account share.
 pub(super) struct Core {
     pub(super) paths: Paths,
     pub(super) options: Options,
     /// The last committed state.
     state: Mutex<Arc<State>>,
-    /// Serializes mutating operations. Each holds it from its first read to its last commit.
+    /// Makes mutating operations run one at a time. Each operation holds this lock from its first read to its last
+    /// commit.
     operation_lock: tokio::sync::Mutex<()>,
-    /// Serializes commits. This is separate because read operations also commit, when they detect an activation.
+    /// Makes commits run one at a time. The operation lock is not enough, because a read operation also commits, when
+    /// it finds that a cluster has been activated.
     commit_lock: tokio::sync::Mutex<()>,
     pub(super) supervisor: Supervisor,
+    /// Cancelled when the account is closed. From then on, mutating operations and commits fail.
     pub(super) closing: CancellationToken,
     /// Keeps other processes out of the directory.
     lock: File,
@@ -61,17 +68,19 @@ impl Core {
         done.await.unwrap_or_else(|error| Err(ApiError::internal(error)))
     }
 
-    /// Returns the current state, without expired resources.
+    /// Returns the state as of now. This is the last committed state, with what time alone has changed since: for
+    /// example, an old backup has expired, or a deleted HSM is no longer listed.
     pub(super) fn state(&self) -> State {
         self.stored().at(self.now(), self.pace())
     }
 
-    /// Returns the last committed state, which may contain expired resources.
+    /// Returns the last committed state, without the changes that [`Self::state`] applies for the time since.
     pub(super) fn stored(&self) -> Arc<State> {
         Arc::clone(&self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Applies a change and writes it to disk. If the write fails, the state is unchanged.
+    /// Applies a change to the state as of now, and writes the result to disk. If the write fails, the state is
+    /// unchanged.
     pub(super) async fn commit(&self, change: impl FnOnce(&mut State)) -> Result<Arc<State>, ApiError> {
         let _guard = self.commit_lock.lock().await;
         if self.closing.is_cancelled() {
@@ -80,7 +89,9 @@ impl Core {
 
         let stored = self.stored();
         let mut next = self.state();
-        let has_expired = |id: &&BackupId| next.is_pending(id) && !stored.is_pending(id);
+        // `change` has not run yet, so a backup that is pending deletion only in `next` has expired since the last
+        // commit. It is logged below, unless `change` restores it.
+        let has_expired = |id: &&BackupId| next.is_pending_deletion(id) && !stored.is_pending_deletion(id);
         let expired: Vec<&BackupId> = stored.backups.keys().filter(has_expired).collect();
         change(&mut next);
 
@@ -90,7 +101,7 @@ impl Core {
         blocking(move || paths.save(&written).map_err(ApiError::internal)).await?;
         *self.state.lock().unwrap_or_else(PoisonError::into_inner) = Arc::clone(&next);
 
-        for backup in expired.into_iter().filter(|id| next.is_pending(id)) {
+        for backup in expired.into_iter().filter(|id| next.is_pending_deletion(id)) {
             tracing::info!(%backup, "the backup has expired, and will be erased in 7 days");
         }
         Ok(next)
@@ -107,11 +118,12 @@ impl Core {
         }
     }
 
+    /// Returns the time in microseconds since 1970.
     pub(super) fn now(&self) -> u64 {
         self.options.clock.now()
     }
 
-    /// Returns the duration of in-progress states, in microseconds.
+    /// Returns how long each of the API's `_IN_PROGRESS` states lasts, in microseconds.
     pub(super) fn pace(&self) -> u64 {
         u64::try_from(self.options.pace.as_micros()).unwrap_or(u64::MAX)
     }

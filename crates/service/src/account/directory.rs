@@ -1,6 +1,16 @@
 //! The layout of an account's directory, and its state file.
 //!
-//! The state file is replaced atomically, so a crash leaves either the old state or the new one.
+//! ```text
+//! account.json                                 the state file
+//! lock                                         keeps other processes out
+//! clusters/CLUSTER/HSM/                        an HSM's directory
+//! clusters/CLUSTER/seed.backup                 the source of the next HSM, while the cluster has none
+//! clusters/CLUSTER/before-type-change.backup   what a rollback of the HSM type restores
+//! backups/BACKUP.backup                        a backup
+//! ```
+//!
+//! Each `.backup` file has its key next to it, in a `.backup.key` file. The state file is replaced atomically, so a
+//! crash leaves either the old state or the new one.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind};
@@ -47,6 +57,7 @@ impl Paths {
     pub(super) fn open(dir: &Path) -> Result<(Self, State, File), OpenError> {
         let failed = |error| OpenError::Folder(dir.to_owned(), error);
         create_private_directory(dir).map_err(|error| match error.kind() {
+            // An existing directory is no error, so the path must exist as something else, such as a file.
             ErrorKind::AlreadyExists => failed(Errno::NOTDIR.into()),
             _ => failed(error),
         })?;
@@ -55,6 +66,8 @@ impl Paths {
         let paths = Self(dir.canonicalize().map_err(failed)?);
         let file = paths.0.join(FILE);
         let is_new = !file.exists();
+        // A directory without a state file must be empty, except for what an interrupted first start may have left.
+        // That includes the temporary file to which the state is written, whose name begins with `.tmp`.
         let is_foreign = |name: &str| ![LOCK, CLUSTERS, BACKUPS].contains(&name) && !name.starts_with(".tmp");
         let mut entries = fs::read_dir(dir).map_err(failed)?.flatten();
         if is_new && entries.any(|entry| is_foreign(&entry.file_name().to_string_lossy())) {
@@ -71,7 +84,7 @@ impl Paths {
         for name in [CLUSTERS, BACKUPS] {
             create_private_directory(&paths.0.join(name)).map_err(failed)?;
         }
-        let state = if is_new { State::default() } else { read(&file)? };
+        let state = if is_new { State::default() } else { read_state(&file)? };
         if is_new {
             paths.save(&state)?;
         }
@@ -115,9 +128,10 @@ impl Paths {
                 Some(cluster) => {
                     let is_hsm =
                         |name: &str| HsmId::parse(name).is_ok_and(|id| cluster.hsms.contains_key(&id));
+                    // Comparing only the start of the name also keeps each backup's key file.
                     let is_backup = |name: &str| {
                         name.starts_with(SEED)
-                            || cluster.rollback.is_some() && name.starts_with(BEFORE_TYPE_CHANGE)
+                            || (cluster.rollback.is_some() && name.starts_with(BEFORE_TYPE_CHANGE))
                     };
                     let is_known = |name: &str| is_hsm(name) || is_backup(name);
                     entries(&path).filter(|(name, _)| !is_known(name)).for_each(|(_, path)| remove(&path));
@@ -125,6 +139,7 @@ impl Paths {
             }
         }
         for (name, path) in entries(&self.0.join(BACKUPS)) {
+            // The name is `ID.backup` or `ID.backup.key`.
             let id = name.split('.').next().and_then(|id| BackupId::parse(id).ok());
             if !id.is_some_and(|id| state.backups.contains_key(&id)) {
                 remove(&path);
@@ -140,7 +155,8 @@ fn backup_file(backup: &BackupId) -> String {
     format!("{backup}.backup")
 }
 
-fn read(file: &Path) -> Result<State, OpenError> {
+/// Reads the state file. Its version is checked first, so that the file of a later release is not reported as damaged.
+fn read_state(file: &Path) -> Result<State, OpenError> {
     let damaged = |error: String| OpenError::Damaged(file.to_owned(), error);
     let text = files::read_regular(file, files::limit::STATE);
     let text = text.map_err(|error| OpenError::Folder(file.to_owned(), io::Error::other(error)))?;
@@ -157,6 +173,7 @@ pub(super) fn create_private_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
+/// Returns the name and path of each entry of a directory. Whatever cannot be read is left out.
 fn entries(directory: &Path) -> impl Iterator<Item = (String, PathBuf)> {
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.map(|entry| (entry.file_name().to_string_lossy().into_owned(), entry.path()))

@@ -1,9 +1,10 @@
-//! HSM types and modes: which are valid for a cluster, and how `ModifyCluster` changes the type or rolls it back.
+//! HSM types, such as hsm1.medium, and the modes `FIPS` and `NON_FIPS`. This module checks which are valid for a new
+//! cluster, and implements `ModifyCluster`, which changes a cluster's type or rolls that change back.
 
 use std::sync::Arc;
 
 use super::backup_files::{BackupFiles, read_backup};
-use super::backups::retention;
+use super::backups::requested_retention;
 use super::core::{Core, blocking};
 use super::ids::generate_hsm_id;
 use super::messages::name_of;
@@ -20,13 +21,15 @@ use protocol::ClusterType;
 const HSM1: &str = "hsm1.medium";
 const HSM2M: &str = "hsm2m.medium";
 
-/// AWS replaces the HSMs one by one during a type change, so it requires one of the 28 places to be free.
+/// The most HSMs that a cluster may have when its type is changed. AWS replaces the HSMs one by one, so it needs room
+/// for one more within its limit of 28.
 const MAX_HSMS_TO_MODIFY: usize = 27;
 
-/// A new HSM that takes over the address of an existing one.
+/// A new HSM that takes over the address of an existing HSM in a rollback.
 struct Replacement {
     id: HsmId,
     identity: Identity,
+    /// The HSM's entry in the account's state.
     record: Hsm,
 }
 
@@ -49,13 +52,14 @@ impl Core {
         let state = self.state();
         let id = input.cluster_id;
         let cluster = state.cluster(&region, &id)?;
-        let days = retention(input.backup_retention_policy.as_ref())?;
+        let days = requested_retention(input.backup_retention_policy.as_ref())?;
         if days.is_none() && input.hsm_type.is_none() {
             return Err(ApiError::invalid("Specify HsmType or BackupRetentionPolicy."));
         }
         self.ensure_idle(&id, cluster)?;
 
         let retention_days = days.unwrap_or(cluster.retention_days);
+        // If the type stays the same, only the retention period changes.
         let Some(wanted) = input.hsm_type.filter(|wanted| *wanted != cluster.hsm_type) else {
             let changed = self.commit(|state| {
                 if let Some(cluster) = state.clusters.get_mut(&id) {
@@ -65,7 +69,7 @@ impl Core {
             return self.cluster_output(&*changed.await?, &id);
         };
 
-        let step = step_to(&id, cluster, &wanted, self.now())?;
+        let step = type_change_step(&id, cluster, &wanted, self.now())?;
         let change = TypeChange { state: &state, id: &id, cluster, wanted, retention_days };
         let state = match step {
             Step::RollBack => self.roll_back(change).await?,
@@ -77,15 +81,17 @@ impl Core {
     /// Changes the type, after taking the backup that a rollback would restore.
     async fn change_type(&self, change: TypeChange<'_>) -> Result<Arc<State>, ApiError> {
         let TypeChange { state, id, cluster, wanted, retention_days } = change;
-        let (kept, backup) = match self.newest(id, cluster).await {
+        // A cluster without HSMs cannot be backed up. Its users and keys are in its seed, which is the backup from
+        // which its next HSM would be restored.
+        let (source, backup) = match self.most_recently_managed(id, cluster).await {
             Some(hsm) => {
                 let (backup_id, record, _) = self.back_up(state, (id, cluster), &hsm).await?;
                 (self.paths.backup(&backup_id), Some((backup_id, record)))
             }
             None => (self.paths.seed(id), None),
         };
-        let before = self.paths.before_type_change(id);
-        blocking(move || BackupFiles::read(&kept)?.write(&before)).await?;
+        let rollback_backup = self.paths.before_type_change(id);
+        blocking(move || BackupFiles::read(&source)?.write(&rollback_backup)).await?;
         let now = self.now();
         let rollback = Rollback { hsm_type: cluster.hsm_type.clone(), until: now.saturating_add(DAY) };
         self.commit(|state| {
@@ -100,16 +106,18 @@ impl Core {
         .await
     }
 
-    /// Replaces all HSMs with ones restored from the backup taken before the type change. As at AWS, later changes are
-    /// lost from the cluster and remain only in its newest backup.
+    /// Replaces all HSMs with new ones that are restored from the backup taken before the type change.
+    ///
+    /// As at AWS, the cluster loses the changes to users and keys that were made since the type change. They remain
+    /// only in a last backup, which this function takes first.
     async fn roll_back(&self, change: TypeChange<'_>) -> Result<Arc<State>, ApiError> {
         let TypeChange { state, id, cluster, wanted, retention_days } = change;
-        let before = self.paths.before_type_change(id);
-        let Some(newest) = self.newest(id, cluster).await else {
+        let rollback_backup = self.paths.before_type_change(id);
+        let Some(hsm_to_back_up) = self.most_recently_managed(id, cluster).await else {
             let reason = format!("Cluster {id} has no HSM to restore: create one with CreateHsm first.");
             return Err(ApiError::InvalidRequest(reason));
         };
-        let content = blocking(move || read_backup(&before)).await?;
+        let content = blocking(move || read_backup(&rollback_backup)).await?;
         let replacements = self.replacements(state, cluster)?;
         let replaced: Vec<&HsmId> =
             cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()).map(|(id, _)| id).collect();
@@ -119,8 +127,9 @@ impl Core {
             self.supervisor.stop(hsm_id).await;
         }
 
+        // The block catches the errors of these steps, because HSMs must be started again whatever the outcome.
         let done = async {
-            let (backup_id, record, _) = self.back_up(state, (id, cluster), &newest).await?;
+            let (backup_id, record, _) = self.back_up(state, (id, cluster), &hsm_to_back_up).await?;
             self.restore(id, &replacements, content).await?;
             let now = self.now();
             self.commit(|state| {
@@ -149,23 +158,25 @@ impl Core {
         for hsm_id in to_start {
             self.restart(id, hsm_id).await;
         }
-        self.clean().await;
+        self.remove_orphaned_files().await;
         let state = done?;
         self.update_members(id, &state).await;
         Ok(state)
     }
 
-    /// Plans a replacement for each live HSM, in creation order.
+    /// Plans a replacement for each HSM that has not been deleted, in creation order. Each replacement gets a node ID
+    /// that no HSM of the cluster, or of a cluster that shares its origin, has had.
     fn replacements(&self, state: &State, cluster: &Cluster) -> Result<Vec<Replacement>, ApiError> {
-        let first = state.nodes.get(&cluster.family).copied().unwrap_or_default();
-        let alive = cluster.in_order().into_iter().filter(|(_, hsm)| hsm.deleted.is_none());
-        let replacements = alive.zip(first..).map(|((_, hsm), node_id)| {
+        let next_node_id = state.nodes.get(&cluster.family).copied().unwrap_or_default();
+        let alive = cluster.hsms_in_creation_order().into_iter().filter(|(_, hsm)| hsm.deleted.is_none());
+        let replacements = alive.zip(next_node_id..).map(|((_, hsm), node_id)| {
             let (id, identity) = generate_hsm_id(state, node_id)?;
             Ok(Replacement { id, identity, record: Hsm { node_id, created: self.now(), ..hsm.clone() } })
         });
         replacements.collect()
     }
 
+    /// Creates the directory of each replacement, with the users and keys in `content`.
     async fn restore(&self, id: &ClusterId, hsms: &[Replacement], content: Content) -> Result<(), ApiError> {
         let members: Vec<_> =
             hsms.iter().map(|hsm| self.member(hsm.record.node_id, hsm.record.address)).collect();
@@ -181,7 +192,7 @@ impl Core {
 }
 
 /// Decides whether a requested type is an upgrade or a rollback. An upgrade can be rolled back for one day.
-fn step_to(id: &ClusterId, cluster: &Cluster, wanted: &HsmType, now: u64) -> Result<Step, ApiError> {
+fn type_change_step(id: &ClusterId, cluster: &Cluster, wanted: &HsmType, now: u64) -> Result<Step, ApiError> {
     let can_roll_back = |old: &Rollback| old.hsm_type == *wanted && now < old.until;
     let step = match (cluster.hsm_type.as_str(), wanted.as_str()) {
         _ if cluster.rollback.as_ref().is_some_and(can_roll_back) => Step::RollBack,
@@ -203,8 +214,9 @@ fn step_to(id: &ClusterId, cluster: &Cluster, wanted: &HsmType, now: u64) -> Res
     Ok(step)
 }
 
-/// Validates the type and mode of a new cluster, and returns its mode.
-pub(super) fn mode(
+/// Validates the type and mode of a new cluster, and returns its mode. `source` is the backup that the cluster is
+/// restored from, if any, and its mode is the default.
+pub(super) fn validated_mode(
     hsm_type: &HsmType,
     wanted: Option<ClusterMode>,
     source: Option<&Backup>,
@@ -231,6 +243,7 @@ pub(super) fn mode(
         let reason = format!("The backup is of a cluster in mode {}.", name_of(&backup.mode));
         return Err(ApiError::InvalidRequest(reason));
     }
+    // A backup of hsm1.medium can be restored to hsm2m.medium, but not the other way around.
     if backup.hsm_type != *hsm_type && name != HSM2M {
         let reason = format!("A backup of {} cannot be restored to {hsm_type}.", backup.hsm_type);
         return Err(ApiError::InvalidRequest(reason));
@@ -238,8 +251,9 @@ pub(super) fn mode(
     Ok(mode)
 }
 
-/// Returns the cluster type whose restrictions the HSMs of a new cluster enforce.
-pub(super) fn enforced(hsm_type: &HsmType, mode: ClusterMode) -> Option<ClusterType> {
+/// Returns the cluster type, that is, the combination of HSM type and mode, whose restrictions the HSMs of a new
+/// cluster enforce. A cluster that is created as hsm1.medium enforces none.
+pub(super) fn enforced_type(hsm_type: &HsmType, mode: ClusterMode) -> Option<ClusterType> {
     (hsm_type.as_str() == HSM2M).then_some(match mode {
         ClusterMode::Fips => ClusterType::Hsm2mFips,
         ClusterMode::NonFips => ClusterType::Hsm2mNonFips,

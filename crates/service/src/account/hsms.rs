@@ -1,4 +1,11 @@
 //! The API operations that create and delete HSMs.
+//!
+//! A new HSM of an initialized cluster is restored from a fresh backup of another HSM. If the cluster has no HSM, the
+//! new one is restored from the cluster's *seed*, a copy of a backup that is kept in the cluster's directory.
+//!
+//! Each HSM has a *member list* with the addresses of its cluster's HSMs, which this module keeps up to date. With
+//! `--pace`, a new HSM stays in `CREATE_IN_PROGRESS` for a while. It is then *joining*: it does not run, and is on no
+//! member list.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -24,6 +31,7 @@ const MAX_HSMS: usize = 28;
 struct NewHsm {
     id: HsmId,
     identity: Identity,
+    /// The HSM's entry in the account's state.
     record: Hsm,
 }
 
@@ -37,11 +45,12 @@ impl Core {
         input: CreateHsm,
     ) -> Result<CreateHsmOutput, ApiError> {
         self.notice_activations(&region).await;
-        let first = self.try_to_create_hsm(&region, &input).await;
-        match (first, &input.ip_address) {
-            // Another account on this machine may have bound the address first. A second attempt picks a new one.
+        let first_attempt = self.try_to_create_hsm(&region, &input).await;
+        match (first_attempt, &input.ip_address) {
+            // A `Service` error can mean that the HSM did not start, because another account on this machine bound its
+            // address first. Unless the request names the address, a second attempt picks a free one.
             (Err(ApiError::Service(_)), None) => self.try_to_create_hsm(&region, &input).await,
-            (first, _) => first,
+            (result, _) => result,
         }
     }
 
@@ -75,14 +84,16 @@ impl Core {
             return self.undo_creation(&hsm_id, ApiError::internal(refusal.text())).await;
         }
 
-        // Provisioning took time, and the `--pace` period starts only now.
+        // The HSM is in `CREATE_IN_PROGRESS` for the `--pace` period after `created`. Provisioning took time, so let
+        // that period begin only now.
         let record = Hsm { created: self.now(), ..record };
         if self.is_joining(&record) {
-            // The HSM is known to start. Maintenance starts it again when the period ends.
+            // A joining HSM must not run yet. It was started above only to prepare it and to prove that it can start.
+            // The periodic maintenance starts it again when the period ends.
             self.supervisor.stop(&hsm_id).await;
         }
 
-        let committed = self.commit(|state| add(state, &id, (hsm_id.clone(), record), backup)).await;
+        let committed = self.commit(|state| add_hsm(state, &id, (hsm_id.clone(), record), backup)).await;
         let state = match committed {
             Ok(state) => state,
             Err(error) => return self.undo_creation(&hsm_id, error).await,
@@ -90,13 +101,13 @@ impl Core {
 
         self.update_members(&id, &state).await;
         self.supervisor.start_replication(&hsm_id);
-        self.created(&state, &id, &hsm_id)
+        self.create_hsm_output(&state, &id, &hsm_id)
     }
 
     fn ensure_accepts_hsm(&self, id: &ClusterId, cluster: &Cluster) -> Result<(), ApiError> {
         self.ensure_idle(id, cluster)?;
         if cluster.phase != Phase::Active && !cluster.hsms.is_empty() {
-            // This is AWS's wording. Clients match on "already" and continue.
+            // Keep AWS's wording. Some clients look for "already" in the message, and then carry on.
             return Err(ApiError::InvalidRequest(format!(
                 "Cluster '{id}' already contains an HSM but has not yet been fully activated"
             )));
@@ -116,6 +127,7 @@ impl Core {
             return Err(ApiError::InvalidRequest(reason));
         };
         let address = free_address(cluster, &zone, input.ip_address.as_ref(), self.options.port)?;
+        // A family is a cluster and all clusters that descend from its backups. Node IDs are unique within it.
         let node_id = state.nodes.get(&cluster.family).copied().unwrap_or_default();
         let (id, identity) = generate_hsm_id(state, node_id)?;
         let interface = EniId::parse(&generate_ec2_id(state, "eni-")?).map_err(ApiError::internal)?;
@@ -125,8 +137,8 @@ impl Core {
         Ok(NewHsm { id, identity, record })
     }
 
-    /// Creates the HSM's directory: empty for an uninitialized cluster, and otherwise restored from a backup. Returns
-    /// that backup if a new one was taken.
+    /// Creates the HSM's directory. The HSM of an uninitialized cluster starts afresh, and any other is restored from a
+    /// backup. If a new backup was taken for that, returns its record for the caller to commit.
     async fn provision(
         &self,
         state: &State,
@@ -135,27 +147,28 @@ impl Core {
     ) -> Result<Option<NewBackup>, ApiError> {
         let cluster_directory = self.paths.cluster(id);
         let directory = self.paths.hsm(id, &new.id);
-        let own = self.member(new.record.node_id, new.record.address);
+        let new_member = self.member(new.record.node_id, new.record.address);
         let password_hash = self.options.password_hash;
 
         if cluster.phase == Phase::Uninitialized {
             let provisioned = blocking(move || {
                 create_private_directory(&cluster_directory).map_err(ApiError::internal)?;
-                member::first(&directory, &new.identity, &own, password_hash).map_err(ApiError::internal)
+                member::first(&directory, &new.identity, &new_member, password_hash)
+                    .map_err(ApiError::internal)
             });
             return provisioned.await.map(|()| None);
         }
 
-        let (new_backup, backup) = match self.newest(id, cluster).await {
-            Some(newest) => {
-                let (backup_id, record, backup) = self.back_up(state, (id, cluster), &newest).await?;
+        let (new_backup, backup) = match self.most_recently_managed(id, cluster).await {
+            Some(source) => {
+                let (backup_id, record, backup) = self.back_up(state, (id, cluster), &source).await?;
                 (Some((backup_id, record)), backup)
             }
-            None => (None, self.seed(id).await?),
+            None => (None, self.read_seed(id).await?),
         };
 
         let mut members = self.members(cluster);
-        members.push(own);
+        members.push(new_member);
         let provisioned = blocking(move || {
             create_private_directory(&cluster_directory).map_err(ApiError::internal)?;
             member::joining(&directory, &new.identity, &members, &backup).map_err(ApiError::internal)
@@ -163,16 +176,23 @@ impl Core {
         provisioned.await.map(|()| new_backup)
     }
 
-    /// Returns the most recently managed HSM, or any HSM if none is running. Crashed HSMs are restarted first, because
-    /// one of them may have the latest users.
-    pub(super) async fn newest(&self, cluster_id: &ClusterId, cluster: &Cluster) -> Option<HsmId> {
+    /// Returns the HSM to back a cluster up from, or `None` if the cluster has no HSM.
+    ///
+    /// Users are not replicated between HSMs, so this chooses the HSM with the latest audit record, which is the most
+    /// likely to have the latest users. HSMs that are down are restarted first, so that they can be considered. If no
+    /// HSM responds, any HSM is returned.
+    pub(super) async fn most_recently_managed(
+        &self,
+        cluster_id: &ClusterId,
+        cluster: &Cluster,
+    ) -> Option<HsmId> {
         let mut newest: Option<(u64, &HsmId)> = None;
         for (id, _) in cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()) {
             if self.supervisor.was_started(id) && self.supervisor.down_reason(id).is_some() {
                 self.restart(cluster_id, id).await;
             }
-            if let Some((time, _)) = self.supervisor.last_managed(id).await
-                && newest.is_none_or(|(before, _)| time > before)
+            if let Some(time) = self.supervisor.last_managed_at(id).await
+                && newest.is_none_or(|(newest_time, _)| time > newest_time)
             {
                 newest = Some((time, id));
             }
@@ -181,18 +201,24 @@ impl Core {
         newest.map(|(_, id)| id).or_else(any).cloned()
     }
 
-    async fn seed(&self, id: &ClusterId) -> Result<Backup, ApiError> {
+    async fn read_seed(&self, id: &ClusterId) -> Result<Backup, ApiError> {
         let seed = self.paths.seed(id);
         blocking(move || read_backup(&seed)).await
     }
 
     async fn undo_creation<T>(&self, id: &HsmId, error: ApiError) -> Result<T, ApiError> {
         self.supervisor.stop(id).await;
-        self.clean().await;
+        self.remove_orphaned_files().await;
         Err(error)
     }
 
-    fn created(&self, state: &State, id: &ClusterId, hsm_id: &HsmId) -> Result<CreateHsmOutput, ApiError> {
+    /// Describes a new HSM as it was at the moment of its creation, so that the response shows `CREATE_IN_PROGRESS`.
+    fn create_hsm_output(
+        &self,
+        state: &State,
+        id: &ClusterId,
+        hsm_id: &HsmId,
+    ) -> Result<CreateHsmOutput, ApiError> {
         let cluster = state.clusters.get(id).ok_or_else(|| ApiError::internal("the cluster is gone"))?;
         let hsm = cluster.hsms.get(hsm_id).ok_or_else(|| ApiError::internal("the HSM is gone"))?;
         let mut moment = self.moment();
@@ -208,7 +234,7 @@ impl Core {
         let state = self.state();
         let id = &input.cluster_id;
         let cluster = state.cluster(&region, id)?;
-        let hsm_id = find(cluster, &input)?;
+        let hsm_id = find_hsm(cluster, &input)?;
         self.ensure_idle(id, cluster)?;
         // Stop the HSM first, so that the backup contains every change that it acknowledged.
         self.supervisor.stop(&hsm_id).await;
@@ -218,10 +244,11 @@ impl Core {
         }
         let state = deleted?;
         self.update_members(id, &state).await;
-        self.clean().await;
+        self.remove_orphaned_files().await;
         Ok(DeleteHsmOutput { hsm_id })
     }
 
+    /// Backs up a stopped HSM, and commits its deletion together with that backup.
     async fn delete_stopped(
         &self,
         (id, cluster): (&ClusterId, &Cluster),
@@ -247,8 +274,8 @@ impl Core {
         committed.await
     }
 
-    /// Keeps a private copy of the backup, so that a cluster that loses its last HSM can get a new one even after the
-    /// backup expires.
+    /// Copies a backup to the cluster's seed, so that a cluster that loses its last HSM can get a new one even after
+    /// the backup itself is gone.
     async fn keep_seed(&self, id: &ClusterId, backup: &BackupId) -> Result<(), ApiError> {
         let from = self.paths.backup(backup);
         let to = self.paths.seed(id);
@@ -276,8 +303,8 @@ impl Core {
         hsm.deleted.is_none() && !self.is_joining(hsm)
     }
 
-    /// Returns whether `--pace` keeps an HSM in `CREATE_IN_PROGRESS`. As at AWS, clients do not see it yet, so it
-    /// misses the users that they create meanwhile.
+    /// Returns whether `--pace` keeps an HSM in `CREATE_IN_PROGRESS`. As at AWS, clients do not see that HSM yet, so
+    /// the HSM misses the users that they create meanwhile.
     fn is_joining(&self, hsm: &Hsm) -> bool {
         self.pace() > 0 && self.moment().is_in_progress(hsm.created)
     }
@@ -294,7 +321,8 @@ impl Core {
     }
 }
 
-fn add(state: &mut State, id: &ClusterId, (hsm_id, hsm): (HsmId, Hsm), backup: Option<NewBackup>) {
+/// Records a new HSM in the state, together with the backup that was taken for it, if any.
+fn add_hsm(state: &mut State, id: &ClusterId, (hsm_id, hsm): (HsmId, Hsm), backup: Option<NewBackup>) {
     state.add_backup(backup);
     let Some(cluster) = state.clusters.get_mut(id) else { return };
     state.used.extend([hsm_id.to_string(), hsm.interface.to_string()]);
@@ -303,7 +331,7 @@ fn add(state: &mut State, id: &ClusterId, (hsm_id, hsm): (HsmId, Hsm), backup: O
 }
 
 /// Finds the HSM that a request names by exactly one of `HsmId`, `EniId` and `EniIp`.
-fn find(cluster: &Cluster, input: &DeleteHsm) -> Result<HsmId, ApiError> {
+fn find_hsm(cluster: &Cluster, input: &DeleteHsm) -> Result<HsmId, ApiError> {
     let is_match: &dyn Fn(&HsmId, &Hsm) -> bool = match (&input.hsm_id, &input.eni_id, &input.eni_ip) {
         (Some(id), None, None) => &move |hsm_id, _| hsm_id == id,
         (None, Some(interface), None) => &move |_, hsm| hsm.interface == *interface,

@@ -1,4 +1,5 @@
-//! `InitializeCluster`, which installs the certificate that the customer's CA has signed.
+//! The API operation `InitializeCluster`, which installs the cluster certificate that the customer's CA has signed, and
+//! the CA's own certificate, on the cluster's only HSM.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -22,7 +23,7 @@ impl Core {
         let state = self.state();
         let id = &input.cluster_id;
         let cluster = state.cluster(&region, id)?;
-        let hsm_id = self.uninitialized(id, cluster)?;
+        let hsm_id = self.hsm_to_initialize(id, cluster)?;
 
         let signed = SignedCertificates {
             certificate: PemInput::named("SignedCert", input.signed_cert.as_str()),
@@ -32,16 +33,17 @@ impl Core {
         let directory = self.paths.hsm(id, &hsm_id);
         let path = directory.clone();
         // Validate before stopping the HSM, so that a bad request does not interrupt it.
-        let signed = blocking(move || check(&path, signed)).await?;
+        let signed = blocking(move || check_certificates(&path, signed)).await?;
 
         self.supervisor.stop(&hsm_id).await;
         let path = directory.clone();
         let installed = blocking(move || initialize(&path, &signed).map_err(ApiError::internal)).await;
+        // Start the HSM again even if the installation has failed, and report that failure only afterwards.
         let restarted = self.supervisor.start(id, &hsm_id, &directory).await;
         self.supervisor.start_replication(&hsm_id);
         installed?;
         if let Err(reason) = restarted {
-            // Maintenance keeps retrying.
+            // The initialization has succeeded nevertheless. The periodic maintenance keeps trying to start the HSM.
             tracing::warn!(%hsm_id, reason, "the HSM does not start after the cluster's initialization");
         }
 
@@ -49,6 +51,7 @@ impl Core {
         let state = self.commit(|state| mark_initialized(state, id, &directory, now)).await?;
 
         let cluster = state.cluster(&region, id)?;
+        // Describe the cluster at the moment of the change, so that the response shows `INITIALIZE_IN_PROGRESS`.
         let mut moment = self.moment();
         moment.now = now;
         let described = self.describe_cluster(id, cluster, moment)?;
@@ -56,7 +59,7 @@ impl Core {
     }
 
     /// Returns the only HSM of a cluster that is ready to be initialized.
-    fn uninitialized(&self, id: &ClusterId, cluster: &Cluster) -> Result<HsmId, ApiError> {
+    fn hsm_to_initialize(&self, id: &ClusterId, cluster: &Cluster) -> Result<HsmId, ApiError> {
         self.ensure_idle(id, cluster)?;
         if cluster.phase != Phase::Uninitialized {
             return Err(ApiError::InvalidRequest(format!("Cluster {id} is already initialized.")));
@@ -76,6 +79,8 @@ impl Core {
     /// Completes initializations that were interrupted after the certificate was installed, but before the commit.
     pub(super) fn complete_initializations(&self, state: &mut State) {
         let waiting = state.clusters.iter().filter(|(_, cluster)| cluster.phase == Phase::Uninitialized);
+        // Removing the CSR is the last step of installing the certificates. The check for the key keeps a missing
+        // directory from counting as initialized.
         let is_initialized = |directory: &Path| directory.join(KEY).exists() && !directory.join(CSR).exists();
         let hsms = waiting.flat_map(|(id, cluster)| {
             cluster.hsms.keys().map(move |hsm| (id.clone(), self.paths.hsm(id, hsm)))
@@ -86,7 +91,8 @@ impl Core {
     }
 }
 
-fn check(directory: &Path, signed: SignedCertificates) -> Result<SignedCertificates, ApiError> {
+/// Checks the certificates against the cluster's key in an HSM's directory, and returns them if they are valid.
+fn check_certificates(directory: &Path, signed: SignedCertificates) -> Result<SignedCertificates, ApiError> {
     let key = pem_file::load_key(&directory.join(KEY)).map_err(ApiError::internal)?;
     signed.check(&[&key]).map_err(ApiError::invalid)?;
     Ok(signed)

@@ -1,4 +1,7 @@
-//! Periodic maintenance: restarts HSMs, takes daily backups, and removes expired resources.
+//! The work that an account does without a request: recovery when it is opened, and periodic maintenance. The
+//! maintenance restarts HSMs, takes daily backups, and removes expired resources.
+//!
+//! With `--pace`, a new HSM is *joining* for that period: it stays in `CREATE_IN_PROGRESS`, and does not run yet.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -23,13 +26,15 @@ impl Core {
                 self.complete_initializations(state);
             })
             .await?;
-        self.clean().await;
-        self.start_missing(&state).await;
+        self.remove_orphaned_files().await;
+        self.start_down_hsms(&state).await;
         Ok(())
     }
 
-    /// Forgets HSMs and backups whose files are missing. A commit that reported an error may have reached the disk
-    /// nevertheless, and refer to files that were then removed.
+    /// Forgets HSMs and backups whose files are missing.
+    ///
+    /// When writing the state file reports an error, the operation is undone and its new files are removed. The write
+    /// may have reached the disk nevertheless, and the state then refers to those files.
     fn drop_missing(&self, state: &mut State) {
         let paths = self.paths.clone();
         for (id, cluster) in &mut state.clusters {
@@ -53,49 +58,55 @@ impl Core {
 
     async fn maintain_once(&self) -> Result<(), ApiError> {
         let mut state = self.state();
-        self.start_missing(&state).await;
+        self.start_down_hsms(&state).await;
         self.complete_initializations(&mut state);
+        // Write the state file only if something differs from it: a resource has expired, or the line above has
+        // completed an initialization. `commit` applies the expiries itself.
         if *self.stored() != state {
             self.commit(|state| self.complete_initializations(state)).await?;
         }
-        self.clean().await;
+        self.remove_orphaned_files().await;
         self.back_up_daily(&state).await
     }
 
-    /// Starts the HSMs whose `--pace` period has ended, so that a caller who reads `ACTIVE` can use them at once.
-    pub(super) async fn start_due(self: &Arc<Self>) -> Result<(), ApiError> {
+    /// Starts the HSMs that have just finished joining, without waiting for the next maintenance, so that a caller who
+    /// reads `ACTIVE` can use them at once.
+    pub(super) async fn start_joined_hsms(self: &Arc<Self>) -> Result<(), ApiError> {
         let state = self.stored();
         let mut hsms = state.clusters.values().flat_map(|cluster| &cluster.hsms);
-        if self.pace() == 0 || !hsms.any(|(id, hsm)| self.should_run(hsm) && !self.supervisor.was_started(id))
-        {
+        let is_due = |(id, hsm)| self.should_run(hsm) && !self.supervisor.was_started(id);
+        if self.pace() == 0 || !hsms.any(is_due) {
             return Ok(());
         }
         let core = Arc::clone(self);
         self.exclusively(async move {
-            core.start_missing(&core.state()).await;
+            core.start_down_hsms(&core.state()).await;
             Ok(())
         })
         .await
     }
 
-    async fn start_missing(&self, state: &State) {
+    /// Starts every HSM that should be running and is not.
+    async fn start_down_hsms(&self, state: &State) {
         for (id, cluster) in &state.clusters {
-            let missing: Vec<_> = cluster
+            let down: Vec<_> = cluster
                 .hsms
                 .iter()
                 .filter(|(hsm_id, hsm)| self.should_run(hsm) && self.supervisor.down_reason(hsm_id).is_some())
                 .map(|(hsm_id, _)| hsm_id)
                 .collect();
-            if missing.iter().any(|hsm_id| !self.supervisor.was_started(hsm_id)) {
+            // An HSM that has not been started yet may have just finished joining. The HSMs' lists of the cluster's
+            // members must include it before it starts.
+            if down.iter().any(|hsm_id| !self.supervisor.was_started(hsm_id)) {
                 self.update_members(id, state).await;
             }
-            for hsm_id in missing {
+            for hsm_id in down {
                 self.restart(id, hsm_id).await;
             }
         }
     }
 
-    /// Starts or restarts an HSM, unless it is still joining.
+    /// Starts or restarts an HSM, unless it is still joining or has been deleted.
     pub(super) async fn restart(&self, cluster: &ClusterId, id: &HsmId) {
         let state = self.stored();
         let record = state.clusters.get(cluster).and_then(|cluster| cluster.hsms.get(id));
@@ -103,18 +114,20 @@ impl Core {
             return;
         }
         let directory = self.paths.hsm(cluster, id);
-        let before = self.supervisor.down_reason(id);
+        let earlier_reason = self.supervisor.down_reason(id);
         // A crashed HSM may still hold its store open.
         self.supervisor.stop(id).await;
         let started = self.supervisor.start(cluster, id, &directory).await;
         self.supervisor.start_replication(id);
+        // The maintenance retries every second, so log a failure only when its reason changes.
         if let Err(reason) = started
-            && before != self.supervisor.down_reason(id)
+            && earlier_reason != self.supervisor.down_reason(id)
         {
             tracing::error!(hsm_id = %id, reason, "the HSM failed to start and will be retried");
         }
     }
 
+    /// Backs up each initialized or active cluster whose last backup, or else its creation, is more than a day ago.
     async fn back_up_daily(&self, state: &State) -> Result<(), ApiError> {
         let now = self.now();
         let is_due = |(id, cluster): &(&ClusterId, &Cluster)| {
@@ -122,16 +135,16 @@ impl Core {
             matches!(cluster.phase, Phase::Initialized | Phase::Active) && now > last.saturating_add(DAY)
         };
         for (id, cluster) in state.clusters.iter().filter(is_due) {
-            if let Some(backup) = self.back_up_newest(id, cluster).await? {
+            if let Some(backup) = self.back_up_cluster(id, cluster).await? {
                 tracing::info!(cluster = %id, %backup, "daily backup");
             }
         }
         Ok(())
     }
 
-    /// Removes the files of deleted resources. The caller holds the operation lock, or else the files of an uncommitted
-    /// operation would be removed too.
-    pub(super) async fn clean(&self) {
+    /// Removes the files that the committed state does not refer to, such as those of deleted resources. The caller
+    /// must hold the operation lock, or else the files of an operation that has not committed yet would be removed too.
+    pub(super) async fn remove_orphaned_files(&self) {
         let paths = self.paths.clone();
         let state = self.stored();
         let cleaned = blocking(move || {

@@ -1,6 +1,8 @@
 //! An emulated AWS account, stored in a directory: its clusters in all regions, their HSMs, and backups.
 //!
-//! Each mutating operation prepares its files first, and then takes effect in a single commit of the state file. If it
+//! The state file, `account.json`, lists the account's resources. To *commit* is to replace that file atomically.
+//!
+//! Each mutating operation prepares its other files first, and then takes effect in a single commit. If the operation
 //! is interrupted before the commit, the next start removes the files that the state does not refer to. After the
 //! commit, only cleanup remains.
 //!
@@ -54,9 +56,9 @@ pub struct Account(Arc<Core>);
 /// The settings with which an account is opened.
 #[derive(Clone)]
 pub struct Options {
-    /// How long each `_IN_PROGRESS` state lasts.
+    /// How long each of the API's `_IN_PROGRESS` states, such as `CREATE_IN_PROGRESS`, lasts. `--pace` sets this.
     pub pace: Duration,
-    /// The port on which all HSMs listen.
+    /// The port on which every HSM listens, each at its own loopback address.
     pub port: u16,
     /// The ports on which other machines can reach the HSMs, if any.
     pub ports: Option<Ports>,
@@ -84,7 +86,7 @@ pub enum Health {
     /// All HSMs are healthy.
     #[doc(alias = "Healthy")]
     Well,
-    /// Some are not. The text has one newline-terminated line for each problem.
+    /// Some HSMs are unhealthy. The text has one newline-terminated line for each problem.
     #[doc(alias = "Unhealthy")]
     Troubles(String),
 }
@@ -126,10 +128,11 @@ impl Account {
         if problems.is_empty() { Health::Well } else { Health::Troubles(problems) }
     }
 
-    /// Returns a probe for each running HSM.
+    /// Returns a probe for each running HSM. A probe samples the HSM's status.
     #[must_use]
     pub fn running(&self) -> Vec<Probe> {
-        self.0.supervisor.probes().0
+        let (running, _) = self.0.supervisor.probes();
+        running
     }
 
     /// Returns the metrics of all running HSMs in the OpenMetrics text format.
@@ -147,7 +150,7 @@ impl Account {
         self.0.supervisor.count()
     }
 
-    /// Aborts an HSM's tasks, to test recovery.
+    /// Stops an HSM abruptly, as a crash would. Tests use this to check that the HSM is restarted.
     pub fn abort(&self, hsm: &HsmId) {
         self.0.supervisor.abort(hsm);
     }

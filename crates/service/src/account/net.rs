@@ -1,4 +1,8 @@
-//! Allocates loopback addresses, in the form 127.CLUSTER.ZONE.HSM.
+//! Allocates the loopback addresses of HSMs.
+//!
+//! An address has the form 127.NET.ZONE.HOST. Each cluster has its own NET, ZONE is 1 for Availability Zone a, 2 for
+//! zone b and so on, and HOST tells the HSMs in a zone apart. The first HSM in zone b of the first cluster is
+//! 127.10.2.4.
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -10,13 +14,14 @@ use crate::model::names::{AvailabilityZone, IpAddress};
 /// The second octets that clusters may use. `hsmd cluster init` and `--dev` use 127.0.x.y.
 pub(super) const NETS: std::ops::RangeInclusive<u8> = 10..=250;
 
-/// The last octets that HSMs may use. As in a VPC, the first three are reserved.
+/// The last octets that HSMs may use. As in a subnet of a VPC, those below 4 are reserved.
 pub(super) const HOSTS: std::ops::RangeInclusive<u8> = 4..=254;
 
-/// Finds a network that neither another cluster nor another account on this machine uses.
+/// Finds a second octet for a new cluster that neither another cluster nor another account on this machine uses.
 pub(super) fn free_net(state: &State, port: u16) -> Result<u8, ApiError> {
     let is_alive = |cluster: &&Cluster| cluster.phase != Phase::Deleted || !cluster.hsms.is_empty();
     let taken: BTreeSet<u8> = state.clusters.values().filter(is_alive).map(|cluster| cluster.net).collect();
+    // Another account's use of a network is detected only by trying to bind the network's first HSM address.
     let is_unused = |net: &u8| is_free(Ipv4Addr::new(127, *net, 1, *HOSTS.start()), port);
     let free = NETS.filter(|net| !taken.contains(net)).find(is_unused);
     free.ok_or_else(|| ApiError::Service("No network is left for another cluster.".to_owned()))
@@ -35,13 +40,13 @@ pub(super) fn free_address(
     let Some(wanted) = wanted else {
         let free = |address: &Ipv4Addr| !taken.contains(address) && is_free(*address, port);
         let found = HOSTS.map(|host| address(subnet, host)).find(free);
-        let none = || {
+        let exhausted = || {
             ApiError::Service(format!(
                 "No address is free in the subnet of {zone}, {}/24.",
                 address(subnet, 0)
             ))
         };
-        return found.ok_or_else(none);
+        return found.ok_or_else(exhausted);
     };
 
     let requested: Ipv4Addr = wanted
@@ -49,7 +54,8 @@ pub(super) fn free_address(
         .parse()
         .map_err(|_| ApiError::invalid(format!("{wanted} is not an IPv4 address.")))?;
     let [_, _, _, host] = requested.octets();
-    if requested != address(subnet, host) || !HOSTS.contains(&host) {
+    let is_in_subnet = requested == address(subnet, host);
+    if !is_in_subnet || !HOSTS.contains(&host) {
         let [first, last] = [HOSTS.start(), HOSTS.end()].map(|host| address(subnet, *host));
         let reason =
             format!("IP address {requested} is not in the subnet of {zone}: use one of {first} to {last}.");
@@ -64,6 +70,7 @@ pub(super) fn free_address(
     Ok(requested)
 }
 
+/// Returns the first three octets of a cluster's addresses in a zone, such as 127.10.2 for `us-east-1b`.
 fn subnet(cluster: &Cluster, zone: &AvailabilityZone) -> [u8; 3] {
     let letter = zone.as_str().bytes().last().unwrap_or(b'a');
     [127, cluster.net, letter.saturating_sub(b'a').saturating_add(1)]

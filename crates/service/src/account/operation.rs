@@ -1,4 +1,6 @@
-//! The table of API operations, and their dispatch.
+//! The table of API operations, and the dispatch from each operation to the method that implements it.
+//!
+//! The *service model* is AWS's definition of the API. It calls the fields of an input its *members*.
 
 use std::sync::Arc;
 
@@ -18,14 +20,14 @@ use crate::model::names::Region;
 use crate::model::policy::{PolicyInput, PutResourcePolicy};
 use crate::model::tag::{ListTags, TagResource, UntagResource};
 
-/// Serializes the output of an operation.
+/// Serializes the output of an operation in the format that the client expects, which is JSON or CBOR.
 pub trait Encode {
     /// Returns `None` if the output cannot be serialized, which would be a bug.
     fn encode<T: Serialize>(&self, output: &T) -> Option<Bytes>;
 }
 
-/// Defines [`Operation`] and its dispatch. Each row says whether the operation changes state, and gives its input type,
-/// the method that implements it, and its required members.
+/// Defines [`Operation`] and its dispatch. Each row has the form `kind Name(Input) = method, [required members];`. The
+/// kind is `change` if the operation changes the account, and otherwise `read`. The method belongs to `Core`.
 macro_rules! operations {
     ($($kind:ident $name:ident($input:ty) = $method:ident, [$($required:literal),*];)*) => {
         /// An operation of the CloudHSM API.
@@ -63,13 +65,13 @@ macro_rules! operations {
                 input: &Value,
                 encoder: &impl Encode,
             ) -> Result<Bytes, DecodeError> {
-                let written = match operation {
+                let encoded = match operation {
                     $(Operation::$name => {
                         let input: $input = decode(operation.required(), input)?;
                         encoder.encode(&operations!(@$kind self.0, $method, region, input)?)
                     })*
                 };
-                written.ok_or_else(|| ApiError::internal("the response cannot be encoded").into())
+                encoded.ok_or_else(|| ApiError::internal("the response cannot be encoded").into())
             }
         }
     };

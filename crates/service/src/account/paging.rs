@@ -1,5 +1,7 @@
-//! Pagination. A token holds the sort key of the last item returned, so that adding or deleting items between requests
-//! neither repeats nor skips the others.
+//! Splits the results of the API's list operations into pages.
+//!
+//! The `NextToken` of a page holds the sort key of its last item, and the next page begins after that key. As long as
+//! each item keeps its key, adding or deleting items between requests neither repeats nor skips the others.
 
 use std::fmt::Display;
 
@@ -8,7 +10,9 @@ use data_encoding::BASE64URL_NOPAD;
 use crate::error::ApiError;
 use crate::model::names::NextToken;
 
-/// An item's sort key. Its first letter identifies the sort order.
+/// An item's sort key. Keys are compared as text, so the numbers in them are padded with zeros.
+///
+/// The first letter identifies the sort order: `o` for oldest first, `n` for newest first, and `t` for tags.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SortKey(String);
 
@@ -17,8 +21,8 @@ impl SortKey {
         Self(format!("o{created:020}{id}"))
     }
 
-    /// Returns a key that sorts after all keys of [`Self::oldest_first`].
-    pub(super) fn last(created: u64, id: &impl Display) -> Self {
+    /// Returns a key that sorts after all keys of [`Self::oldest_first`], because `z` sorts after every digit.
+    pub(super) fn after_oldest_first(created: u64, id: &impl Display) -> Self {
         Self(format!("oz{created:020}{id}"))
     }
 
@@ -26,6 +30,8 @@ impl SortKey {
         Self(format!("n{:020}{id}", u64::MAX.saturating_sub(created)))
     }
 
+    /// Returns the key of the tag at this position in a resource's list of tags. Unlike the other keys, it changes when
+    /// an earlier tag is added or removed.
     pub(super) fn number(number: usize) -> Self {
         Self(format!("t{number:05}"))
     }
@@ -43,7 +49,7 @@ pub(super) fn page<T>(
 ) -> Result<(Vec<T>, Option<String>), ApiError> {
     all.sort_by(|(first, _), (second, _)| first.cmp(second));
     if let Some(token) = token.filter(|token| !token.as_str().is_empty()) {
-        let after = read(token).ok_or_else(|| ApiError::invalid("NextToken is not valid."))?;
+        let after = decode_token(token).ok_or_else(|| ApiError::invalid("NextToken is not valid."))?;
         let has_other_order =
             |(sort_key, _): &(SortKey, T)| sort_key.0.as_bytes().first() != after.0.as_bytes().first();
         if all.first().is_some_and(has_other_order) {
@@ -51,13 +57,15 @@ pub(super) fn page<T>(
         }
         all.retain(|(sort_key, _)| *sort_key > after);
     }
-    let last = all.get(max.saturating_sub(1)).map(|(sort_key, _)| sort_key.clone());
-    let next_token =
-        last.filter(|_| all.len() > max).map(|sort_key| BASE64URL_NOPAD.encode(sort_key.0.as_bytes()));
+    let has_more_pages = all.len() > max;
+    let next_token = match all.get(max.saturating_sub(1)) {
+        Some((last_key, _)) if has_more_pages => Some(BASE64URL_NOPAD.encode(last_key.0.as_bytes())),
+        Some(_) | None => None,
+    };
     Ok((all.into_iter().take(max).map(|(_, item)| item).collect(), next_token))
 }
 
-fn read(token: &NextToken) -> Option<SortKey> {
+fn decode_token(token: &NextToken) -> Option<SortKey> {
     let bytes = BASE64URL_NOPAD.decode(token.as_str().as_bytes()).ok()?;
     String::from_utf8(bytes).ok().filter(|sort_key| sort_key.starts_with(['o', 'n', 't'])).map(SortKey)
 }

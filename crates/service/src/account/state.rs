@@ -1,4 +1,8 @@
 //! The account's persistent state. Field and variant names are part of the format of `account.json`.
+//!
+//! A cluster that is created from another cluster's backup is a *clone*. An original cluster and all clones that
+//! descend from it form a *family*, which is identified by the ID of the original. All times and durations are in
+//! microseconds, unless their name says otherwise.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -19,12 +23,13 @@ pub(super) struct State {
     pub(super) used: BTreeSet<String>,
     pub(super) clusters: BTreeMap<ClusterId, Cluster>,
     pub(super) backups: BTreeMap<BackupId, Backup>,
-    /// The next node ID of each family of clones, keyed by the family's first cluster. Two HSMs of a family with the
-    /// same node ID would give the same handle to different keys.
+    /// The next node ID of each family. A node ID is an HSM's number, and key handles are derived from it. Two HSMs of
+    /// a family with the same node ID would give the same handle to different keys.
     pub(super) nodes: BTreeMap<ClusterId, u32>,
 }
 
 impl State {
+    /// Records a new backup, if there is one.
     pub(super) fn add_backup(&mut self, backup: Option<(BackupId, Backup)>) {
         if let Some((id, record)) = backup {
             self.used.insert(id.to_string());
@@ -33,6 +38,7 @@ impl State {
     }
 }
 
+/// The record of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Cluster {
     pub(super) region: Region,
@@ -40,22 +46,27 @@ pub(super) struct Cluster {
     pub(super) phase: Phase,
     /// The last state transition, and when it began.
     pub(super) step: (Step, u64),
+    /// How long the cluster's backups are kept.
     pub(super) retention_days: u16,
     pub(super) hsm_type: HsmType,
     /// The previous HSM type, while a type change can still be rolled back.
     pub(super) rollback: Option<Rollback>,
     pub(super) mode: ClusterMode,
-    /// The cluster type that the HSMs enforce. Clusters stored without this field have none. Neither do those created
-    /// as hsm1.medium, which serve scripts written before AWS's restrictions.
+    /// The HSM type and mode whose restrictions the HSMs enforce, such as the ban on 3DES encryption in FIPS mode.
+    ///
+    /// This is `None` for a cluster that was stored without this field. It is also `None` for a cluster that was
+    /// created as hsm1.medium, so that scripts that were written before AWS's restrictions still work there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) enforced: Option<protocol::ClusterType>,
     pub(super) network_type: NetworkType,
     pub(super) security_group: String,
     pub(super) subnets: BTreeMap<AvailabilityZone, SubnetId>,
+    /// The backup from which the cluster was created.
     pub(super) source: Option<BackupId>,
     /// The cluster certificate that the customer's CA signed, in PEM.
     pub(super) certificate: Option<String>,
     pub(super) tags: Tags,
+    /// The ID of the family's original cluster, which is this cluster's own ID unless it is a clone.
     pub(super) family: ClusterId,
     /// The second octet of the HSMs' addresses.
     pub(super) net: u8,
@@ -73,7 +84,8 @@ pub(super) enum Phase {
     Deleted,
 }
 
-/// A state transition. It takes minutes at AWS, and the `--pace` period here.
+/// A state transition, during which the API reports an `_IN_PROGRESS` state. At AWS, a transition takes minutes. Here,
+/// it lasts as long as the option `--pace` says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Step {
     Create,
@@ -83,12 +95,14 @@ pub(super) enum Step {
     Delete,
 }
 
+/// The HSM type to which a cluster can return after a type change, and until when.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Rollback {
     pub(super) hsm_type: HsmType,
     pub(super) until: u64,
 }
 
+/// The record of an HSM. Its users and keys are in the HSM's own directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Hsm {
     pub(super) zone: AvailabilityZone,
@@ -97,10 +111,11 @@ pub(super) struct Hsm {
     pub(super) address: Ipv4Addr,
     pub(super) node_id: u32,
     pub(super) created: u64,
-    /// When the HSM was deleted.
+    /// When the HSM was deleted. The record stays for the `--pace` period, in the state `DELETE_IN_PROGRESS`.
     pub(super) deleted: Option<u64>,
 }
 
+/// The record of a backup. Its contents are in a file of their own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Backup {
     pub(super) region: Region,
@@ -120,6 +135,7 @@ pub(super) struct Backup {
 /// The origin of a backup that was copied from another region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct CopyOrigin {
+    /// When the copy was made.
     pub(super) at: u64,
     pub(super) region: Region,
     pub(super) backup: BackupId,
@@ -133,7 +149,7 @@ const DELETED_VISIBLE_FOR: u64 = 5 * 60 * 1_000_000;
 
 pub(super) const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 
-/// The default retention period.
+/// How long a cluster's backups are kept by default.
 pub(super) const RETENTION_DAYS: u16 = 90;
 
 /// How long a deleted or expired backup can still be restored.
@@ -152,18 +168,22 @@ impl Default for State {
 }
 
 impl State {
-    /// Returns the state at a given time, without the resources that are gone by then.
+    /// Returns the state at a given time, without the resources that are gone by then. `pace` is how long an
+    /// `_IN_PROGRESS` state lasts.
     ///
-    /// An expired backup is pending deletion from `now` on, however long ago it expired, so that it can be restored.
+    /// A backup that has outlived its retention period becomes pending deletion. Its [`RESTORE_PERIOD`] begins at
+    /// `now`, and not when it expired, so that it can be restored even if the service did not run for a long time.
     pub(super) fn at(&self, now: u64, pace: u64) -> Self {
         let mut state = self.clone();
         for cluster in state.clusters.values_mut() {
             cluster.hsms.retain(|_, hsm| hsm.deleted.is_none_or(|since| now <= since.saturating_add(pace)));
             cluster.rollback.take_if(|rollback| rollback.until <= now);
         }
-        let is_visible =
-            |step: (Step, u64)| now <= step.1.saturating_add(pace).saturating_add(DELETED_VISIBLE_FOR);
-        state.clusters.retain(|_, cluster| cluster.phase != Phase::Deleted || is_visible(cluster.step));
+        let is_still_listed =
+            |deleted_at: u64| now <= deleted_at.saturating_add(pace).saturating_add(DELETED_VISIBLE_FOR);
+        state
+            .clusters
+            .retain(|_, cluster| cluster.phase != Phase::Deleted || is_still_listed(cluster.step_began()));
 
         state.backups.retain(|_, backup| backup.gone_at.is_none_or(|at| now < at));
         for (id, backup) in &mut state.backups {
@@ -174,7 +194,8 @@ impl State {
         state
     }
 
-    /// Retention applies only to a live cluster's own backups, except its last.
+    /// Returns whether a backup has outlived its cluster's retention period. These never expire: the backups of a
+    /// deleted cluster, copies from another region, backups with `never_expires`, and a cluster's newest backup.
     fn is_expired(&self, id: &BackupId, backup: &Backup, now: u64) -> bool {
         let live = self.clusters.get(&backup.cluster).filter(|cluster| cluster.phase != Phase::Deleted);
         let Some(cluster) = live else { return false };
@@ -188,7 +209,7 @@ impl State {
     }
 
     /// Returns whether a backup exists, and is pending deletion.
-    pub(super) fn is_pending(&self, id: &BackupId) -> bool {
+    pub(super) fn is_pending_deletion(&self, id: &BackupId) -> bool {
         self.backups.get(id).is_some_and(|backup| backup.gone_at.is_some())
     }
 
@@ -202,8 +223,14 @@ impl State {
 }
 
 impl Cluster {
+    /// Returns when the cluster's last state transition began.
+    pub(super) const fn step_began(&self) -> u64 {
+        let (_, began) = self.step;
+        began
+    }
+
     /// Returns the cluster's HSMs in creation order.
-    pub(super) fn in_order(&self) -> Vec<(&HsmId, &Hsm)> {
+    pub(super) fn hsms_in_creation_order(&self) -> Vec<(&HsmId, &Hsm)> {
         let mut hsms: Vec<_> = self.hsms.iter().collect();
         hsms.sort_by_key(|(_, hsm)| (hsm.created, hsm.node_id));
         hsms

@@ -1,4 +1,6 @@
 //! Starts, stops and monitors the account's HSMs, which all run in this process.
+//!
+//! An HSM's *engine* is the part that owns the HSM's state and runs its requests.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,13 +22,14 @@ use protocol::{ClusterType, Refusal};
 
 /// The HSMs that should be running.
 pub(super) struct Supervisor {
-    all: Mutex<BTreeMap<HsmId, Instance>>,
+    instances: Mutex<BTreeMap<HsmId, Instance>>,
     clock: Clock,
     /// The ports on which other machines can reach the HSMs.
     ports: Option<Ports>,
 }
 
-/// A running HSM, or the reason why it failed to start.
+/// An HSM that has started, or the reason why it failed to start. An HSM that crashes later remains `Running`, but is
+/// no longer `is_alive`.
 enum Instance {
     Running(RunningHsm),
     Down(String),
@@ -37,11 +40,11 @@ const ENGINE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Supervisor {
     pub(super) fn new(clock: Clock, ports: Option<Ports>) -> Self {
-        Self { all: Mutex::default(), clock, ports }
+        Self { instances: Mutex::default(), clock, ports }
     }
 
-    fn all(&self) -> MutexGuard<'_, BTreeMap<HsmId, Instance>> {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner)
+    fn instances(&self) -> MutexGuard<'_, BTreeMap<HsmId, Instance>> {
+        self.instances.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts an HSM. A failure is returned, and also recorded as the reason why the HSM is down.
@@ -59,23 +62,26 @@ impl Supervisor {
             Ok(running) => (Instance::Running(running), Ok(())),
             Err(reason) => (Instance::Down(reason.clone()), Err(reason)),
         };
-        self.all().insert(id.clone(), instance);
+        self.instances().insert(id.clone(), instance);
         result
     }
 
-    /// Starts key replication on an HSM. Its peers must already list it as a member.
+    /// Makes an HSM start fetching the keys that it lacks from the other HSMs of its cluster. Those HSMs must already
+    /// list it as a member of the cluster.
     pub(super) fn start_replication(&self, id: &HsmId) {
-        if let Some(Instance::Running(running)) = self.all().get(id) {
+        if let Some(Instance::Running(running)) = self.instances().get(id) {
             running.start_replication();
         }
     }
 
-    /// Makes a running HSM enforce a cluster type from now on, also after restarts.
+    /// Makes a running HSM enforce the restrictions of a cluster type, such as hsm2m.medium in FIPS mode. The HSM
+    /// stores the type, so it also applies after restarts.
     pub(super) async fn set_type(&self, id: &HsmId, cluster_type: ClusterType) -> Result<(), Refusal> {
         let engine = self.engine(id).ok_or(Refusal::ShuttingDown)?;
         engine.transact(move |_, _| Ok(vec![hsm::Event::TypeSet(cluster_type)])).await
     }
 
+    /// Starts an HSM at its loopback address and, if `ports` has a port for it, also on that port of all interfaces.
     async fn launch(&self, directory: &Path) -> Result<RunningHsm, RunError> {
         let mut running = RunningHsm::start_at(directory, None, self.clock.clone()).await?;
         tracing::info!(hsm_id = %running.hsm_id, address = %running.address, "listening");
@@ -96,20 +102,20 @@ impl Supervisor {
 
     /// Stops an HSM once its pending calls have completed, and stops tracking it.
     pub(super) async fn stop(&self, id: &HsmId) {
-        let instance = self.all().remove(id);
+        let instance = self.instances().remove(id);
         if let Some(Instance::Running(running)) = instance {
             running.stop().await;
         }
     }
 
-    /// Returns whether an HSM's start was attempted.
+    /// Returns whether an HSM's start was attempted, successfully or not. [`Self::stop`] resets this.
     pub(super) fn was_started(&self, id: &HsmId) -> bool {
-        self.all().contains_key(id)
+        self.instances().contains_key(id)
     }
 
     /// Returns an HSM's engine if it is running.
     pub(super) fn engine(&self, id: &HsmId) -> Option<Engine> {
-        match self.all().get(id)? {
+        match self.instances().get(id)? {
             Instance::Running(running) if running.is_alive() => running.engine(),
             Instance::Running(_) | Instance::Down(_) => None,
         }
@@ -117,7 +123,7 @@ impl Supervisor {
 
     /// Returns why an HSM is down, or `None` if it is running.
     pub(super) fn down_reason(&self, id: &HsmId) -> Option<String> {
-        match self.all().get(id) {
+        match self.instances().get(id) {
             Some(Instance::Running(running)) if running.is_alive() => None,
             Some(Instance::Running(_)) => Some("The HSM ended unexpectedly and is started again.".to_owned()),
             Some(Instance::Down(reason)) => Some(format!("The HSM does not start: {reason}")),
@@ -131,22 +137,24 @@ impl Supervisor {
         timeout(ENGINE_TIMEOUT, engine.snapshot()).await.ok().flatten()
     }
 
-    /// Returns the time of a running HSM's last audited operation, and its state. An HSM that has only been created has
-    /// time 0.
-    pub(super) async fn last_managed(&self, id: &HsmId) -> Option<(u64, hsm::Hsm)> {
+    /// Returns the time of the last record in a running HSM's audit log, or `None` if the HSM is down or does not
+    /// respond. The time is 0 if nothing has been logged since the HSM's creation, or the log cannot be read.
+    pub(super) async fn last_managed_at(&self, id: &HsmId) -> Option<u64> {
         let engine = self.engine(id)?;
         let hsm = self.snapshot(id).await?;
+        // `audit_part` returns the records after a sequence number, so ask for those after the last but one.
         let before_last = hsm.audit_head().sequence.saturating_sub(1);
         let part = engine.with_store(move |store| store.audit_part(before_last).ok());
         let part = timeout(ENGINE_TIMEOUT, part).await.ok().flatten().flatten();
         let records = part.and_then(|part| part.records().ok()).unwrap_or_default();
         // Record 0 only marks the HSM's creation.
         let last = records.last().filter(|record| record.sequence > 0);
-        Some((last.map_or(0, |record| record.time), hsm))
+        Some(last.map_or(0, |record| record.time))
     }
 
+    /// Gives a running HSM a new list of its cluster's members. Its key replication and its engine each have a copy.
     pub(super) async fn set_members(&self, id: &HsmId, members: Vec<Member>) {
-        if let Some(Instance::Running(running)) = self.all().get(id) {
+        if let Some(Instance::Running(running)) = self.instances().get(id) {
             running.set_members(&members);
         }
         if let Some(engine) = self.engine(id) {
@@ -154,16 +162,16 @@ impl Supervisor {
         }
     }
 
-    /// Aborts an HSM's tasks, to test recovery.
+    /// Stops an HSM abruptly, as a crash would, to test recovery.
     pub(super) fn abort(&self, id: &HsmId) {
-        if let Some(Instance::Running(running)) = self.all().get(id) {
+        if let Some(Instance::Running(running)) = self.instances().get(id) {
             running.abort();
         }
     }
 
-    /// Returns the numbers of HSMs that are running and down.
+    /// Returns the number of HSMs that are running, and the number that are down.
     pub(super) fn count(&self) -> (usize, usize) {
-        let all = self.all();
+        let all = self.instances();
         let running = all
             .values()
             .filter(|instance| matches!(instance, Instance::Running(running) if running.is_alive()));
@@ -171,9 +179,10 @@ impl Supervisor {
         (active, all.len().saturating_sub(active))
     }
 
-    /// Returns a probe for each running HSM, and a line of explanation for each one that failed to start.
+    /// Returns a probe for each HSM that has started, and a line of explanation for each HSM that failed to start. A
+    /// probe samples an HSM's status.
     pub(super) fn probes(&self) -> (Vec<Probe>, Vec<String>) {
-        let all = self.all();
+        let all = self.instances();
         let running = all.values().filter_map(|instance| match instance {
             Instance::Running(running) => Some(Probe::of(running)),
             Instance::Down(_) => None,
@@ -187,13 +196,14 @@ impl Supervisor {
 
     /// Stops all HSMs concurrently.
     pub(super) async fn stop_all(&self) {
-        let all = std::mem::take(&mut *self.all());
+        let all = std::mem::take(&mut *self.instances());
         let stopping = all.into_values().filter_map(|instance| match instance {
             Instance::Running(running) => Some(tokio::spawn(running.stop())),
             Instance::Down(_) => None,
         });
+        // Collecting spawns all the tasks before the first one is awaited.
         for stopped in stopping.collect::<Vec<_>>() {
-            // The panic hook has already reported any panic.
+            // Waiting for a task fails if the task has panicked, and the panic hook has already reported that.
             let _ = stopped.await;
         }
     }

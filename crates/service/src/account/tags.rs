@@ -1,4 +1,5 @@
-//! The API operations on tags and resource policies.
+//! The API operations on tags and resource policies. Clusters and backups can have tags. Only a backup can have a
+//! resource policy, which is stored and returned, but not enforced.
 
 use std::sync::Arc;
 
@@ -17,6 +18,9 @@ use crate::model::tag::{
 
 /// AWS's response for a backup without a policy.
 const NO_POLICY: &str = "{}";
+
+/// The number of tags in a response to `ListTags` if the request has no `MaxResults`.
+const DEFAULT_PAGE_SIZE: usize = 100;
 
 impl Core {
     pub(super) async fn tag_resource(
@@ -64,7 +68,7 @@ impl Core {
         let state = self.state();
         let all = tags(state.tags(region, &input.resource_id)?);
         let all = all.into_iter().enumerate().map(|(number, tag)| (SortKey::number(number), tag)).collect();
-        let max = input.max_results.map_or(100, UpTo::get);
+        let max = input.max_results.map_or(DEFAULT_PAGE_SIZE, UpTo::get);
         let (tag_list, next_token) = page(all, input.next_token.as_ref(), max)?;
         Ok(ListTagsOutput { tag_list, next_token })
     }
@@ -75,7 +79,7 @@ impl Core {
         input: PutResourcePolicy,
     ) -> Result<PolicyOutput, ApiError> {
         let policy = input.policy.ok_or_else(|| ApiError::invalid("Policy is missing."))?;
-        let (arn, id) = self.shared_backup(&region, input.resource_arn)?;
+        let (arn, id) = self.backup_for_policy(&region, input.resource_arn)?;
         let backup_state = self.state().backup(&region, &id)?.state(self.moment());
         ensure_ready(&id, backup_state)?;
         if !serde_json::from_str::<serde_json::Value>(policy.as_str()).is_ok_and(|policy| policy.is_object())
@@ -91,10 +95,10 @@ impl Core {
         region: Region,
         input: PolicyInput,
     ) -> Result<PolicyOutput, ApiError> {
-        let (arn, id) = self.shared_backup(&region, input.resource_arn)?;
-        let before = self.state().backup(&region, &id)?.policy.clone();
+        let (arn, id) = self.backup_for_policy(&region, input.resource_arn)?;
+        let deleted_policy = self.state().backup(&region, &id)?.policy.clone();
         self.set_policy(&id, None).await?;
-        Ok(PolicyOutput { resource_arn: arn, policy: before })
+        Ok(PolicyOutput { resource_arn: arn, policy: deleted_policy })
     }
 
     async fn set_policy(&self, id: &BackupId, policy: Option<ResourcePolicy>) -> Result<(), ApiError> {
@@ -112,29 +116,32 @@ impl Core {
         region: &Region,
         input: PolicyInput,
     ) -> Result<GetResourcePolicyOutput, ApiError> {
-        let (_, id) = self.shared_backup(region, input.resource_arn)?;
+        let (_, id) = self.backup_for_policy(region, input.resource_arn)?;
         let policy = self.state().backup(region, &id)?.policy.clone();
-        let policy =
-            policy.map_or_else(|| ResourcePolicy::parse(NO_POLICY).map_err(ApiError::internal), Ok)?;
+        let policy = match policy {
+            Some(policy) => policy,
+            None => ResourcePolicy::parse(NO_POLICY).map_err(ApiError::internal)?,
+        };
         Ok(GetResourcePolicyOutput { policy })
     }
 
-    /// Resolves the ARN in a policy request. Only backups can have resource policies.
-    fn shared_backup(
+    /// Finds the backup that the ARN in a policy request names, and returns the ARN with the backup's ID. The ARN has
+    /// the form `arn:aws:cloudhsm:REGION:ACCOUNT:backup/ID`.
+    fn backup_for_policy(
         &self,
         region: &Region,
         arn: Option<CloudHsmArn>,
     ) -> Result<(CloudHsmArn, BackupId), ApiError> {
         let arn = arn.ok_or_else(|| ApiError::invalid("ResourceArn is missing."))?;
-        let (owner, id) = arn.as_str().rsplit_once('/').unwrap_or_default();
-        if !owner.contains(&format!(":{ACCOUNT}:")) {
+        let (prefix, id) = arn.as_str().rsplit_once('/').unwrap_or_default();
+        if !prefix.contains(&format!(":{ACCOUNT}:")) {
             return Err(ApiError::AccessDenied(format!("{arn} belongs to another account.")));
         }
         let id = BackupId::parse(id).map_err(|_| {
             ApiError::invalid(format!("{arn} is not a backup: only backups have resource policies."))
         })?;
         let not_found = || ApiError::ResourceNotFound(format!("{arn} does not exist in {region}."));
-        if !owner.contains(&format!(":{region}:")) {
+        if !prefix.contains(&format!(":{region}:")) {
             return Err(not_found());
         }
         self.state().backup(region, &id).map_err(|_| not_found())?;
@@ -161,7 +168,7 @@ impl State {
     }
 }
 
-/// Validates the tags of a request.
+/// Validates the tags of a request, and converts them to the form in which they are stored.
 pub(super) fn to_tags(list: Option<TagList>) -> Result<Option<Tags>, ApiError> {
     let Some(list) = list else { return Ok(None) };
     let mut tags = Tags::new();

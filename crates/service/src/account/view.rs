@@ -18,17 +18,23 @@ use hsmd::storage::directory::{CSR, HARDWARE, HARDWARE_SIGNED};
 /// The ID of the one emulated account.
 pub(super) const ACCOUNT: &str = "000000000000";
 
-/// The time at which a resource is described, and the `--pace` period. Both are in microseconds.
+/// The time at which a resource is described. The state that the API reports depends on it, because a resource is in an
+/// `_IN_PROGRESS` state for a while after each transition, such as its creation.
 #[derive(Clone, Copy)]
 pub(super) struct Moment {
+    /// The time in microseconds since 1970.
     pub(super) now: u64,
+    /// How long an `_IN_PROGRESS` state lasts, in microseconds. `--pace` sets this, and the default is 0.
     pub(super) pace: u64,
 }
 
 impl Moment {
-    /// Returns whether a transition is still in progress. It always is in the response to the request that began it.
+    /// Returns whether the transition that started at `began` is still in progress.
+    ///
+    /// The response to the request that starts a transition is described with `now` set to `began`. It thus shows the
+    /// in-progress state even if `pace` is 0.
     pub(super) fn is_in_progress(self, began: u64) -> bool {
-        // Without `--pace`, a transition stays finished even if the clock goes back.
+        // The check of `pace` keeps a transition finished even if the clock goes back, as long as `--pace` is not used.
         self.now == began || (self.pace > 0 && self.now < began.saturating_add(self.pace))
     }
 }
@@ -62,7 +68,10 @@ impl Core {
         moment: Moment,
     ) -> Result<cluster::Cluster, ApiError> {
         let state = cluster.state(moment);
-        let hsms = cluster.in_order().into_iter().map(|hsm| self.describe_hsm(id, cluster, hsm, moment));
+        let hsms = cluster
+            .hsms_in_creation_order()
+            .into_iter()
+            .map(|hsm| self.describe_hsm(id, cluster, hsm, moment));
         let hsms = hsms.collect::<Result<Vec<_>, _>>()?;
 
         Ok(cluster::Cluster {
@@ -97,12 +106,13 @@ impl Core {
             return Certificates { cluster_certificate, ..Certificates::default() };
         };
         let directory = self.paths.hsm(id, &hsm.hsm_id);
-        let hardware = read(&directory.join(HARDWARE));
+        let hardware = read_pem(&directory.join(HARDWARE));
         Certificates {
             cluster_csr: (cluster.phase == Phase::Uninitialized)
-                .then(|| read(&directory.join(CSR)))
+                .then(|| read_pem(&directory.join(CSR)))
                 .flatten(),
-            hsm_certificate: read(&directory.join(HARDWARE_SIGNED)),
+            hsm_certificate: read_pem(&directory.join(HARDWARE_SIGNED)),
+            // An emulated HSM has only one hardware certificate, which stands for both AWS's and the manufacturer's.
             aws_hardware_certificate: hardware.clone(),
             manufacturer_hardware_certificate: hardware,
             cluster_certificate,
@@ -125,7 +135,8 @@ impl Core {
         };
         let eni_ip_v6 = match cluster.network_type {
             NetworkType::Ipv4 => None,
-            // The loopback interface has no spare IPv6 addresses, and the mapped one reaches the same socket.
+            // The loopback interface has no spare IPv6 addresses to give to HSMs. Report the IPv4-mapped address, such
+            // as `::ffff:127.10.1.4`, which reaches the same socket.
             NetworkType::DualStack => {
                 Some(parse(&hsm.address.to_ipv6_mapped().to_string(), IpV6Address::parse)?)
             }
@@ -185,7 +196,8 @@ pub(super) fn partition(region: &Region) -> &'static str {
     if region.as_str().contains("-gov-") { "aws-us-gov" } else { "aws" }
 }
 
-/// Returns the ID of a region's only VPC: the FNV-1a hash of the region's name.
+/// Returns the made-up ID of a region's only VPC. The ID is derived from the FNV-1a hash of the region's name, so that
+/// it is always the same without being stored.
 pub(super) fn vpc(region: &Region) -> String {
     let hash = region.as_str().bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
@@ -197,7 +209,7 @@ pub(super) fn tags(tags: &Tags) -> Vec<Tag> {
     tags.iter().map(|(key, value)| Tag { key: key.clone(), value: value.clone() }).collect()
 }
 
-/// Returns AWS's message for a state, where it is public.
+/// Returns the `StateMessage` that AWS sends in a state, or `None` if AWS's wording for that state is not public.
 fn state_message(state: ClusterState) -> Option<&'static str> {
     match state {
         ClusterState::InitializeInProgress => {
@@ -216,7 +228,7 @@ fn state_message(state: ClusterState) -> Option<&'static str> {
     }
 }
 
-fn read(path: &Path) -> Option<String> {
+fn read_pem(path: &Path) -> Option<String> {
     files::read_regular_text(path, files::limit::CONFIG).ok().map(String::from)
 }
 
