@@ -41,8 +41,8 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let advice =
                 after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
 
-            // Without advice so far, none of the nodes that refused the login lists the user. Another node may have
-            // accepted the login, or the name may be misspelt.
+            // `after_login` has no advice if none of the nodes that refused the login has listed the user. In that
+            // case, another node may have accepted the login, or the name may be misspelt.
             let advice = advice.or_else(|| {
                 let mut other_logins = session
                     .cluster

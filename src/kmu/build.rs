@@ -38,7 +38,7 @@ const CALLS: &[(&str, [&str; 2])] = &[
     ("getCaviumPrivKey", ["getCaviumPrivKey returned"; 2]),
 ];
 
-/// Phrases that only build A prints. Any session with a login has the first phrase.
+/// Phrases that only build A prints. That build prints the first phrase after every login.
 const ONLY_IN_A: [&str; 9] = [
     "Cluster Error Status",
     "and err state",

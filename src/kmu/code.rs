@@ -12,8 +12,8 @@ pub struct Code(pub u32);
 /// A node's number and its result code.
 pub type NodeState = (usize, Code);
 
-/// The messages that this tool supplies itself. Any other code has the message of the HSM's error, a [`Refusal`]. The
-/// codes that begin with 0x3001 are our own.
+/// The messages that this tool supplies itself. The other known codes are errors of an HSM, and have the message of
+/// their [`Refusal`]. The codes that begin with 0x3001 are our own.
 const TEXTS: &[(Code, &str)] = &[
     (Code::SUCCESS, "HSM Return: SUCCESS"),
     (Code::INVALID_USER_TYPE, "HSM Error: Invalid User Type."),

@@ -1,7 +1,7 @@
 //! Reads and writes the PEM files of the public keys with which the HSMs verify approvals and second factors.
 //!
-//! A *throw-away key* is one that a test cluster has generated for a user. Its PEM label is different, so that it is
-//! not registered on another cluster by mistake.
+//! A *throw-away key* is one that `#! sign --officer` has generated for a user of a test cluster. Its PEM label is
+//! different, so that it is not registered on another cluster by mistake.
 
 use super::throwaway;
 use files::{self, AccessError, OverwriteError, Readers, first_pem_block, pem_lines, read};

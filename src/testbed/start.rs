@@ -153,12 +153,12 @@ impl Testbed {
         let is_kept = matches!(plan.storage, Storage::Kept(_));
         let testbed = Self::run(plan, net)?;
         if let Some(setup) = setup {
-            // A setup may fail because an earlier run has already set up the kept cluster. The error then says so.
+            // A set-up may fail because an earlier run has already set up the kept cluster. The error then says so.
             let was_used_before = is_kept && testbed.is_activated();
             setup.run(&testbed).map_err(|error| {
                 if was_used_before { TestbedError::SetupOfUsedCluster(error.into()) } else { error }
             })?;
-            // This setup takes the place of any file that a later `#! setup-file` directive names.
+            // This set-up takes the place of any file that a later `#! setup-file` directive names.
             testbed.setup_file.set(FileState::Replaced);
         }
         testbed.clone_and_inject(preparation)?;
@@ -195,8 +195,8 @@ impl Testbed {
         if env::var_os(CLUSTER_VARIABLE).is_none() {
             testbed.origins = Origins::new(NextRun::SameCluster);
         }
-        // The keys of a temporary cluster end with it, so they must not replace key files that are older than the
-        // cluster.
+        // The keys of a temporary cluster end with it, so a key file that is older than the cluster is copied before a
+        // command overwrites it.
         let temporary = directory.as_deref().and_then(temporary_parent);
         testbed.protection = temporary.map(Protection::keeping_keys_as_old_as).unwrap_or_default();
         // Directives need an injector of faults for every server of the configuration.
@@ -241,7 +241,7 @@ impl Testbed {
         let mut testbed = Self::existing(dev.dials.clone());
         testbed.environment.sets_e2e = dev.config.sets_e2e();
         testbed.injectors = dev.injectors().into();
-        // A test cluster's keys must not replace the key files that the user had before the cluster started.
+        // A key file that the user had before this run is copied before a command overwrites it.
         testbed.protection = match &temporary {
             // Nothing else is created in this directory, so its timestamp is the cluster's start. Child processes read
             // the same timestamp.
