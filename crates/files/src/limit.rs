@@ -1,6 +1,7 @@
 //! The size limits of files that several programs read, in bytes. docs/configuration.md states them.
 
-/// The limit on a command file, transcript, set-up file or script to translate: a hundred times a long session.
+/// The limit on a file of commands, such as a script or a transcript (a saved session). This is about a hundred times
+/// the size of a long session.
 pub const SCRIPT: u64 = 10_000_000;
 
 /// The limit on a configuration, settings or certificate file.

@@ -2,12 +2,14 @@
 
 use std::fmt;
 
-/// A space outside ASCII. It does not separate words, because a password or a label may contain it.
+/// A whitespace character outside ASCII, which is displayed as a warning. The command parser does not split words at
+/// such a space, because a password or a label may contain it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnusualSpace(char);
 
 impl UnusualSpace {
-    /// Finds the first unusual space in a command line. Comments are not searched, but `#!` directives are.
+    /// Finds the first unusual space in a command line. Comments are not searched. A line that begins with `#!` is
+    /// searched, because it is a directive, which is an instruction to the test cluster.
     #[must_use]
     pub fn find(line: &str) -> Option<Self> {
         let space = line.chars().find(|character| character.is_whitespace() && !character.is_ascii());

@@ -20,11 +20,13 @@ impl<R: Read> Utf8Reader<R> {
         Self { source, head: None }
     }
 
-    /// Reads enough to detect the encoding. UTF-16 is read to its end, since it never comes from a person typing.
+    /// Reads enough to detect the encoding, and returns those bytes in UTF-8. A stream in UTF-16 is read to its end and
+    /// converted at once. That keeps nobody waiting, because UTF-16 never comes from someone typing at a terminal.
     fn read_head(&mut self, capacity: usize) -> Result<Zeroizing<Vec<u8>>> {
         let mut content = Zeroizing::new(vec![0; capacity]);
         let length = self.source.read(&mut content)?;
         content.truncate(length);
+        // A single byte of 0xfe or 0xff may be the first half of a UTF-16 byte order mark, so read the second half.
         if matches!(content.as_slice(), [0xfe | 0xff]) {
             self.source.by_ref().take(1).read_to_end(&mut content)?;
         }
@@ -44,7 +46,8 @@ impl<R: Read> Read for Utf8Reader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
         let Some(head) = &mut self.head else {
             let content = self.read_head(buffer.len())?;
-            // Return even an empty result: a terminal reports the end of input only once.
+            // Return even an empty result, without reading the source again. A terminal reports the end of input only
+            // once, so a second read would wait for more.
             return self.head.insert(Cursor::new(content)).read(buffer);
         };
         match head.read(buffer)? {

@@ -4,7 +4,8 @@ use std::sync::OnceLock;
 
 static REPORT: OnceLock<fn(&str)> = OnceLock::new();
 
-/// Makes a program print this crate's warnings with `report`. Otherwise they go to the log, as in the libraries.
+/// Makes a program print this crate's warnings with `report`. Without this call, as in the PKCS #11 library, the
+/// warnings go to the log.
 pub fn report_warnings_with(report: fn(&str)) {
     REPORT.get_or_init(|| report);
 }
@@ -24,8 +25,8 @@ pub fn warn_of_line_break(password: &str) {
     }
 }
 
-/// Returns a sentence for each end of a password that has whitespace. The whitespace is easy to overlook, but it is
-/// never removed, because users have been created with such passwords.
+/// Returns a sentence for each end of a password that has whitespace. The whitespace is easy to overlook. But it is
+/// never removed, because existing users may have such passwords, and could then no longer log in.
 #[must_use]
 pub fn whitespace_notes(password: &str) -> Vec<&'static str> {
     let mut notes = Vec::new();
@@ -40,8 +41,8 @@ pub fn whitespace_notes(password: &str) -> Vec<&'static str> {
     notes
 }
 
-/// Returns a sentence that names the line break at the end of a password, if it has one. The line break is never removed,
-/// because users have been created with such passwords.
+/// Returns a sentence that names the line break at the end of a password, if it has one. Like [other
+/// whitespace](whitespace_notes), the line break is never removed.
 #[must_use]
 pub fn line_break_note(password: &str) -> Option<&'static str> {
     if password.ends_with('\r') || password.ends_with("\r\n") {

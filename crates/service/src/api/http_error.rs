@@ -13,6 +13,7 @@ pub(super) enum HttpError {
     UnrecognizedClient,
     #[error("{0}")]
     InvalidSignature(String),
+    /// The `Host` header has a name other than `localhost`, which could be a DNS rebinding attack.
     #[error("Without --credentials, this service is only called by an IP address or as localhost.")]
     OtherHost,
     #[error("{0}")]

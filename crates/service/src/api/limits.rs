@@ -5,7 +5,7 @@ use std::time::Duration;
 /// Limits on connections and on the time to send a request.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The number of concurrent connections. Further ones wait.
+    /// The maximum number of concurrent connections. Further connections wait until one of these ends.
     pub connections: usize,
     /// The timeout for a request's line and headers, which is also the idle timeout of a connection.
     pub head: Duration,

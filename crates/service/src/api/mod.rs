@@ -1,4 +1,4 @@
-//! The HTTP server through which AWS's clients call an account.
+//! The HTTP server of the emulated CloudHSM API. AWS's CLI and SDKs call it, and an [`Account`] runs their operations.
 //!
 //! [`listener`] accepts connections within [`limits`]. For each request, `route` determines the operation and the
 //! protocol, [`auth`] checks the signature, and `handler` calls the account.

@@ -11,8 +11,9 @@ pub(super) struct RequestId([u8; 16]);
 impl RequestId {
     pub(super) fn new() -> Self {
         let mut bytes = [0; 16];
-        // A failure only makes the log harder to search.
+        // If no random bytes are available, IDs repeat, which only makes the log harder to search.
         let _ = rand::fill(&mut bytes);
+        // Set the UUID's version to 4 (random), and its variant to that of RFC 9562.
         bytes[6] = bytes[6] & 0x0f | 0x40;
         bytes[8] = bytes[8] & 0x3f | 0x80;
         Self(bytes)

@@ -1,4 +1,4 @@
-//! The shapes of the backup operations.
+//! The inputs and outputs of the backup operations. A struct with an operation's name is that operation's input.
 
 use serde::{Deserialize, Serialize};
 

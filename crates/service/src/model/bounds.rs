@@ -1,4 +1,4 @@
-//! Numbers, lists and filters that enforce the service model's limits when they are deserialized.
+//! Numbers, lists and filters that enforce the limits of AWS's API when they are deserialized.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The shapes of the cluster operations.
+//! The inputs and outputs of the cluster operations. A struct with an operation's name is that operation's input.
 
 use std::collections::BTreeMap;
 
@@ -78,7 +78,7 @@ pub struct Cluster {
     pub create_timestamp: Timestamp,
     pub hsms: Vec<Hsm>,
     pub hsm_type: HsmType,
-    /// Until when the change of type can be undone.
+    /// After a change of the HSM type, the time until which that change can be rolled back.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hsm_type_rollback_expiration: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -1,4 +1,4 @@
-//! The shapes of the HSM operations.
+//! The inputs and outputs of the HSM operations. A struct with an operation's name is that operation's input.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! The string types of the service model, with their patterns and lengths.
+//! The string types of the API, with the patterns and lengths that AWS's service model prescribes.
 
 use super::text::{ANY, Kind, Text};
 

@@ -1,4 +1,4 @@
-//! Resource policies, which share backups with other accounts.
+//! The inputs and outputs of the operations on resource policies, which share backups with other accounts.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Tags of clusters and backups.
+//! The inputs and outputs of the operations on the tags of clusters and backups.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ use super::names::{NextToken, ResourceId, TagKey, TagValue};
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::Nothing;
 
-/// The limit on the tags of a resource, and of a request.
+/// The maximum number of tags that a cluster or a backup may have, and that one request may list.
 pub const MAX_TAGS: usize = 50;
 
 /// The tags in a request.

@@ -115,11 +115,16 @@ const NOW: OffsetDateTime = datetime!(2015-08-30 12:36:00 UTC);
 struct Client {
     access_key: &'static str,
     service: &'static str,
+    /// The headers that the client signs.
     signed: Vec<(&'static str, &'static str)>,
+    /// The headers that are added after signing.
     added: Vec<(&'static str, &'static str)>,
+    /// The body that the client signs.
     body: &'static str,
     sent_body: &'static str,
+    /// The server's time. The client always signs at `NOW`.
     now: OffsetDateTime,
+    /// The date in the credential scope.
     day: &'static str,
 }
 
