@@ -1,10 +1,12 @@
-//! Names the characters that word processors and web pages put into JSON.
+//! Improves the error messages about JSON that was copied from a word processor or a web page, by naming the character
+//! at fault, such as a curly quote.
 
-/// Returns a parser's message about `text`. If an unusual character has caused the error, the message names it.
+/// Returns `message`, which describes the parser's `error` in `text`. If an unusual character has caused the error, the
+/// character's name and a remedy are appended.
 #[must_use]
 pub fn json_error(text: &str, error: &serde_json::Error, message: &impl ToString) -> String {
     let message = message.to_string();
-    let Some(character) = cause(text, error) else { return message };
+    let Some(character) = unusual_character(text, error) else { return message };
     let (name, advice) = match character {
         '\u{a0}' | '\u{2007}' | '\u{202f}' => ("a non-breaking space", "use a plain space"),
         _ if character.is_whitespace() => ("an unusual space", "use a plain space"),
@@ -19,25 +21,34 @@ pub fn json_error(text: &str, error: &serde_json::Error, message: &impl ToString
     format!("{message}: found {name} (U+{:04X}); {advice}", u32::from(character))
 }
 
-fn cause(text: &str, error: &serde_json::Error) -> Option<char> {
+/// Returns the unusual character that has caused a syntax error, if there is one.
+fn unusual_character(text: &str, error: &serde_json::Error) -> Option<char> {
     if !(error.is_syntax() || error.is_eof()) {
         return None;
     }
-    // Columns count bytes. Column 0 is the line break before the line.
-    let start: usize = text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
-    let (before, rest) = text.split_at(text.floor_char_boundary((start + error.column()).saturating_sub(1)));
-    let found =
-        rest.chars().next().filter(|character| !character.is_ascii() || matches!(character, '\'' | '`'));
-    found.or_else(|| closing_curly_quote(before.rsplit('\n').next()?))
+    // serde_json counts lines and columns from 1, and columns in bytes. Column 0 is the line break before the line.
+    let line_start: usize =
+        text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
+    let error_offset = text.floor_char_boundary((line_start + error.column()).saturating_sub(1));
+    let (before, rest) = text.split_at(error_offset);
+    if let Some(character) = rest.chars().next()
+        && (!character.is_ascii() || matches!(character, '\'' | '`'))
+    {
+        return Some(character);
+    }
+    let line_before_error = before.rsplit('\n').next()?;
+    closing_curly_quote(line_before_error)
 }
 
-/// Finds a curly quote that was meant to end a string. The parser reads on, and fails later in the line.
+/// Finds a curly quote that was meant to end a string, as in `"name”: 1`. The parser takes such a quote for a part of
+/// the string, so it reports the error only later in the line.
 fn closing_curly_quote(line: &str) -> Option<char> {
     let is_closing = |(at, quote): &(usize, &str)| {
         let rest = line.get(at + quote.len()..).unwrap_or_default().trim_start();
         rest.is_empty() || rest.starts_with([':', ',', '}', ']'])
     };
-    line.match_indices(is_curly_quote).find(is_closing)?.1.chars().next()
+    let (_, quote) = line.match_indices(is_curly_quote).find(is_closing)?;
+    quote.chars().next()
 }
 
 fn is_curly_quote(character: char) -> bool {

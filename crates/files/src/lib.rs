@@ -1,5 +1,8 @@
 //! Reads and writes the files that users name, with size limits and protection against symbolic link attacks.
 //!
+//! While commands run on a test cluster, a thread may have a [`Protection`]. That policy can redirect the thread's
+//! writes into a scratch directory, from which they are also read back, or keep a copy of a key file that is replaced.
+//!
 //! [`config`] parses the configuration files.
 
 mod access_log;
@@ -35,7 +38,7 @@ pub use pipe::reserve_for_script;
 pub use replace::{StagedFile, replace, replace_report};
 pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
-use standard_stream::is_standard_output;
+use standard_stream::is_descriptor_path;
 pub use standard_stream::{StdoutRule, write_blocking};
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
@@ -93,7 +96,7 @@ pub enum AccessError {
     /// The file is empty where a line was expected.
     #[error("empty")]
     Empty,
-    /// The path is a terminal, which would echo a password.
+    /// The path is a terminal, which would echo a password. The argument `-hpswd` prompts for one without echo.
     #[error("a terminal; use -hpswd to type a password")]
     Terminal,
 }
@@ -101,7 +104,8 @@ pub enum AccessError {
 /// The reason why a file may not be overwritten. The caller adds the path.
 #[derive(Debug, thiserror::Error)]
 pub enum OverwriteError {
-    /// The existing file is not of this kind, so its contents would be lost.
+    /// The existing file is of another kind than the new one, so its contents would be lost. The text names the
+    /// expected kind, such as `a token file`.
     #[error("exists and is not {0}")]
     InTheWay(&'static str),
     /// The path cannot be written.
@@ -113,7 +117,8 @@ pub enum OverwriteError {
 ///
 /// # Errors
 ///
-/// Fails if the path is unreadable, is a directory or a device, is too large, or [carries the script](reserve_for_script).
+/// Fails if the path is unreadable, is a directory or a device, or is too large. Also fails for the pipe from which the
+/// program [reads its commands](reserve_for_script).
 pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
     let path = path.as_ref();
     if fs::metadata(path).is_ok_and(|file| pipe::is_pipe(&file)) {
@@ -123,15 +128,15 @@ pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> 
     read_regular(path, limit)
 }
 
-/// Reads a regular file of at most `limit` bytes. This never blocks, so it suits a daemon's files, and those that are
-/// read more than once.
+/// Reads a regular file of at most `limit` bytes. Pipes are refused, so this function never waits for a writer. It thus
+/// suits a daemon's files, and files that are read more than once.
 ///
 /// # Errors
 ///
 /// Fails if the path is unreadable, is not a regular file, or is too large.
 pub fn read_regular(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
     // Check before opening: opening a pipe blocks until it has a writer.
-    if !fs::metadata(scratch::to_read(path.as_ref()))?.is_file() {
+    if !fs::metadata(scratch::path_to_read(path.as_ref()))?.is_file() {
         return Err(AccessError::NotAFile);
     }
     read_or_pipe(path, limit)
@@ -144,7 +149,8 @@ pub fn read_regular(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, Acces
 /// Fails if the path is unreadable or has too much data.
 pub fn read_or_pipe(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> {
     let file = open_within(path, limit)?;
-    // Allocate once: a growing vector would leave copies of a secret in freed memory.
+    // Allocate once: a growing vector would leave copies of a secret in freed memory. One byte beyond the limit is
+    // read, to tell whether there is too much data.
     let capacity = file.metadata()?.len().min(limit).saturating_add(1);
     let mut content = Vec::with_capacity(usize::try_from(capacity).unwrap_or_default());
     file.take(limit.saturating_add(1)).read_to_end(&mut content)?;
@@ -171,23 +177,23 @@ pub fn open_within(path: impl AsRef<Path>, limit: u64) -> Result<File, AccessErr
 ///
 /// Returns the operating system's error.
 pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
-    let found = scratch::to_read(path.as_ref());
-    access_log::note_read(path.as_ref(), &found);
-    pipe::open(&found, OFlags::empty())
+    let actual_path = scratch::path_to_read(path.as_ref());
+    access_log::note_read(path.as_ref(), &actual_path);
+    pipe::open(&actual_path, OFlags::empty())
 }
 
 /// Returns whether a path, such as `/dev/stdin`, refers to standard input while that is not a terminal.
 #[must_use]
 pub fn is_standard_input(path: &str) -> bool {
-    let target = |path: &str| fs::metadata(path).map(|found| (found.dev(), found.ino())).ok();
-    !io::stdin().is_terminal() && target(path).is_some_and(|found| Some(found) == target("/dev/fd/0"))
+    let file_id = |path: &str| fs::metadata(path).map(|found| (found.dev(), found.ino())).ok();
+    !io::stdin().is_terminal() && file_id(path).is_some_and(|id| Some(id) == file_id("/dev/fd/0"))
 }
 
 /// Returns whether a path names standard input, standard output or standard error, directly or through symbolic links.
 /// A file to which the shell has redirected such a stream does not count, and neither does `/dev/fd/3`.
 #[must_use]
 pub fn is_standard_stream(path: &str) -> bool {
-    standard_stream::leads_to_any(&scratch::to_read(Path::new(path)))
+    standard_stream::leads_to_any(&scratch::path_to_read(Path::new(path)))
 }
 
 /// Checks that a path can be written, and returns the metadata of the file that would be replaced, if any.
@@ -196,12 +202,13 @@ pub fn is_standard_stream(path: &str) -> bool {
 ///
 /// Fails if no file can be written there.
 pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, AccessError> {
-    if is_standard_output(Path::new(path)) {
+    if is_descriptor_path(Path::new(path)) {
         return Ok(None);
     }
-    let path = &resolve_own_links(&scratch::to_replace(Path::new(path)))?;
+    let path = &resolve_own_links(&scratch::path_to_replace(Path::new(path)))?;
     match fs::symlink_metadata(path) {
-        _ if is_standard_output(path) => Ok(None),
+        // The path was a link to an open descriptor, so no file would be replaced.
+        _ if is_descriptor_path(path) => Ok(None),
         Ok(metadata) if metadata.is_file() => {
             access(path, Access::WRITE_OK).map_err(io::Error::from)?;
             Ok(Some(metadata))
@@ -209,6 +216,7 @@ pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, AccessErr
         Ok(_) => Err(AccessError::NotAFile),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         Err(error) => {
+            // There is no file yet, so its directory must exist and be writable.
             let directory = parent_directory(path);
             if !directory.is_dir() {
                 return Err(error.into());
@@ -231,16 +239,17 @@ pub enum Readers {
 /// Returns whether anything exists at a path, including a dangling link.
 #[must_use]
 pub fn exists(path: &str) -> bool {
-    fs::symlink_metadata(scratch::to_read(Path::new(path))).is_ok()
+    fs::symlink_metadata(scratch::path_to_read(Path::new(path))).is_ok()
 }
 
 /// Returns whether two paths refer to the same file.
 #[must_use]
 pub fn is_same(path: &str, other: &str) -> bool {
-    let target = |path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
-    path == other || matches!((target(path), target(other)), (Ok(one), Ok(two)) if one == two)
+    let file_id = |path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
+    path == other || matches!((file_id(path), file_id(other)), (Ok(one), Ok(two)) if one == two)
 }
 
+/// Returns the directory that contains a path. For a bare file name, that is `.`.
 fn parent_directory(path: &Path) -> &Path {
     path.parent().filter(|directory| *directory != Path::new("")).unwrap_or(Path::new("."))
 }
@@ -251,12 +260,12 @@ const MAX_LINKS: usize = 40;
 /// Resolves symbolic links that only this user controls.
 ///
 /// Another user could plant a link to have a file overwritten or a secret disclosed. So every link and its target must
-/// be owned by this user, in a directory where nobody else can replace them.
+/// be owned by this user or by root, in a directory where nobody else can replace them.
 fn resolve_own_links(path: &Path) -> Result<PathBuf, AccessError> {
     let mut target = path.to_owned();
     for _ in 0..MAX_LINKS {
         let metadata = match fs::symlink_metadata(&target) {
-            _ if standard_stream::named_by(&target).is_some() => return Ok(target),
+            _ if standard_stream::output_named_by(&target).is_some() => return Ok(target),
             Ok(metadata) => metadata,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(target),
             Err(error) => return Err(error.into()),
@@ -265,7 +274,7 @@ fn resolve_own_links(path: &Path) -> Result<PathBuf, AccessError> {
         if !metadata.is_symlink() && target == path {
             return Ok(target);
         }
-        if !is_owned_by_user(&metadata) || !is_protected(&fs::metadata(parent_directory(&target))?) {
+        if !is_owned_by_user_or_root(&metadata) || !is_protected(&fs::metadata(parent_directory(&target))?) {
             return Err(AccessError::Link);
         }
         if !metadata.is_symlink() {
@@ -276,17 +285,24 @@ fn resolve_own_links(path: &Path) -> Result<PathBuf, AccessError> {
     Err(io::Error::from(Errno::LOOP).into())
 }
 
-/// Returns whether a file belongs to this user or to root, who needs no link to do harm.
-fn is_owned_by_user(metadata: &fs::Metadata) -> bool {
+/// Returns whether a file belongs to this user or to root. Root is not a threat here, because root could overwrite any
+/// file without planting a link.
+fn is_owned_by_user_or_root(metadata: &fs::Metadata) -> bool {
     [0, geteuid().as_raw()].contains(&metadata.uid())
 }
 
 /// Returns whether other users are unable to replace this user's entries in a directory. A sticky directory, such as
 /// /tmp, qualifies.
 fn is_protected(directory: &fs::Metadata) -> bool {
-    // Group write access is harmless for a private group, whose ID equals the user's.
-    let others = if directory.gid() == directory.uid() { 0o002 } else { 0o022 };
-    is_owned_by_user(directory) && (directory.mode() & others == 0 || directory.mode() & 0o1000 != 0)
+    const GROUP_WRITE: u32 = 0o020;
+    const OTHERS_WRITE: u32 = 0o002;
+    const STICKY: u32 = 0o1000;
+
+    // Many systems give each user a private group, whose ID equals the user's. Write access for that group is harmless.
+    let has_private_group = directory.gid() == directory.uid();
+    let unsafe_bits = if has_private_group { OTHERS_WRITE } else { GROUP_WRITE | OTHERS_WRITE };
+    is_owned_by_user_or_root(directory)
+        && (directory.mode() & unsafe_bits == 0 || directory.mode() & STICKY != 0)
 }
 
 /// Creates or [replaces](replace()) a file that a command names. Symbolic links are followed only if this user controls
@@ -294,35 +310,40 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be written. It then has its old content.
+/// Fails if the file cannot be written. The file then still has its old content.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
     access_log::note_write(path.as_ref());
-    let mut path = scratch::to_write(path.as_ref());
+    let mut path = scratch::path_to_write(path.as_ref());
     if standard_stream::leads_to_stdout(&path) {
         let rule = scratch::stdout_rule();
         access_log::note_stdout(rule);
         path = rule.destination(&path)?.to_owned();
     }
 
-    let target = if is_standard_output(&path) { path.clone() } else { resolve_own_links(&path)? };
+    let target = if is_descriptor_path(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
     let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;
 
-    if scratch::is_valuable(&path, &staged, readers) {
-        // Writing the same bytes would make the file look new, so that a later, different write would not keep it.
+    if scratch::must_keep_old_file(&path, &staged, readers) {
+        // The old file may hold a key. If it already has the new content, it needs no copy, but it must not be
+        // rewritten either. Only files with an old modification time are kept, so a rewrite would let a later write
+        // with other content destroy the key.
         if staged.is_unchanged() {
             return Ok(staged.commit_mode()?);
         }
-        scratch::keep(&path, &staged)?;
+        scratch::keep_old_file(&path, &staged)?;
     }
 
+    // The file is opened with `O_NOFOLLOW`, so `ELOOP` means that a link has appeared since the path was resolved.
     staged.commit().map_err(|error| match Errno::from_io_error(&error) {
         Some(Errno::LOOP) => AccessError::Link,
         _ => error.into(),
     })
 }
 
-/// Checks that writing to a path destroys nothing: it is absent, empty, or has a size that `is_of_kind` accepts.
+/// Checks that writing to a path destroys nothing of value. The file must be absent, be empty, or be of the kind that
+/// is about to be written. `is_of_kind` decides the last case, and receives the file's size. `kind` names the kind in
+/// the error, as in `a token file`.
 ///
 /// # Errors
 ///

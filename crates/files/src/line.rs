@@ -11,8 +11,8 @@ use super::{AccessError, Text};
 /// The limit on a line's length, in bytes.
 const MAX_LINE: usize = 1024;
 
-/// Reads one line, and returns it with the offset of the next. A file is read at `start`; a pipe blocks until its next
-/// line arrives. Trailing spaces are kept.
+/// Reads one line, and returns it with the offset of the next line. A regular file is read from the offset `start`. A
+/// pipe is read from where it is, and the call blocks until a line arrives. Trailing spaces are kept.
 ///
 /// # Errors
 ///
@@ -26,9 +26,9 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
     let is_file = file.metadata()?.is_file();
     let mut encoding = Encoding::Utf8;
     if is_file {
-        let mut mark = [0; 2];
-        file.read_at(&mut mark, 0)?;
-        encoding = Encoding::of(&mark);
+        let mut byte_order_mark = [0; 2];
+        file.read_at(&mut byte_order_mark, 0)?;
+        encoding = Encoding::of(&byte_order_mark);
         file.seek(SeekFrom::Start(start))?;
     }
 
@@ -40,19 +40,20 @@ pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
             return Err(AccessError::TooLarge(MAX_LINE as u64));
         }
         line.extend_from_slice(&byte);
+        // A pipe cannot be inspected in advance, so its encoding is detected from the first bytes of this line.
         if !is_file {
             encoding = Encoding::of(&line);
         }
     }
 
-    let next = start.saturating_add(line.len() as u64);
+    let next_start = start.saturating_add(line.len() as u64);
     let content = if is_complete(&line, encoding) { line.strip_suffix(encoding.line_end()) } else { None };
     let text = Text::decode_as(encoding, content.unwrap_or(&line))?.without_carriage_return();
-    if text.is_empty() { Err(AccessError::Empty) } else { Ok((text, next)) }
+    if text.is_empty() { Err(AccessError::Empty) } else { Ok((text, next_start)) }
 }
 
-/// Returns whether a line is complete. In UTF-16 the terminator must be aligned: halves of two characters can look like
-/// one.
+/// Returns whether `line` ends with a line feed. In UTF-16, the line feed must begin at an even offset, because the
+/// second byte of one character and the first byte of the next can also look like a line feed.
 fn is_complete(line: &[u8], encoding: Encoding) -> bool {
     let end = encoding.line_end();
     line.len().is_multiple_of(end.len()) && line.ends_with(end)

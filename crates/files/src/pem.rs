@@ -1,7 +1,8 @@
 //! The reader of all PEM files: certificates, private keys and public keys.
 //!
-//! It accepts what concatenating, pasting and editing do to a file: missing or blank lines, indentation, other line
-//! endings, and text around the blocks. A block of the wanted kind is either returned or reported.
+//! The reader tolerates what concatenating, pasting and editing do to a file: missing line breaks, blank lines,
+//! indentation, other line endings, and text around the blocks. A damaged block of the wanted kind is reported, not
+//! skipped, unless it is commented out or is only mentioned in a sentence.
 
 use std::path::Path;
 
@@ -16,6 +17,7 @@ use crate::warning::warn;
 pub struct DamagedPem {
     line: usize,
     label: String,
+    /// What is wrong, as the end of a sentence, such as `has no END line`.
     flaw: &'static str,
 }
 
@@ -23,7 +25,7 @@ pub struct DamagedPem {
 ///
 /// # Errors
 ///
-/// Fails if one of them is damaged.
+/// Fails if any of these blocks is damaged.
 pub fn pem_blocks(path: &Path, content: &[u8], is_wanted: fn(&str) -> bool) -> Result<Vec<Pem>, DamagedPem> {
     blocks(path, &pem_lines(content), is_wanted).into_iter().collect()
 }
@@ -47,6 +49,7 @@ pub fn first_pem_block(
     Ok(first)
 }
 
+/// Pairs the BEGIN and END boundaries of the wanted labels, and decodes the text between each pair.
 fn blocks(path: &Path, text: &str, is_wanted: fn(&str) -> bool) -> Vec<Result<Pem, DamagedPem>> {
     let mut blocks = Vec::new();
     let mut boundaries = boundaries(text, is_wanted).into_iter().peekable();
@@ -69,6 +72,8 @@ fn blocks(path: &Path, text: &str, is_wanted: fn(&str) -> bool) -> Vec<Result<Pe
                 .ok_or_else(|| damaged("is damaged")),
             None => Err(damaged("has no END line")),
         };
+        // A sentence may mention a BEGIN line without beginning a block. So a boundary in prose counts only if a valid
+        // block follows it.
         if !first.is_commented_out() && (block.is_ok() || !first.is_in_prose()) {
             blocks.push(block);
         }
@@ -84,22 +89,29 @@ const END: &str = "END";
 struct Boundary<'a> {
     keyword: &'static str,
     label: &'a str,
-    /// The offsets of the keyword, and of the text after the label.
+    /// The offset of the keyword in the whole text.
     start: usize,
+    /// The offset of the text after the label.
     end: usize,
+    /// The line's number, counted from 1.
     line: usize,
     /// The line's text before the dashes.
     prefix: &'a str,
 }
 
 impl Boundary<'_> {
-    /// A comment that lacks its final newline runs into the boundary, and does not count.
+    /// Returns whether the boundary is in a comment, as in `# -----BEGIN CERTIFICATE-----`.
+    ///
+    /// If a comment has lost its line break, a real boundary follows it on the same line, as in
+    /// `# my CA-----BEGIN CERTIFICATE-----`. So a boundary is not commented out if it directly follows a letter or a
+    /// digit, or if the line has an earlier run of dashes, such as another boundary.
     fn is_commented_out(&self) -> bool {
         self.prefix.starts_with(['#', ';', '/'])
             && !self.prefix.contains("--")
             && !self.prefix.ends_with(char::is_alphanumeric)
     }
 
+    /// Returns whether the boundary seems to be in a sentence, as in `Paste the -----BEGIN CERTIFICATE----- block`.
     fn is_in_prose(&self) -> bool {
         !self.prefix.contains("--")
             && self.prefix.contains(char::is_lowercase)
@@ -107,25 +119,26 @@ impl Boundary<'_> {
     }
 }
 
-/// Finds the boundaries. Their dashes are not counted, because word processors replace them.
+/// Finds the boundaries that have a wanted label. A boundary may have any number of dashes, even none, because word
+/// processors replace the dashes with characters that `pem_lines` drops.
 fn boundaries(text: &str, is_wanted: fn(&str) -> bool) -> Vec<Boundary<'_>> {
     let mut found = Vec::new();
-    let mut offset = 0;
+    let mut line_start = 0;
     for (line, content) in (1..).zip(text.split_inclusive(['\n', '\r'])) {
-        let mut at = 0;
+        let mut column = 0;
         for piece in content.split('-') {
             let keyword = [BEGIN, END].into_iter().find(|keyword| piece.starts_with(keyword));
             if let Some(keyword) = keyword
                 && let Some(label) =
                     piece.strip_prefix(keyword).map(str::trim).filter(|label| is_wanted(label))
             {
-                let prefix = content.get(..at).unwrap_or_default().trim_end_matches('-');
-                let start = offset + at;
+                let prefix = content.get(..column).unwrap_or_default().trim_end_matches('-');
+                let start = line_start + column;
                 found.push(Boundary { keyword, label, start, end: start + piece.len(), line, prefix });
             }
-            at += piece.len() + 1;
+            column += piece.len() + 1;
         }
-        offset += content.len();
+        line_start += content.len();
     }
     found
 }
@@ -133,16 +146,20 @@ fn boundaries(text: &str, is_wanted: fn(&str) -> bool) -> Vec<Boundary<'_>> {
 /// Decodes the text between two boundaries, by restoring the layout that the crate `pem` expects.
 fn decode(label: &str, body: &str) -> Option<Pem> {
     let lines = || body.trim_matches('-').split(['\n', '\r']);
+    // Allocate more than enough at once: a growing string would leave copies of a private key in freed memory.
     let mut text = Zeroizing::new(String::with_capacity(2 * (body.len() + label.len()) + 64));
     text.extend(["-----BEGIN ", label, "-----\n"]);
+    // A line with a colon is a header, such as `Proc-Type: 4,ENCRYPTED`. A blank line ends the headers.
     text.extend(lines().filter(|line| line.contains(':')).flat_map(|header| [header, "\n"]));
     text.push('\n');
-    let start = text.len();
+    let base64_start = text.len();
     text.extend(lines().filter(|line| !line.contains(':')).flat_map(str::split_whitespace));
-    let length = text.len() - start;
-    text.extend((length..length.next_multiple_of(4)).map(|_| '='));
+    // Restore any missing Base64 padding.
+    let base64_length = text.len() - base64_start;
+    text.extend((base64_length..base64_length.next_multiple_of(4)).map(|_| '='));
     text.extend(["\n-----END ", label, "-----\n"]);
-    // The crate would stop at a boundary within the text.
+    // If the body contains the END line of another label, the crate could stop there and ignore the rest. Such a block
+    // counts as damaged.
     ::pem::parse(text.as_bytes()).ok().filter(|_| !body.contains("-END "))
 }
 

@@ -1,4 +1,4 @@
-//! Pipes that are named in place of a file, such as `<(…)` and `/dev/stdin`.
+//! Reads pipes that a user names in place of a file, such as `<(…)` and `/dev/stdin`.
 
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Read};
@@ -12,24 +12,29 @@ use rustix::fs::OFlags;
 
 use crate::{AccessError, is_standard_input};
 
-/// The device and inode numbers of the pipes that carry scripts. They are the process's: any thread that read one would
-/// take its data away.
+/// The device and inode numbers of the pipes from which the program reads scripts of commands. The list is shared by
+/// all threads, because a read on any thread would take data away from the script.
 static SCRIPTS: Mutex<Vec<(u64, u64)>> = Mutex::new(Vec::new());
 
-/// Notes that a path carries a script. If it is a pipe, it cannot be read as a file from now on, because a command would
-/// get the following commands, or nothing, as its data.
+/// Notes that the program reads its commands from `path`. If the path is a pipe, this crate refuses to open that pipe
+/// from now on. Otherwise a command that names the pipe as its input file would get the following commands, or nothing,
+/// as its data.
 pub fn reserve_for_script(path: impl AsRef<Path>) {
     let pipe = fs::metadata(path).ok().filter(is_pipe).map(|pipe| (pipe.dev(), pipe.ino()));
     let mut scripts = scripts();
-    let new = pipe.filter(|pipe| !scripts.contains(pipe));
-    scripts.extend(new);
+    if let Some(pipe) = pipe
+        && !scripts.contains(&pipe)
+    {
+        scripts.push(pipe);
+    }
 }
 
 fn scripts() -> MutexGuard<'static, Vec<(u64, u64)>> {
     SCRIPTS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Some programs, such as Node.js, give their children sockets instead of pipes.
+/// Returns whether a file is a pipe. A socket counts too, because some programs, such as Node.js, give their child
+/// processes sockets instead of pipes.
 pub(crate) fn is_pipe(file: &Metadata) -> bool {
     file.file_type().is_fifo() || file.file_type().is_socket()
 }
@@ -40,15 +45,18 @@ pub(crate) fn open(path: &Path, flags: OFlags) -> io::Result<File> {
     if scripts().contains(&(file.dev(), file.ino())) {
         return Err(io::Error::other("this pipe carries the commands"));
     }
-    // A socket cannot be opened by its path.
+    // A socket cannot be opened by its path. If it is standard input, duplicate that descriptor instead.
     if file.file_type().is_socket() && path.to_str().is_some_and(is_standard_input) {
         return Ok(io::stdin().as_fd().try_clone_to_owned()?.into());
     }
     OpenOptions::new().read(true).custom_flags(flags.bits().cast_signed()).open(path)
 }
 
-/// Reads a pipe to its end. A signal ends the wait for a writer that never comes: unlike `open` and `read`, `poll` is not
-/// restarted.
+/// Reads a pipe to its end.
+///
+/// A named pipe may never get a writer, so a signal such as Ctrl-C must be able to end the wait. The system restarts a
+/// blocking `open` or `read` after a signal, but it does not restart `poll`. So the pipe is opened without blocking,
+/// and all waiting happens in `poll`.
 pub(crate) fn read(path: &Path, limit: u64) -> Result<Vec<u8>, AccessError> {
     let mut pipe = open(path, OFlags::NONBLOCK)?.take(limit.saturating_add(1));
     let mut content = Vec::new();

@@ -1,7 +1,7 @@
-//! Replaces a file, so that it is either old or new, and keeps its owner, links and mode.
+//! Replaces a file's content, atomically where possible. The file keeps its owner, its links and its mode.
 //!
-//! The new content is written beside the file, and renamed over it. Where that is impossible, or would change more than
-//! the content, the file is overwritten in place.
+//! The new content is written to a temporary file in the same directory, which is then renamed over the old file. Where
+//! that is impossible, or would change more than the content, the file is overwritten in place, which is not atomic.
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
@@ -14,46 +14,52 @@ use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::standard_stream::{self, is_open_file, resolve_links};
+use crate::standard_stream::{self, is_descriptor_or_proc_path, resolve_links};
 use crate::{Readers, parent_directory, read_regular};
 
-/// Creates or replaces a file that belongs to the program, such as a transcript. It follows any symbolic link, and ignores
-/// the thread's [`Protection`](crate::Protection). Commands use [`write`](crate::write()).
+/// Creates or replaces a file that the program itself produces, such as a transcript of a session. This function
+/// follows any symbolic link, and ignores the thread's [`Protection`](crate::Protection). For a file that a command
+/// names, use [`write`](crate::write()).
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be written, or is read-only. It then has its old content.
+/// Fails if the file cannot be written, or is read-only. The file then still has its old content.
 pub fn replace(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> io::Result<()> {
     check_writable(path.as_ref())?;
     StagedFile::new(path.as_ref(), content, readers)?.commit()
 }
 
-/// Like [`replace`], for a report that other users' jobs may replace: only the umask limits the mode of a new file.
+/// Like [`replace`], but for a report that jobs of other users may have to replace later. A new file is therefore
+/// writable by everybody, as far as the umask allows.
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be written, or is read-only. It then has its old content.
+/// Fails if the file cannot be written, or is read-only. The file then still has its old content.
 pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
     let target = resolve_links(path)?;
     check_writable(&target)?;
     StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit()
 }
 
-/// A rename would also replace a file that its owner has made read-only.
+/// Fails if a file exists and may not be written. A rename needs no permission on the file that it replaces, so without
+/// this check a read-only file would be replaced too.
 pub(crate) fn check_writable(path: &Path) -> io::Result<()> {
-    // An open descriptor needs no permission, and may be another user's, as under sudo.
-    if standard_stream::named_by(path).is_some() {
+    // Standard output and standard error are already open, so they need no permission. They may even belong to another
+    // user, as under sudo.
+    if standard_stream::output_named_by(path).is_some() {
         return Ok(());
     }
     match access(path, Access::WRITE_OK) {
         Ok(()) | Err(Errno::NOENT) => Ok(()),
-        // The cause must not depend on who asks: a transcript that root has recorded also runs for others.
+        // For a directory, root passes this check and gets `EISDIR` later, whereas another user may get `EACCES` here.
+        // Report `EISDIR` to everybody, so that a session that root has recorded prints the same message for other
+        // users.
         Err(_) if path.is_dir() => Err(Errno::ISDIR.into()),
         Err(error) => Err(error.into()),
     }
 }
 
-/// The new content of a file. Dropping it leaves the file as it is.
+/// The new content of a file, ready to be [committed](Self::commit). Dropping this value leaves the file as it is.
 pub struct StagedFile {
     target: PathBuf,
     content: Zeroizing<Vec<u8>>,
@@ -61,8 +67,11 @@ pub struct StagedFile {
     method: Method,
 }
 
+/// How the new content gets into the target.
 enum Method {
+    /// This temporary file already has the new content, and is renamed over the target.
     Rename(NamedTempFile),
+    /// The target is overwritten in place.
     Overwrite,
     /// The target is a pipe, a device or one of this process's other open files.
     Stream,
@@ -75,7 +84,8 @@ pub(crate) const NEW_MODE: u32 = 0o644;
 const REPORT_MODE: u32 = 0o666;
 const SECRET_MODE: u32 = 0o600;
 
-/// Refuses a link that has appeared since the path was resolved: somebody else has planted it.
+/// The flag that makes `open` refuse a symbolic link. The target's links have already been resolved, so if it is a link
+/// now, somebody else has planted that link.
 const NO_LINK: i32 = OFlags::NOFOLLOW.bits().cast_signed();
 
 impl StagedFile {
@@ -88,11 +98,14 @@ impl StagedFile {
         Self::at(resolve_links(path)?, content, readers, NEW_MODE)
     }
 
-    /// Like [`new`](Self::new), for a path whose links have been resolved. `mode` is that of a new file without a secret.
+    /// Like [`new`](Self::new), for a path whose links have been resolved. `mode` applies only if the file does not
+    /// exist yet and `readers` is [`Readers::Everybody`].
     pub(crate) fn at(target: PathBuf, content: &[u8], readers: Readers, mode: u32) -> io::Result<Self> {
         let method = match fs::symlink_metadata(&target) {
-            _ if let Some(descriptor) = standard_stream::named_by(&target) => Method::Descriptor(descriptor),
-            Ok(old) if old.is_file() => method_for(&target, &old, content, readers)?,
+            _ if let Some(descriptor) = standard_stream::output_named_by(&target) => {
+                Method::Descriptor(descriptor)
+            }
+            Ok(old) if old.is_file() => choose_method(&target, &old, content, readers)?,
             Ok(_) => Method::Stream,
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             Err(_) => {
@@ -103,7 +116,8 @@ impl StagedFile {
         Ok(Self { target, content: Zeroizing::new(content.to_vec()), readers, method })
     }
 
-    /// Returns whether the content goes to a pipe, a device or an open file, where it replaces nothing that could be kept.
+    /// Returns whether the content goes to a pipe, a device or an open descriptor. There is then no old file to back
+    /// up.
     pub(crate) fn is_stream(&self) -> bool {
         matches!(self.method, Method::Stream | Method::Descriptor(_))
     }
@@ -116,11 +130,13 @@ impl StagedFile {
 
     /// Gives the old file the mode that the new one would have. Its content and modification time stay.
     pub(crate) fn commit_mode(self) -> io::Result<()> {
-        restrict(&OpenOptions::new().read(true).custom_flags(NO_LINK).open(&self.target)?, self.readers)
+        let old = OpenOptions::new().read(true).custom_flags(NO_LINK).open(&self.target)?;
+        restrict_if_secret(&old, self.readers)
     }
 
-    /// Keeps the old file, with its owner, mode and modification time, under the first unused name. `name` makes one from
-    /// the file's path and a number, which is empty at first.
+    /// Copies the old file, with its owner, mode and modification time, to the first unused name, and returns that
+    /// name. The function `name` builds each candidate from the file's path and a number, which is `""`, then `"2"`,
+    /// `"3"` and so on.
     ///
     /// # Errors
     ///
@@ -129,10 +145,11 @@ impl StagedFile {
         let old = File::open(&self.target)?;
         let metadata = old.metadata()?;
         let mut copy = write_beside(&self.target, &old, SECRET_MODE)?;
-        // A copy that looked new would not be kept in its turn. Some file systems cannot set the time.
+        // A `Protection` keeps only key files with an old modification time. The copy needs the old time too, so that
+        // it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is ignored.
         let _ = metadata.modified().and_then(|time| copy.as_file().set_modified(time));
-        // Only root can give a file away. Anyone else owns the copy.
-        let _ = imitate(copy.as_file(), &metadata, Readers::Everybody);
+        // Only root can give a file to another owner. If that fails, the copy belongs to this user.
+        let _ = copy_owner_and_mode(copy.as_file(), &metadata, Readers::Everybody);
         for count in 1_u32.. {
             let name = name(&self.target, &if count == 1 { String::new() } else { count.to_string() });
             match copy.persist_noclobber(&name) {
@@ -163,30 +180,36 @@ impl StagedFile {
             Method::Overwrite => overwrite(&target, &content, readers),
             Method::Stream => {
                 let mut options = OpenOptions::new();
-                if !is_open_file(&target) {
+                // A path such as `/dev/fd/3` is itself a link, which must be followed.
+                if !is_descriptor_or_proc_path(&target) {
                     options.custom_flags(NO_LINK);
                 }
                 let mut file = options.write(true).truncate(true).open(&target)?;
-                restrict(&file, readers)?;
+                restrict_if_secret(&file, readers)?;
                 file.write_all(&content)
             }
             Method::Descriptor(descriptor) => {
-                restrict(&descriptor.try_clone_to_owned()?.into(), readers)?;
+                restrict_if_secret(&descriptor.try_clone_to_owned()?.into(), readers)?;
                 standard_stream::write_all(descriptor, &content)
             }
         }
     }
 }
 
-fn method_for(target: &Path, old: &Metadata, content: &[u8], readers: Readers) -> io::Result<Method> {
+/// Chooses how to replace an existing regular file. A rename is preferred, because it is atomic.
+fn choose_method(target: &Path, old: &Metadata, content: &[u8], readers: Readers) -> io::Result<Method> {
     let is_writable = access(target, Access::WRITE_OK).is_ok();
     let new = match write_beside(target, content, SECRET_MODE) {
+        // The directory does not accept a temporary file, but the target itself can be written.
         Err(error) if is_writable && is_forbidden(&error) => return Ok(Method::Overwrite),
         new => new?,
     };
+    // A rename would lose the old file's ACL and its other hard links, and also its owner if that cannot be copied. In
+    // these cases, the file is overwritten in place, provided that it can be written.
     let has_acl = getxattr(target, "system.posix_acl_access", &mut [0_u8; 0]).is_ok();
-    let is_equivalent = imitate(new.as_file(), old, readers).is_ok() && old.nlink() == 1 && !has_acl;
-    Ok(if is_equivalent || !is_writable { Method::Rename(new) } else { Method::Overwrite })
+    let rename_loses_nothing =
+        copy_owner_and_mode(new.as_file(), old, readers).is_ok() && old.nlink() == 1 && !has_acl;
+    Ok(if rename_loses_nothing || !is_writable { Method::Rename(new) } else { Method::Overwrite })
 }
 
 fn is_forbidden(error: &io::Error) -> bool {
@@ -196,7 +219,8 @@ fn is_forbidden(error: &io::Error) -> bool {
 
 /// Writes a temporary file in the target's directory, because a rename is atomic only within one file system.
 fn write_beside(target: &Path, mut content: impl Read, mode: u32) -> io::Result<NamedTempFile> {
-    // The errors of `tempfile`'s own functions would name the temporary file.
+    // The file is opened by this closure, because the errors of `tempfile`'s own functions would name the temporary
+    // file.
     let create = |path: &Path| OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
     let mut file = tempfile::Builder::new().make_in(parent_directory(target), create)?;
     io::copy(&mut content, file.as_file_mut())?;
@@ -206,41 +230,44 @@ fn write_beside(target: &Path, mut content: impl Read, mode: u32) -> io::Result<
 }
 
 /// Gives a new file the old one's owner and, unless it holds a secret, its mode.
-fn imitate(new: &File, old: &Metadata, readers: Readers) -> io::Result<()> {
-    let owned = fchown(new, Some(old.uid()), Some(old.gid()));
+fn copy_owner_and_mode(new: &File, old: &Metadata, readers: Readers) -> io::Result<()> {
+    let chown_result = fchown(new, Some(old.uid()), Some(old.gid()));
     // The mode comes last, because a change of owner clears some of its bits.
     if readers == Readers::Everybody {
         new.set_permissions(old.permissions())?;
     }
-    owned
+    chown_result
 }
 
-/// Overwrites a file in place. It is not truncated first, so that a full disk still has room for the old content.
+/// Overwrites a file in place, and tries to restore the old content if that fails. The file is not truncated first, so
+/// it keeps its blocks, and the old content still fits even if the disk is full.
 fn overwrite(target: &Path, content: &[u8], readers: Readers) -> io::Result<()> {
     let file = OpenOptions::new().write(true).custom_flags(NO_LINK).open(target)?;
-    restrict(&file, readers)?;
-    let length = file.metadata()?.len();
+    restrict_if_secret(&file, readers)?;
+    let old_length = file.metadata()?.len();
     let mut old = Zeroizing::new(Vec::with_capacity(content.len()));
-    // A file that may only be written cannot be restored.
+    // Save the bytes that will be overwritten. If the file is write-only, go on without a way to restore them.
     let _ = File::open(target).and_then(|file| file.take(content.len() as u64).read_to_end(&mut old));
     if let Err(error) = file.write_all_at(content, 0).and_then(|()| file.sync_all()) {
-        // If this fails too, the first error is the one to report.
-        let _ = file.set_len(length).and_then(|()| file.write_all_at(&old, 0));
+        // If restoring fails too, the first error is the one to report.
+        let _ = file.set_len(old_length).and_then(|()| file.write_all_at(&old, 0));
         return Err(error);
     }
     file.set_len(content.len() as u64)?;
     file.sync_all()
 }
 
-fn restrict(file: &File, readers: Readers) -> io::Result<()> {
-    // A device, such as /dev/null, is everybody's.
+/// Makes a file accessible only to its owner, if it is to hold a secret.
+fn restrict_if_secret(file: &File, readers: Readers) -> io::Result<()> {
+    // A device, such as /dev/null, is shared by all users, so its mode must not change.
     if readers == Readers::Owner && file.metadata()?.is_file() {
         file.set_permissions(Permissions::from_mode(SECRET_MODE))?;
     }
     Ok(())
 }
 
-/// Makes a rename durable. Some directories cannot be opened, and some file systems cannot sync one.
+/// Makes a rename durable. Some directories cannot be opened, and some file systems cannot sync a directory, so these
+/// errors are ignored.
 fn sync_directory(directory: &Path) -> io::Result<()> {
     use io::ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
     match File::open(directory).and_then(|directory| directory.sync_all()) {

@@ -1,4 +1,9 @@
-//! Protects the user's files from commands that run on a temporary cluster.
+//! Protects the user's files from commands that run on a test cluster.
+//!
+//! A test run must not overwrite a real key file with a key that ends with the test. So a thread can have a
+//! [`Protection`], which works in one of two ways. It may redirect each write to a *stand-in*, a file in a scratch
+//! directory that later reads find in place of the named file. Or it may let writes through, but first copy an old file
+//! that may hold a key.
 
 use std::cell::RefCell;
 use std::fs;
@@ -13,7 +18,7 @@ use zeroize::Zeroizing;
 use crate::standard_stream::{StdoutRule, leads_to_stdout};
 use crate::warning::warn;
 use crate::{
-    Readers, StagedFile, is_standard_output, limit, os_error_text, parent_directory, pem_lines, read_regular,
+    Readers, StagedFile, is_descriptor_path, limit, os_error_text, parent_directory, pem_lines, read_regular,
 };
 
 thread_local! {
@@ -24,11 +29,11 @@ thread_local! {
 #[derive(Clone, Debug, Default)]
 pub struct Protection {
     rule: Rule,
-    /// Where a relative path is read if the working directory does not have it.
+    /// The directory in which a relative path is read if the working directory has no such file.
     fallback: Option<PathBuf>,
-    /// Whether an overlay also takes a file whose directory is missing.
+    /// Whether `Rule::Overlay` lets a write succeed although the file's directory does not exist.
     assumes_directories: bool,
-    /// `None` keeps the rule that the thread already has.
+    /// What happens to a write that names standard output. `None` keeps the rule that the thread already has.
     stdout_rule: Option<StdoutRule>,
 }
 
@@ -38,9 +43,11 @@ enum Rule {
     None,
     /// Every file goes into this directory, whichever path it names.
     Scratch(PathBuf),
-    /// Every file goes into this directory, but a write that would fail without it still fails.
+    /// Like `Scratch`, but only for regular files that could also be written where they are named. Any other write goes
+    /// to its named path, so it fails, or reaches a pipe or a device, as usual.
     Overlay(PathBuf),
-    /// A file that may hold a key is kept under another name, unless it was written after this time.
+    /// Before a file that may hold a key is replaced, it is copied to another name. If a time is given, a file that was
+    /// written after that time is not copied.
     KeepKeys(Option<SystemTime>),
 }
 
@@ -61,14 +68,19 @@ impl Protection {
         Self::of(Rule::Overlay(directory.to_owned()))
     }
 
-    /// Returns a policy that keeps a file under another name if it is a private key in PEM, or if a secret replaces it.
+    /// Returns a policy that copies a file to another name before replacing it, if the file is a private key in PEM or
+    /// if its new content is a secret.
     #[must_use]
     pub fn keeping_keys() -> Self {
         Self::of(Rule::KeepKeys(None))
     }
 
-    /// Like [`keeping_keys`](Self::keeping_keys), but keeps no file that was written after the last entry was added to
-    /// `directory`. That is a time of the file system, whose clock is coarser than the program's.
+    /// Like [`keeping_keys`](Self::keeping_keys), but only for files that are at least as old as the modification time
+    /// of `directory`. Callers pass a directory that was created when a test cluster started, so the files that the
+    /// test itself has written are not copied.
+    ///
+    /// The time is taken from a directory because the file system's clock is coarser than the program's, so times of
+    /// the two clocks cannot be compared reliably.
     #[must_use]
     pub fn keeping_keys_as_old_as(directory: &Path) -> Self {
         Self::of(Rule::KeepKeys(fs::metadata(directory).and_then(|directory| directory.modified()).ok()))
@@ -86,7 +98,9 @@ impl Protection {
         Self { stdout_rule: Some(rule), ..self }
     }
 
-    /// Says whether this thread's [overlay](Self::overlay) takes a file whose directory is missing, until that policy ends.
+    /// Sets whether this thread's [overlay](Self::overlay) lets a write succeed although the file's directory does not
+    /// exist. This suits an example in a manual, whose reader is expected to create the directory. The setting lasts
+    /// until the enclosing call of [`apply`](Self::apply) returns.
     pub fn assume_directories(is_assumed: bool) {
         PROTECTION.with_borrow_mut(|protection| protection.assumes_directories = is_assumed);
     }
@@ -94,23 +108,27 @@ impl Protection {
     /// Returns the protection of this thread, for use in another.
     #[must_use]
     pub fn current() -> Self {
-        // A program may initialize the PKCS #11 library on a thread that is exiting.
+        // A program may initialize the PKCS #11 library on a thread that is exiting. If that thread's local variables
+        // are already gone, it has the default policy.
         PROTECTION.try_with(|protection| protection.borrow().clone()).unwrap_or_default()
     }
 
-    /// Runs `work` under this policy. Only a scratch directory overrides a policy that the thread already has.
+    /// Runs `work` under this policy, combined with the policy that the thread already has.
+    ///
+    /// If the thread already redirects writes or keeps keys, it goes on doing so, unless this policy has a scratch
+    /// directory of its own. Other settings that this policy leaves unset are inherited.
     pub fn apply<T>(&self, work: impl FnOnce() -> T) -> T {
         let current = Self::current();
-        let is_weaker =
+        let keeps_current_rule =
             matches!(self.rule, Rule::None | Rule::KeepKeys(_)) && !matches!(current.rule, Rule::None);
-        let rule = if is_weaker { current.rule } else { self.rule.clone() };
+        let rule = if keeps_current_rule { current.rule } else { self.rule.clone() };
         let fallback = self.fallback.clone().or(current.fallback);
         let assumes_directories = self.assumes_directories || current.assumes_directories;
         let stdout_rule = self.stdout_rule.or(current.stdout_rule);
-        let before = PROTECTION.replace(Self { rule, fallback, assumes_directories, stdout_rule });
-        let done = work();
-        PROTECTION.set(before);
-        done
+        let outer_policy = PROTECTION.replace(Self { rule, fallback, assumes_directories, stdout_rule });
+        let result = work();
+        PROTECTION.set(outer_policy);
+        result
     }
 }
 
@@ -119,8 +137,8 @@ pub(crate) fn stdout_rule() -> StdoutRule {
     Protection::current().stdout_rule.unwrap_or_default()
 }
 
-/// Returns where a file is written.
-pub(crate) fn to_write(path: &Path) -> PathBuf {
+/// Returns where a write to `path` really goes: to its stand-in, or to the path itself.
+pub(crate) fn path_to_write(path: &Path) -> PathBuf {
     match Protection::current().rule {
         Rule::Scratch(directory) => stand_in(&directory, path),
         Rule::Overlay(directory) if is_writable_file(path) || has_assumed_directory(path) => {
@@ -130,51 +148,60 @@ pub(crate) fn to_write(path: &Path) -> PathBuf {
     }
 }
 
-/// Returns the file that a write would seem to replace.
-pub(crate) fn to_replace(path: &Path) -> PathBuf {
+/// Returns the file that a write to `path` would replace, as the user sees it. Under an overlay, that is the user's own
+/// file until a stand-in has been written, so that a command still refuses to overwrite a file of the wrong kind.
+pub(crate) fn path_to_replace(path: &Path) -> PathBuf {
     if matches!(Protection::current().rule, Rule::Overlay(_)) && !has_assumed_directory(path) {
-        as_written(path)
+        stand_in_if_written(path)
     } else {
-        to_write(path)
+        path_to_write(path)
     }
 }
 
+/// Returns whether a file's directory is missing, and the policy says to act as if it existed.
 fn has_assumed_directory(path: &Path) -> bool {
     Protection::current().assumes_directories
         && parent_directory(path).try_exists().is_ok_and(|exists| !exists)
 }
 
-pub(crate) fn to_read(path: &Path) -> PathBuf {
-    let own = as_written(path);
-    let fallback = Protection::current().fallback.map(|directory| directory.join(path));
-    fallback.filter(|fallback| !own.exists() && fallback.exists()).unwrap_or(own)
+/// Returns where `path` is really read. That is the first of these that exists: its stand-in, the path itself, and the
+/// path within the fallback directory. If none exists, it is the path itself.
+pub(crate) fn path_to_read(path: &Path) -> PathBuf {
+    let preferred = stand_in_if_written(path);
+    match Protection::current().fallback.map(|directory| directory.join(path)) {
+        Some(fallback) if !preferred.exists() && fallback.exists() => fallback,
+        Some(_) | None => preferred,
+    }
 }
 
-/// Returns the file's stand-in, if one has been written.
-fn as_written(path: &Path) -> PathBuf {
+/// Returns the file's stand-in if that has been written, and otherwise the path itself.
+fn stand_in_if_written(path: &Path) -> PathBuf {
     let (Rule::Scratch(directory) | Rule::Overlay(directory)) = Protection::current().rule else {
         return path.to_owned();
     };
-    Some(stand_in(&directory, path)).filter(|written| written.exists()).unwrap_or_else(|| path.to_owned())
+    let stand_in = stand_in(&directory, path);
+    if stand_in.exists() { stand_in } else { path.to_owned() }
 }
 
-/// Returns a file's path in the scratch directory. The name is a hash, so that no `..` or link leads outside.
+/// Returns the path of a file's stand-in. Its name is a hash, so that no `..` or link leads out of `directory`.
 fn stand_in(directory: &Path, path: &Path) -> PathBuf {
     let mut hasher = DefaultHasher::new();
     path::absolute(path).ok().hash(&mut hasher);
     directory.join(hasher.finish().to_string())
 }
 
+/// Returns whether a regular file could be replaced or created at `path`.
 fn is_writable_file(path: &Path) -> bool {
     match fs::metadata(path) {
-        _ if is_standard_output(path) || leads_to_stdout(path) => false,
-        Ok(there) => there.is_file() && access(path, Access::WRITE_OK).is_ok(),
+        _ if is_descriptor_path(path) || leads_to_stdout(path) => false,
+        Ok(metadata) => metadata.is_file() && access(path, Access::WRITE_OK).is_ok(),
         Err(_) => parent_directory(path).is_dir() && access(parent_directory(path), Access::WRITE_OK).is_ok(),
     }
 }
 
-/// Returns whether the policy values the file that is about to be replaced.
-pub(crate) fn is_valuable(path: &Path, new: &StagedFile, readers: Readers) -> bool {
+/// Returns whether the file at `path` must be copied before `new` replaces it, because it may hold a key. That is
+/// assumed if the file is a private key in PEM, or if the new content is a secret.
+pub(crate) fn must_keep_old_file(path: &Path, new: &StagedFile, readers: Readers) -> bool {
     let Rule::KeepKeys(start) = Protection::current().rule else { return false };
     // An empty file, such as `mktemp` creates, has nothing to lose.
     let has_old_content =
@@ -183,8 +210,8 @@ pub(crate) fn is_valuable(path: &Path, new: &StagedFile, readers: Readers) -> bo
     is_at_risk && (readers == Readers::Owner || is_private_key(path))
 }
 
-/// Keeps the file that is about to be replaced under another name, and says so.
-pub(crate) fn keep(path: &Path, new: &StagedFile) -> io::Result<()> {
+/// Copies the file that is about to be replaced to another name, and warns the user.
+pub(crate) fn keep_old_file(path: &Path, new: &StagedFile) -> io::Result<()> {
     let kept = new.back_up(backup_name).map_err(|error| {
         io::Error::other(format!("the old file may be a key, and cannot be kept: {}", os_error_text(&error)))
     })?;
@@ -192,7 +219,8 @@ pub(crate) fn keep(path: &Path, new: &StagedFile) -> io::Result<()> {
     Ok(())
 }
 
-/// A time in the future comes from another clock, and does not tell when the file was written.
+/// Returns whether a file is known to have been written after `start`. A modification time in the future does not
+/// count, because it comes from another clock and does not tell when the file was written.
 fn is_written_after(file: &fs::Metadata, start: Option<SystemTime>) -> bool {
     let (Ok(written), Some(start)) = (file.modified(), start) else { return false };
     start < written && written <= SystemTime::now()
@@ -203,7 +231,8 @@ fn is_private_key(path: &Path) -> bool {
     content.is_ok_and(|content| pem_lines(&content).contains("PRIVATE KEY-"))
 }
 
-/// Keeps the extension, so that patterns such as those of `.gitignore` still match.
+/// Returns the name for the copy of an old file: `key.pem` becomes `key-old.pem`, or `key-old2.pem` with the number 2.
+/// The extension stays, so that patterns such as those of `.gitignore` still match.
 fn backup_name(path: &Path, number: &str) -> PathBuf {
     let mut name = path.file_stem().unwrap_or_default().to_owned();
     name.push(format!("-old{number}"));

@@ -1,7 +1,8 @@
-//! Standard output and standard error, named in place of a file.
+//! Handles paths such as `/dev/stdout` and `/dev/stderr`, which a user may name in place of a file.
 //!
-//! Opening `/dev/stdout` would open its file a second time, at the beginning and without the shell's `>>`. So the
-//! descriptor that the process already has is written instead.
+//! If the shell has redirected standard output to a file, opening `/dev/stdout` would open that file a second time.
+//! Writes would then start at the file's beginning, even if the shell appends with `>>`. So the content is written to
+//! the descriptor that the process already has.
 
 use std::fs;
 use std::io;
@@ -18,7 +19,8 @@ const OUTPUT_NAMES: [&str; 3] = ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
 const ERROR_NAMES: [&str; 3] = ["/dev/stderr", "/dev/fd/2", "/proc/self/fd/2"];
 
 /// What [`write`](crate::write()) does if a command names standard output in place of a file. A program that prints a
-/// document there, such as a report, chooses this with [`Protection`](crate::Protection).
+/// document of its own there, such as a report, sets this rule with [`Protection`](crate::Protection), so that the
+/// command's content does not end up inside the document.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum StdoutRule {
     /// The content joins the program's other output.
@@ -31,7 +33,7 @@ pub enum StdoutRule {
 }
 
 impl StdoutRule {
-    /// Returns the path to write in place of `stdout`, which leads to standard output.
+    /// Applies this rule to `stdout`, a path that leads to standard output, and returns the path to write.
     pub(crate) fn destination(self, stdout: &Path) -> io::Result<&Path> {
         match self {
             Self::Allow => Ok(stdout),
@@ -68,7 +70,7 @@ fn is_among(path: &Path, names: [&str; 3]) -> bool {
 pub fn write_blocking(descriptor: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
     loop {
         match rustix::io::write(descriptor, bytes) {
-            // Whatever ends the wait, the next write shows the stream's state.
+            // The result of `poll` is ignored: if something is wrong with the stream, the next write reports it.
             Err(Errno::AGAIN | Errno::INTR) => {
                 let _ = poll(&mut [PollFd::new(&descriptor, PollFlags::OUT)], None);
             }
@@ -88,7 +90,7 @@ pub(crate) fn write_all(descriptor: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Res
 }
 
 /// Returns standard output or standard error, if the path is one of the system's names for it.
-pub(crate) fn named_by(path: &Path) -> Option<BorrowedFd<'static>> {
+pub(crate) fn output_named_by(path: &Path) -> Option<BorrowedFd<'static>> {
     if is_among(path, OUTPUT_NAMES) {
         Some(rustix::stdio::stdout())
     } else if is_among(path, ERROR_NAMES) {
@@ -98,22 +100,26 @@ pub(crate) fn named_by(path: &Path) -> Option<BorrowedFd<'static>> {
     }
 }
 
-/// Returns whether a path is one of the system's links to this process's open files.
-pub(crate) fn is_standard_output(path: &Path) -> bool {
-    named_by(path).is_some() || path.starts_with("/dev/fd")
+/// Returns whether a path names standard output, standard error, or any descriptor of this process in `/dev/fd`.
+pub(crate) fn is_descriptor_path(path: &Path) -> bool {
+    output_named_by(path).is_some() || path.starts_with("/dev/fd")
 }
 
-pub(crate) fn is_open_file(path: &Path) -> bool {
-    is_standard_output(path) || path.starts_with("/proc")
+/// Returns whether a path names a descriptor or lies in `/proc`. Such a path may be one of the system's links to an
+/// open file. That link must be opened as it is, because its target, such as `pipe:[123]`, need not be a path.
+pub(crate) fn is_descriptor_or_proc_path(path: &Path) -> bool {
+    is_descriptor_path(path) || path.starts_with("/proc")
 }
 
-/// Unlike `canonicalize`, this also follows a link to a file that does not exist yet.
+/// Follows symbolic links until the path is not a link, or is one of the system's links to an open file. Unlike
+/// `canonicalize`, this also follows a link to a file that does not exist yet.
 pub(crate) fn resolve_links(path: &Path) -> io::Result<PathBuf> {
     let mut target = path.to_owned();
     for _ in 0..MAX_LINKS {
-        let next = fs::read_link(&target).ok().filter(|_| !is_open_file(&target));
-        let Some(next) = next else { return Ok(target) };
-        target = parent_directory(&target).join(next);
+        match fs::read_link(&target) {
+            Ok(next) if !is_descriptor_or_proc_path(&target) => target = parent_directory(&target).join(next),
+            Ok(_) | Err(_) => return Ok(target),
+        }
     }
     Err(Errno::LOOP.into())
 }

@@ -13,17 +13,17 @@ use zeroize::Zeroizing;
 
 use super::{AccessError, is_comment, read, read_or_pipe, read_regular};
 
-/// Decoded text without byte order marks or NUL characters. It may hold a secret, so it is zeroized on drop.
+/// Decoded text, without NUL characters and without byte order marks at the start of its lines. The text may hold a
+/// secret, so it is zeroized on drop.
 pub struct Text {
     text: Zeroizing<String>,
     encoding: Encoding,
-    has_mark: bool,
+    has_byte_order_mark: bool,
     /// The comment lines that were not UTF-8. They are read as Latin-1, from which every byte can be restored.
-    latin1: BTreeSet<String>,
+    latin1_comments: BTreeSet<String>,
 }
 
-/// The byte order mark.
-const MARK: char = '\u{feff}';
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Reads and decodes a file or a pipe that a command names, of at most `limit` bytes.
 ///
@@ -62,21 +62,21 @@ impl Text {
         let encoding = Encoding::of(content);
         let bytes = encoding.to_utf8(content);
         let mut text = Zeroizing::new(String::with_capacity(bytes.len()));
-        let mut latin1 = BTreeSet::new();
+        let mut latin1_comments = BTreeSet::new();
         for (number, line) in (1..).zip(lines(&bytes)) {
-            // Concatenated files have marks on later lines too.
-            let line = without_marks(line);
+            // Concatenated files have byte order marks on later lines too.
+            let line = without_byte_order_marks(line);
             match validate(line) {
                 Ok(line) => text.push_str(line),
                 Err(reason) => {
                     let comment = latin1_comment(line).ok_or(AccessError::Line(number, Box::new(reason)))?;
                     text.push_str(&comment);
-                    latin1.insert(comment.trim_end_matches(LINE_ENDS).to_owned());
+                    latin1_comments.insert(comment.trim_end_matches(LINE_ENDS).to_owned());
                 }
             }
         }
-        let has_mark = without_marks(&bytes).len() < bytes.len();
-        Ok(Self { text, encoding, has_mark, latin1 })
+        let has_byte_order_mark = without_byte_order_marks(&bytes).len() < bytes.len();
+        Ok(Self { text, encoding, has_byte_order_mark, latin1_comments })
     }
 
     /// Decodes one line in UTF-8.
@@ -88,28 +88,29 @@ impl Text {
         Self::decode_as(Encoding::Utf8, content)
     }
 
-    /// Encodes replacement text for the file that this text came from, keeping its encoding, byte order mark and
-    /// Latin-1 comments.
+    /// Encodes `text` as the new content of the file from which `self` was read. The file keeps its encoding and its
+    /// byte order mark. A comment line that was read as Latin-1 gets its original bytes back, if it is unchanged.
     #[must_use]
     pub fn encode(&self, text: &str) -> Vec<u8> {
-        let marked = self.has_mark.then_some(MARK).into_iter().chain(text.chars()).collect::<String>();
-        let in_utf8 = |line: &str| -> Vec<u8> {
-            if !self.latin1.contains(line.trim_end_matches(LINE_ENDS)) {
+        let byte_order_mark = self.has_byte_order_mark.then_some(BYTE_ORDER_MARK);
+        let content: String = byte_order_mark.into_iter().chain(text.chars()).collect();
+        let encode_line = |line: &str| -> Vec<u8> {
+            if !self.latin1_comments.contains(line.trim_end_matches(LINE_ENDS)) {
                 return line.into();
             }
             line.chars().filter_map(|character| u8::try_from(character).ok()).collect()
         };
         match self.encoding {
-            Encoding::Utf8 => marked.split_inclusive(LINE_ENDS).flat_map(in_utf8).collect(),
-            Encoding::Utf16Le => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            Encoding::Utf16Be => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+            Encoding::Utf8 => content.split_inclusive(LINE_ENDS).flat_map(encode_line).collect(),
+            Encoding::Utf16Le => content.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            Encoding::Utf16Be => content.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         }
     }
 
-    /// Decodes one line. It may be a password, so it is never treated as a comment.
+    /// Decodes one line. The line may be a password, so it must be valid text even if it looks like a comment.
     pub(super) fn decode_as(encoding: Encoding, content: &[u8]) -> Result<Self, AccessError> {
-        let text = Zeroizing::new(validate(without_marks(&encoding.to_utf8(content)))?.to_owned());
-        Ok(Self { text, encoding, has_mark: false, latin1: BTreeSet::new() })
+        let text = Zeroizing::new(validate(without_byte_order_marks(&encoding.to_utf8(content)))?.to_owned());
+        Ok(Self { text, encoding, has_byte_order_mark: false, latin1_comments: BTreeSet::new() })
     }
 
     /// Removes the carriage return of a CRLF line ending.
@@ -140,10 +141,11 @@ const LINE_ENDS: [char; 2] = ['\n', '\r'];
 
 /// Splits after each `\n`, `\r\n` and `\r`.
 fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    // A line goes on after `byte` unless that is a `\n`, or a `\r` without a `\n` after it.
     bytes.chunk_by(|byte, next| *byte != b'\n' && (*byte != b'\r' || *next == b'\n'))
 }
 
-fn without_marks(mut bytes: &[u8]) -> &[u8] {
+fn without_byte_order_marks(mut bytes: &[u8]) -> &[u8] {
     while let Some(rest) = bytes.strip_prefix("\u{feff}".as_bytes()) {
         bytes = rest;
     }
@@ -155,6 +157,7 @@ fn validate(bytes: &[u8]) -> Result<&str, AccessError> {
     if text.contains('\0') { Err(AccessError::Nul) } else { Ok(text) }
 }
 
+/// Decodes a line as Latin-1, if it is a `#` or `//` comment without NUL characters.
 fn latin1_comment(line: &[u8]) -> Option<Zeroizing<String>> {
     let line = Zeroizing::new(line.iter().copied().map(char::from).collect::<String>());
     let is_comment = is_comment(&line) || line.trim_start().starts_with("//");
@@ -200,7 +203,7 @@ impl Encoding {
 fn from_utf16(content: &[u8], unit: fn([u8; 2]) -> u16) -> Zeroizing<Vec<u8>> {
     /// A byte that never occurs in UTF-8.
     const INVALID: u8 = 0xff;
-    let (units, rest) = content.as_chunks::<2>();
+    let (units, odd_byte) = content.as_chunks::<2>();
     // Allocate once: a growing vector would leave copies of a secret in freed memory.
     let mut bytes = Zeroizing::new(Vec::with_capacity(content.len().saturating_mul(2)));
     for character in char::decode_utf16(units.iter().map(|bytes| unit(*bytes))) {
@@ -209,7 +212,7 @@ fn from_utf16(content: &[u8], unit: fn([u8; 2]) -> u16) -> Zeroizing<Vec<u8>> {
             Err(_) => bytes.push(INVALID),
         }
     }
-    bytes.extend(rest.iter().map(|_| INVALID));
+    bytes.extend(odd_byte.iter().map(|_| INVALID));
     bytes
 }
 

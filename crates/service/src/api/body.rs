@@ -10,13 +10,14 @@ use tokio::time::timeout;
 use super::http_error::HttpError;
 
 /// The size limit in bytes. Two certificates of the maximum length fit, even with every character escaped.
-const MAX: usize = 512 * 1024;
+const MAX_BODY: usize = 512 * 1024;
 
-pub(super) async fn read(body: Incoming, limit: Duration) -> Result<Bytes, HttpError> {
-    let read = timeout(limit, Limited::new(body, MAX).collect()).await.map_err(|_| HttpError::TooSlow)?;
+pub(super) async fn read(body: Incoming, time_limit: Duration) -> Result<Bytes, HttpError> {
+    let read =
+        timeout(time_limit, Limited::new(body, MAX_BODY).collect()).await.map_err(|_| HttpError::TooSlow)?;
     match read {
         Ok(body) => Ok(body.to_bytes()),
-        Err(error) if error.is::<LengthLimitError>() => Err(HttpError::TooLarge(MAX)),
+        Err(error) if error.is::<LengthLimitError>() => Err(HttpError::TooLarge(MAX_BODY)),
         Err(_) => Err(HttpError::Truncated),
     }
 }

@@ -1,7 +1,7 @@
-//! Reads a CBOR body as a JSON value.
+//! Reads a CBOR body as a JSON value, so that the inputs of both protocols can be decoded in the same way.
 //!
-//! The protocol requires unknown members of any type to be skipped. ciborium's own reader fails on some types, so this
-//! one uses its low-level decoder.
+//! Smithy RPC v2 CBOR requires a server to skip the members of an input that it does not know, whatever their type.
+//! ciborium's own reader fails on some types, so this module uses ciborium's low-level decoder.
 
 use ciborium_ll::{Decoder, Header, simple};
 use serde_json::{Map, Value, json};
@@ -23,27 +23,34 @@ pub(super) enum CborError {
 const MAX_DEPTH: usize = 128;
 
 pub(super) fn read(body: &[u8]) -> Result<Value, CborError> {
-    let mut reader = Reader(Decoder::from(body));
-    let header = reader.0.pull()?;
+    let mut reader = Reader { decoder: Decoder::from(body) };
+    let header = reader.decoder.pull()?;
     let value = reader.value(header, 0)?;
-    if reader.0.offset() == body.len() { Ok(value) } else { Err(CborError::Trailing) }
+    if reader.decoder.offset() == body.len() { Ok(value) } else { Err(CborError::Trailing) }
 }
 
-/// Returns a placeholder for a value that JSON cannot represent. No input member is a list of lists of lists, so a
-/// known member rejects it and an unknown one is skipped.
+/// Returns a placeholder for a value that JSON cannot represent, such as a byte string. No member of any input is a
+/// list of lists of lists. So if the member is known, the placeholder causes a type error later, and if the member is
+/// unknown, it is skipped.
 fn placeholder() -> Value {
     json!([[[]]])
 }
 
-struct Reader<'a>(Decoder<&'a [u8]>);
+struct Reader<'a> {
+    decoder: Decoder<&'a [u8]>,
+}
 
 impl Reader<'_> {
+    /// Reads the value whose `header` has just been read. `depth` is the number of values that enclose it.
     fn value(&mut self, header: Header, depth: usize) -> Result<Value, CborError> {
-        let depth =
-            Some(depth.saturating_add(1)).filter(|depth| *depth <= MAX_DEPTH).ok_or(CborError::TooDeep)?;
+        let depth = depth.saturating_add(1);
+        if depth > MAX_DEPTH {
+            return Err(CborError::TooDeep);
+        }
         Ok(match header {
             Header::Positive(number) => number.into(),
             Header::Negative(number) => {
+                // CBOR stores a negative integer as n, which stands for -1 - n. That equals `!n`.
                 i64::try_from(number).map_or_else(|_| placeholder(), |number| (!number).into())
             }
             Header::Float(number) if number.is_finite() => number.into(),
@@ -54,7 +61,7 @@ impl Reader<'_> {
             Header::Text(length) => self.text(length)?.into(),
             Header::Bytes(length) => self.skip_bytes(length).map(|()| placeholder())?,
             Header::Tag(_) => {
-                let header = self.0.pull()?;
+                let header = self.decoder.pull()?;
                 self.value(header, depth).map(|_| placeholder())?
             }
             Header::Array(length) => self.items(length, depth)?.into(),
@@ -62,7 +69,7 @@ impl Reader<'_> {
                 let items = self.items(length.map(|pairs| pairs.saturating_mul(2)), depth)?;
                 self.structure(items)?
             }
-            Header::Break => return Err(CborError::Syntax(self.0.offset())),
+            Header::Break => return Err(CborError::Syntax(self.decoder.offset())),
         })
     }
 
@@ -70,7 +77,7 @@ impl Reader<'_> {
     fn items(&mut self, length: Option<usize>, depth: usize) -> Result<Vec<Value>, CborError> {
         let mut items = Vec::new();
         while Some(items.len()) != length {
-            match self.0.pull()? {
+            match self.decoder.pull()? {
                 Header::Break if length.is_none() => break,
                 header => items.push(self.value(header, depth)?),
             }
@@ -78,10 +85,11 @@ impl Reader<'_> {
         Ok(items)
     }
 
-    /// Pairs keys with their values.
+    /// Builds an object from a map's items, in which keys and values alternate. If a key is not a string, the whole map
+    /// becomes a placeholder.
     fn structure(&mut self, items: Vec<Value>) -> Result<Value, CborError> {
         if !items.len().is_multiple_of(2) {
-            return Err(CborError::Syntax(self.0.offset()));
+            return Err(CborError::Syntax(self.decoder.offset()));
         }
         let mut items = items.into_iter();
         let mut members = Map::new();
@@ -95,7 +103,7 @@ impl Reader<'_> {
     fn text(&mut self, length: Option<usize>) -> Result<String, CborError> {
         let mut text = String::new();
         let mut buffer = [0; 256];
-        let mut segments = self.0.text(length);
+        let mut segments = self.decoder.text(length);
         while let Some(mut segment) = segments.pull()? {
             while let Some(chunk) = segment.pull(&mut buffer)? {
                 text.push_str(chunk);
@@ -106,7 +114,7 @@ impl Reader<'_> {
 
     fn skip_bytes(&mut self, length: Option<usize>) -> Result<(), CborError> {
         let mut buffer = [0; 256];
-        let mut segments = self.0.bytes(length);
+        let mut segments = self.decoder.bytes(length);
         while let Some(mut segment) = segments.pull()? {
             while segment.pull(&mut buffer)?.is_some() {}
         }

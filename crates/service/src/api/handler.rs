@@ -1,4 +1,4 @@
-//! Handles one HTTP request.
+//! Handles one HTTP request, which is an API call, a health check or a request for the metrics.
 
 use std::time::SystemTime;
 
@@ -34,7 +34,7 @@ pub(super) async fn handle(api: &ApiServer, request: Request<Incoming>) -> Respo
         Ok(Route::Health) => health(api).await,
         Ok(Route::Metrics) => metrics(api).await,
         Ok(Route::Call(protocol, operation)) => {
-            let outcome = api.handle(protocol, operation, &head, body, id).await;
+            let outcome = api.call_and_record(protocol, operation, &head, body, id).await;
             outcome.map_or_else(|error| exception(protocol, &error), |body| success(protocol, body))
         }
         Err(RouteError { protocol, error }) => {
@@ -50,7 +50,7 @@ pub(super) async fn handle(api: &ApiServer, request: Request<Incoming>) -> Respo
 
 impl ApiServer {
     /// Runs an API call, and records it in the metrics and the log.
-    async fn handle(
+    async fn call_and_record(
         &self,
         protocol: Protocol,
         operation: Operation,
@@ -75,6 +75,8 @@ impl ApiServer {
         outcome
     }
 
+    /// Reads, authenticates and runs an API call. `region_for_log` is set as soon as the region is known, so that the
+    /// log has the region even if the call fails afterwards.
     async fn call(
         &self,
         protocol: Protocol,
@@ -84,7 +86,7 @@ impl ApiServer {
         region_for_log: &mut Option<Region>,
     ) -> Result<Bytes, RequestError> {
         let body = body::read(body, self.limits.body).await?;
-        let region = self.authenticator.region(head, &body, SystemTime::now())?;
+        let region = self.authenticator.authenticate(head, &body, SystemTime::now())?;
         *region_for_log = Some(region.clone());
         let input = protocol.read(&body)?;
         Ok(self.account.call(operation, &region, &input, &protocol).await?)
@@ -100,8 +102,9 @@ async fn health(api: &ApiServer) -> Response<Body> {
 
 /// Returns the HSMs' metrics followed by the API's own.
 async fn metrics(api: &ApiServer) -> Response<Body> {
-    match (api.account.metrics().await, api.calls.page(api.account.hsms())) {
+    match (api.account.metrics().await, api.calls.render(api.account.hsms())) {
         (Ok(account), Ok(calls)) => {
+            // OpenMetrics text ends with the line `# EOF`, so the first of the two texts must lose that line.
             let page = format!("{}{calls}", account.trim_end_matches("# EOF\n"));
             response(StatusCode::OK, OPEN_METRICS, page)
         }
@@ -112,14 +115,14 @@ async fn metrics(api: &ApiServer) -> Response<Body> {
 }
 
 fn exception(protocol: Protocol, error: &RequestError) -> Response<Body> {
-    in_protocol(protocol, error.status(), protocol.write_exception(error.exception()))
+    protocol_response(protocol, error.status(), protocol.write_exception(error.exception()))
 }
 
 fn success(protocol: Protocol, body: Bytes) -> Response<Body> {
-    in_protocol(protocol, StatusCode::OK, body)
+    protocol_response(protocol, StatusCode::OK, body)
 }
 
-fn in_protocol(protocol: Protocol, status: StatusCode, body: Bytes) -> Response<Body> {
+fn protocol_response(protocol: Protocol, status: StatusCode, body: Bytes) -> Response<Body> {
     let mut response = response(status, protocol.content_type(), body);
     match protocol {
         Protocol::Json => {}

@@ -23,7 +23,7 @@ use hsmd::serving::server;
 
 /// A bound socket that is not being served yet.
 pub struct Listener {
-    /// The bound address, including the port that the system chose for port 0.
+    /// The bound address. If port 0 was requested, this has the port that the system chose.
     pub address: SocketAddr,
     listener: TcpListener,
 }
@@ -32,7 +32,8 @@ pub struct Listener {
 #[cfg(target_os = "linux")]
 const SEND_TIMEOUT_MS: u32 = 30_000;
 
-/// How long pending requests may take after a stop. Container runtimes kill a process after 10 seconds.
+/// How long pending requests may take once the service is told to stop. This is less than the 10 seconds after which
+/// container runtimes kill a process that does not stop.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(8);
 
 impl Listener {
@@ -58,7 +59,7 @@ impl Listener {
             let stop = stop.clone();
             tasks.spawn(async move {
                 let _permit = permit;
-                if let Err(error) = connection(tcp, api, &stop).await {
+                if let Err(error) = serve_connection(tcp, api, &stop).await {
                     tracing::debug!(%client, %error, "connection ended");
                 }
             });
@@ -71,7 +72,11 @@ impl Listener {
     }
 }
 
-async fn connection(tcp: TcpStream, api: Arc<ApiServer>, stop: &CancellationToken) -> hyper::Result<()> {
+async fn serve_connection(
+    tcp: TcpStream,
+    api: Arc<ApiServer>,
+    stop: &CancellationToken,
+) -> hyper::Result<()> {
     if let Err(error) = set_options(&tcp) {
         tracing::debug!(%error, "could not set the connection's options");
     }
@@ -80,6 +85,8 @@ async fn connection(tcp: TcpStream, api: Arc<ApiServer>, stop: &CancellationToke
         async move { Ok::<_, Infallible>(handle(&api, request).await) }
     });
     let mut http = http1::Builder::new();
+    // If a request's line and headers overflow hyper's buffer, hyper refuses the request without an AWS exception. So
+    // the buffer is larger than `MAX_HEAD`, which lets `route` report a moderate excess in AWS's format.
     http.timer(TokioTimer::new()).header_read_timeout(api.limits.head).max_buf_size(2 * MAX_HEAD);
     let mut connection = pin!(http.serve_connection(TokioIo::new(tcp), service));
     tokio::select! {

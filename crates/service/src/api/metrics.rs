@@ -1,4 +1,4 @@
-//! The API's metrics: calls by operation and outcome.
+//! The API's own metrics: the calls by operation and outcome, and the HSMs by state.
 
 use std::fmt;
 use std::sync::Arc;
@@ -18,19 +18,22 @@ use crate::account::operation::Operation;
 #[derive(Clone, Debug, Default)]
 pub(super) struct CallMetrics(Arc<Counters>);
 
+/// The counters of each operation, in the order of `Operation::ALL`.
 type Counters = [Outcomes; Operation::ALL.len()];
 
 #[derive(Debug, Default)]
 struct Outcomes {
     ok: AtomicU64,
+    /// The calls that ended with a client error (HTTP 4xx).
     refused: AtomicU64,
+    /// The calls that ended with a server error (HTTP 5xx).
     failed: AtomicU64,
 }
 
 impl CallMetrics {
     pub(super) fn count(&self, operation: Operation, error: Option<&RequestError>) {
-        let counted = self.rows().find(|(row, _)| *row == operation);
-        let Some((_, Outcomes { ok, refused, failed })) = counted else { return };
+        let counters = self.by_operation().find(|(candidate, _)| *candidate == operation);
+        let Some((_, Outcomes { ok, refused, failed })) = counters else { return };
         let counter = match error {
             None => ok,
             Some(error) if error.status().is_server_error() => failed,
@@ -40,26 +43,28 @@ impl CallMetrics {
     }
 
     /// Renders the metrics in the OpenMetrics text format. `hsms` has the numbers of ACTIVE and DEGRADED HSMs.
-    pub(super) fn page(&self, hsms: (usize, usize)) -> Result<String, fmt::Error> {
+    pub(super) fn render(&self, hsms: (usize, usize)) -> Result<String, fmt::Error> {
         let mut registry = Registry::with_prefix("hsmd_service");
-        registry.register_collector(Box::new(Page { calls: self.clone(), hsms }));
+        registry.register_collector(Box::new(MetricsCollector { calls: self.clone(), hsms }));
         let mut page = String::new();
         text::encode(&mut page, &registry)?;
         Ok(page)
     }
 
-    fn rows(&self) -> impl Iterator<Item = (Operation, &Outcomes)> {
+    fn by_operation(&self) -> impl Iterator<Item = (Operation, &Outcomes)> {
         Operation::ALL.iter().copied().zip(self.0.iter())
     }
 }
 
+/// Supplies the values for one rendering of the metrics.
 #[derive(Debug)]
-struct Page {
+struct MetricsCollector {
     calls: CallMetrics,
+    /// The numbers of ACTIVE and DEGRADED HSMs.
     hsms: (usize, usize),
 }
 
-impl Collector for Page {
+impl Collector for MetricsCollector {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut family = encoder.encode_descriptor("hsms", "HSMs by state.", None, MetricType::Gauge)?;
         let (active, degraded) = self.hsms;
@@ -75,7 +80,7 @@ impl CallMetrics {
     fn encode(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
         let help = "Answered calls by operation and outcome.";
         let mut family = encoder.encode_descriptor("calls", help, None, MetricType::Counter)?;
-        for (operation, Outcomes { ok, refused, failed }) in self.rows() {
+        for (operation, Outcomes { ok, refused, failed }) in self.by_operation() {
             for (outcome, counter) in [("ok", ok), ("refused", refused), ("failed", failed)] {
                 let labels = [("operation", operation.name()), ("outcome", outcome)];
                 let times = counter.load(Ordering::Relaxed);

@@ -1,4 +1,5 @@
-//! The two protocols of the service model: AWS JSON 1.1, which the CLI and most SDKs speak, and Smithy RPC v2 CBOR.
+//! The two protocols that AWS defines for the CloudHSM API: AWS JSON 1.1, which the CLI and most SDKs speak, and Smithy
+//! RPC v2 CBOR.
 
 use bytes::Bytes;
 use serde::Serialize;
@@ -17,14 +18,14 @@ pub(super) enum Protocol {
 
 /// An error in the form in which clients receive it.
 pub(super) struct Exception<'a> {
-    /// The shape's name, without a namespace.
+    /// The exception's name without a namespace, such as `SerializationException`.
     pub(super) name: &'a str,
-    /// The name of the member that holds the message.
+    /// The key under which the response has `text`: `Message` or `message`.
     pub(super) member: &'static str,
     pub(super) text: String,
 }
 
-/// The prefix of exception names in CBOR, where they must be absolute.
+/// The prefix of exception names in CBOR. That protocol requires names to include their namespace.
 const NAMESPACE: &str = "com.amazonaws.cloudhsmv2#";
 
 impl Protocol {
@@ -49,11 +50,11 @@ impl Protocol {
 
     pub(super) fn write_exception(self, exception: Exception<'_>) -> Bytes {
         let Exception { name, member, text } = exception;
-        let kind = match self {
+        let type_name = match self {
             Self::Json => name.to_owned(),
             Self::Cbor => format!("{NAMESPACE}{name}"),
         };
-        let members = [("__type".to_owned(), kind), (member.to_owned(), text)];
+        let members = [("__type".to_owned(), type_name), (member.to_owned(), text)];
         let members: Map<_, _> =
             members.map(|(name, text)| (name, Value::String(text))).into_iter().collect();
         self.encode(&members).unwrap_or_default()

@@ -11,16 +11,16 @@ use crate::model::decode::DecodeError;
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RequestError {
     #[error(transparent)]
-    Refused(#[from] HttpError),
+    Http(#[from] HttpError),
     #[error(transparent)]
-    Failed(#[from] ApiError),
+    Api(#[from] ApiError),
 }
 
 impl From<DecodeError> for RequestError {
     fn from(error: DecodeError) -> Self {
         match error {
-            DecodeError::Type { .. } => Self::Refused(HttpError::Serialization(error.to_string())),
-            DecodeError::Value(error) => Self::Failed(error),
+            DecodeError::Type { .. } => Self::Http(HttpError::Serialization(error.to_string())),
+            DecodeError::Value(error) => Self::Api(error),
         }
     }
 }
@@ -28,26 +28,26 @@ impl From<DecodeError> for RequestError {
 impl RequestError {
     pub(super) const fn name(&self) -> &'static str {
         match self {
-            Self::Refused(error) => error.name(),
-            Self::Failed(error) => error.kind(),
+            Self::Http(error) => error.name(),
+            Self::Api(error) => error.kind(),
         }
     }
 
     pub(super) fn status(&self) -> StatusCode {
         match self {
-            Self::Refused(error) => error.status(),
-            Self::Failed(error) => {
+            Self::Http(error) => error.status(),
+            Self::Api(error) => {
                 StatusCode::from_u16(error.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
             }
         }
     }
 
-    /// Returns the error as an exception. The service model's exceptions have a `Message`; those common to all AWS
-    /// services have a `message`.
+    /// Returns the error as an exception. CloudHSM's own exceptions have their text under the key `Message`. The
+    /// exceptions that all AWS services share have it under `message`, in lower case.
     pub(super) fn exception(&self) -> Exception<'static> {
         let member = match self {
-            Self::Refused(_) => "message",
-            Self::Failed(_) => "Message",
+            Self::Http(_) => "message",
+            Self::Api(_) => "Message",
         };
         Exception { name: self.name(), member, text: self.to_string() }
     }

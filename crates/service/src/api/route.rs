@@ -23,11 +23,12 @@ pub(super) struct RouteError {
     pub(super) error: HttpError,
 }
 
-/// The path prefix of operations in Smithy RPC v2.
-const OPERATIONS: &str = "/service/BaldrApiService/operation/";
+/// In Smithy RPC v2 CBOR, the path is this prefix and the operation's name. `BaldrApiService` is AWS's name for the
+/// CloudHSM API in both protocols.
+const CBOR_PATH_PREFIX: &str = "/service/BaldrApiService/operation/";
 
-/// The prefix of the `X-Amz-Target` header in AWS JSON.
-const TARGETS: &str = "BaldrApiService.";
+/// In AWS JSON, the `X-Amz-Target` header is this prefix and the operation's name.
+const JSON_TARGET_PREFIX: &str = "BaldrApiService.";
 
 /// The size limit of the request line and headers, in bytes. It leaves space for long session tokens.
 pub(super) const MAX_HEAD: usize = 64 * 1024;
@@ -37,47 +38,50 @@ pub(super) fn route(request: &Parts) -> Result<Route, RouteError> {
         return Err(RouteError { protocol: Protocol::Json, error: HttpError::HeadTooLarge(MAX_HEAD) });
     }
     let path = request.uri.path();
-    let reads = matches!(request.method, Method::GET | Method::HEAD);
+    let is_get_or_head = matches!(request.method, Method::GET | Method::HEAD);
     match path {
-        "/health" if reads => Ok(Route::Health),
-        "/metrics" if reads => Ok(Route::Metrics),
-        _ => call(request, path),
+        "/health" if is_get_or_head => Ok(Route::Health),
+        "/metrics" if is_get_or_head => Ok(Route::Metrics),
+        _ => route_call(request, path),
     }
 }
 
 /// Returns the size of the request line and headers, apart from optional white space.
 fn head_length(request: &Parts) -> usize {
-    let first = request.method.as_str().len() + request.uri.to_string().len() + " HTTP/1.1\r\n".len();
-    let header =
+    let request_line = request.method.as_str().len() + request.uri.to_string().len() + " HTTP/1.1\r\n".len();
+    let header_length =
         |(name, value): (&HeaderName, &HeaderValue)| name.as_str().len() + value.len() + ": \r\n".len();
-    request.headers.iter().map(header).sum::<usize>() + first
+    request.headers.iter().map(header_length).sum::<usize>() + request_line
 }
 
-fn call(request: &Parts, path: &str) -> Result<Route, RouteError> {
-    let rpc = path.strip_prefix(OPERATIONS);
-    let protocol = if rpc.is_some() { Protocol::Cbor } else { Protocol::Json };
+/// Determines the protocol and the operation of an API call.
+fn route_call(request: &Parts, path: &str) -> Result<Route, RouteError> {
+    let name_in_path = path.strip_prefix(CBOR_PATH_PREFIX);
+    let protocol = if name_in_path.is_some() { Protocol::Cbor } else { Protocol::Json };
     let rejected = |error| RouteError { protocol, error };
 
-    // The protocol requires this check: a proxy might authorize the header's operation while this service runs the
-    // path's.
-    let target =
+    // A CBOR request names its operation in the path. If it also named one in a header, a proxy might authorize the
+    // header's operation while this service runs the path's. So the protocol forbids these headers.
+    let target_header =
         ["X-Amz-Target", "X-Amzn-Target"].into_iter().find(|name| request.headers.contains_key(*name));
-    if let Some(name) = target.filter(|_| rpc.is_some()) {
+    if protocol == Protocol::Cbor
+        && let Some(name) = target_header
+    {
         return Err(rejected(HttpError::Serialization(format!(
             "A CBOR request must not have the header {name}."
         ))));
     }
 
-    let name = match rpc {
-        Some(name) => Some(name).filter(|_| header(request, "smithy-protocol") == "rpc-v2-cbor"),
-        None if path == "/" => header(request, "x-amz-target").strip_prefix(TARGETS),
-        None => None,
+    let name = match name_in_path {
+        Some(name) if header(request, "smithy-protocol") == "rpc-v2-cbor" => Some(name),
+        None if path == "/" => header(request, "x-amz-target").strip_prefix(JSON_TARGET_PREFIX),
+        Some(_) | None => None,
     };
-    let operation = name.filter(|_| request.method == Method::POST).and_then(Operation::parse);
+    let operation = if request.method == Method::POST { name.and_then(Operation::parse) } else { None };
     let operation = operation.ok_or_else(|| rejected(HttpError::UnknownOperation))?;
 
-    // This prevents cross-site requests: a web page can send form and text content to a loopback address without a CORS
-    // preflight.
+    // A browser lets any web page send a form or plain text to a loopback address, without a CORS preflight. Requiring
+    // the protocol's own content type prevents such cross-site requests.
     if !has_content_type(protocol, header(request, CONTENT_TYPE.as_str())) {
         return Err(rejected(HttpError::UnsupportedMediaType(protocol.content_type())));
     }
@@ -90,6 +94,7 @@ fn has_content_type(protocol: Protocol, content_type: &str) -> bool {
     name.eq_ignore_ascii_case(protocol.content_type())
 }
 
+/// Returns a header's value, or an empty string if the header is missing or is not text.
 fn header<'a>(request: &'a Parts, name: &str) -> &'a str {
     request.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! Decodes the input of an operation, and reports invalid members in AWS's wording.
+//! Decodes the input of an operation, and reports invalid members (fields) in AWS's wording.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -8,7 +8,8 @@ use crate::error::ApiError;
 
 pub use crate::deprecated::Undecodable;
 
-/// An invalid input, or the error of the operation that received it.
+/// An invalid input, or the error of the operation that received it. `Type` means that a member has the wrong JSON
+/// type. `Value` is every other error, including those of the operation itself.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum DecodeError {
@@ -18,8 +19,8 @@ pub enum DecodeError {
     Value(#[from] ApiError),
 }
 
-/// Decodes an input that must have the `required` members. Both protocols are read as a JSON value first, which loses
-/// nothing because no input has a timestamp or a blob.
+/// Decodes an input that must have the `required` members. Whether a request is in JSON or in CBOR, its `body` has been
+/// read as a JSON value. That loses nothing, because no input has a timestamp or a blob.
 ///
 /// # Errors
 ///
@@ -42,14 +43,21 @@ pub fn decode<T: DeserializeOwned>(required: &[&str], body: &Value) -> Result<T,
         if reason.starts_with("invalid type") {
             return DecodeError::Type { place, reason };
         }
-        let wrong = value_at(&given, error.path()).map(quote).unwrap_or_default();
-        validation_error(&wrong, &place, &values_of_enum(&reason).unwrap_or(reason)).into()
+        let wrong_value = value_at(&given, error.path()).map(quote).unwrap_or_default();
+        let constraint = enum_constraint(&reason).unwrap_or(reason);
+        validation_error(&wrong_value, &place, &constraint).into()
     })
 }
 
-/// Rewrites serde's message about an unknown variant in AWS's wording.
-fn values_of_enum(reason: &str) -> Option<String> {
+/// Rewrites serde's message about an unknown variant in AWS's wording. Returns `None` for any other message.
+///
+/// ```text
+/// serde: unknown variant `x`, expected `FIPS` or `NON_FIPS`
+/// AWS:   Member must satisfy enum value set: [FIPS, NON_FIPS]
+/// ```
+fn enum_constraint(reason: &str) -> Option<String> {
     let (_, expected) = reason.strip_prefix("unknown variant")?.split_once(", expected ")?;
+    // The variants are between backticks, so they are every second piece.
     let values: Vec<_> = expected.split('`').skip(1).step_by(2).collect();
     Some(format!("Member must satisfy enum value set: [{}]", values.join(", ")))
 }
@@ -74,9 +82,9 @@ fn value_at<'a>(mut value: &'a Value, path: &Path) -> Option<&'a Value> {
 
 /// Quotes a value for a message, truncating long ones such as certificates.
 fn quote(value: &Value) -> String {
-    const MAX: usize = 100;
+    const MAX_CHARACTERS: usize = 100;
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    match text.char_indices().nth(MAX) {
+    match text.char_indices().nth(MAX_CHARACTERS) {
         Some((end, _)) => format!("'{}...'", text.get(..end).unwrap_or_default()),
         None => format!("'{text}'"),
     }

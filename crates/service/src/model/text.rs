@@ -1,4 +1,4 @@
-//! Strings that are validated against the service model's constraints.
+//! Strings that are validated against the patterns and lengths in AWS's description of the API, the *service model*.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,7 +11,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
-/// The pattern that accepts any string.
+/// The pattern of a type that accepts any string. This pattern is never compiled.
 pub(super) const ANY: &str = "";
 
 /// The constraints of one string type.
@@ -77,29 +77,32 @@ impl<'de, K: Kind> Deserialize<'de> for Text<K> {
     }
 }
 
-/// The cache of compiled patterns.
+/// The cache of compiled patterns. `None` stands for a pattern that does not compile, and matches nothing.
 static COMPILED: LazyLock<Mutex<BTreeMap<&'static str, Option<Regex>>>> = LazyLock::new(Mutex::default);
 
 /// The Unicode classes in the model's patterns: letters, separators and numbers.
-const CLASSES: &str = r"\p{L}\p{Z}\p{N}";
+///
+/// regex-lite has no Unicode classes. So these classes are replaced with `a` in the pattern, and each character that
+/// belongs to them is replaced with `a` in the string. For example, `é 1-` is matched as `aaa-`.
+const UNICODE_CLASSES: &str = r"\p{L}\p{Z}\p{N}";
 
 fn matches(pattern: &'static str, text: &str) -> bool {
     let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
     let regex = compiled.entry(pattern).or_insert_with(|| compile(pattern)).as_ref();
-    if !pattern.contains(CLASSES) {
+    if !pattern.contains(UNICODE_CLASSES) {
         return regex.is_some_and(|regex| regex.is_match(text));
     }
-    let text: String = text.chars().map(|char| if is_of_classes(char) { 'a' } else { char }).collect();
+    let text: String =
+        text.chars().map(|char| if is_in_unicode_classes(char) { 'a' } else { char }).collect();
     regex.is_some_and(|regex| regex.is_match(&text))
 }
 
-/// Compiles a pattern. `\d` and `\s` match only ASCII, as at AWS. regex-lite has no Unicode classes, so `a` stands for
-/// them in both the pattern and the string.
+/// Compiles a pattern so that it must match a whole string. `\d` and `\s` match only ASCII, as at AWS.
 fn compile(pattern: &str) -> Option<Regex> {
-    Regex::new(&format!(r"\A(?:{})\z", pattern.replace(CLASSES, "a"))).ok()
+    Regex::new(&format!(r"\A(?:{})\z", pattern.replace(UNICODE_CLASSES, "a"))).ok()
 }
 
-fn is_of_classes(char: char) -> bool {
+fn is_in_unicode_classes(char: char) -> bool {
     use GeneralCategoryGroup::{Letter, Number, Separator};
     matches!(char.general_category_group(), Letter | Number | Separator)
 }

@@ -31,38 +31,41 @@ impl<'a> Authorization<'a> {
         let parameters = parameters.ok_or_else(|| {
             HttpError::IncompleteSignature(format!("Authorization header requires algorithm '{ALGORITHM}'."))
         })?;
-        let named = |name: &str| {
-            let value = parameters.split(',').filter_map(|parameter| parameter.trim().split_once('='));
-            value.filter(|(key, _)| *key == name).map(|(_, value)| value).find(|value| !value.is_empty())
+        // Returns a parameter's first non-empty value.
+        let value_of = |name: &str| {
+            let pairs = parameters.split(',').filter_map(|parameter| parameter.trim().split_once('='));
+            pairs.filter(|(key, _)| *key == name).map(|(_, value)| value).find(|value| !value.is_empty())
         };
-        let credential = named("Credential");
-        let signed_headers = named("SignedHeaders");
-        let signature = named("Signature");
+        let credential = value_of("Credential");
+        let signed_headers = value_of("SignedHeaders");
+        let signature = value_of("Signature");
         let (Some(credential), Some(signed_headers), Some(signature)) =
             (credential, signed_headers, signature)
         else {
             let given =
                 [("Credential", credential), ("SignedHeaders", signed_headers), ("Signature", signature)];
-            return Err(missing(&given));
+            return Err(missing_parameters_error(&given));
         };
-        let (access_key, scope) = split(credential)?;
+        let (access_key, scope) = split_credential(credential)?;
         let signed_headers = signed_headers.split(';').map(str::to_ascii_lowercase).collect();
         Ok(Self { access_key, scope, signed_headers, signature })
     }
 
+    /// Returns whether the signature covers a header. The header's name must be in lower case.
     pub(super) fn signs(&self, header: &str) -> bool {
         self.signed_headers.iter().any(|signed| signed == header)
     }
 }
 
-fn missing(parameters: &[(&str, Option<&str>)]) -> HttpError {
+fn missing_parameters_error(parameters: &[(&str, Option<&str>)]) -> HttpError {
     let missing = parameters.iter().filter(|(_, value)| value.is_none());
     let sentences = missing.map(|(name, _)| format!("Authorization header requires '{name}' parameter."));
     HttpError::IncompleteSignature(sentences.collect::<Vec<_>>().join(" "))
 }
 
-/// Splits a credential into access key and scope. It counts from the end, because the key may contain a slash.
-fn split(credential: &str) -> Result<(&str, Scope<'_>), HttpError> {
+/// Splits `<key>/<date>/<region>/<service>/aws4_request` into the access key and the scope. The parts are taken from
+/// the end, because the key may contain a slash.
+fn split_credential(credential: &str) -> Result<(&str, Scope<'_>), HttpError> {
     let parts: Vec<&str> = credential.rsplitn(5, '/').collect();
     match parts[..] {
         ["aws4_request", service, region, date, access_key] if !access_key.is_empty() => {
@@ -99,7 +102,7 @@ mod tests {
 
     #[test]
     fn an_access_key_may_contain_slashes() {
-        assert_eq!(split("a/b/20150830/us-east-1/cloudhsm/aws4_request").unwrap(), ("a/b", SCOPE));
+        assert_eq!(split_credential("a/b/20150830/us-east-1/cloudhsm/aws4_request").unwrap(), ("a/b", SCOPE));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! A file of credentials, in the format of `~/.aws/credentials`.
+//! Reads the credentials of the callers that the service accepts, from a file in the format of `~/.aws/credentials`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -35,7 +35,8 @@ pub enum CredentialsError {
 
 const ACCESS_KEY: &str = "aws_access_key_id";
 const SECRET_KEY: &str = "aws_secret_access_key";
-/// The names of the session token setting. As in the AWS CLI, the older name takes precedence.
+/// The two names of the session token setting. As in the AWS CLI, the older name, which is listed first, takes
+/// precedence.
 const SESSION_TOKENS: [&str; 2] = ["aws_security_token", "aws_session_token"];
 
 impl Credentials {
@@ -69,7 +70,7 @@ impl Credentials {
         self.0.is_empty()
     }
 
-    pub(super) fn of(&self, access_key: &str) -> Option<&Secret> {
+    pub(super) fn secret_of(&self, access_key: &str) -> Option<&Secret> {
         self.0.get(access_key)
     }
 
@@ -79,11 +80,11 @@ impl Credentials {
     }
 
     fn add(&mut self, path: &Path, profile: String, mut settings: Profile) -> Result<(), CredentialsError> {
-        let half = |name| CredentialsError::Half { path: path.to_owned(), profile, name };
+        let lacks = |name| CredentialsError::Half { path: path.to_owned(), profile, name };
         match (settings.remove(ACCESS_KEY), settings.remove(SECRET_KEY)) {
             (None, None) => {}
-            (None, Some(_)) => return Err(half(ACCESS_KEY)),
-            (Some(_), None) => return Err(half(SECRET_KEY)),
+            (None, Some(_)) => return Err(lacks(ACCESS_KEY)),
+            (Some(_), None) => return Err(lacks(SECRET_KEY)),
             (Some(access_key), Some(key)) => {
                 let session_token = SESSION_TOKENS.iter().find_map(|name| settings.remove(*name));
                 self.0.insert(access_key.to_string(), Secret { key, session_token });
@@ -115,13 +116,13 @@ mod tests {
             aws_secret_access_key:a=b:c\naws_security_token: older\n";
         let credentials = read(text).unwrap();
         assert_eq!(credentials.len(), 3);
-        let of = |key| credentials.of(key).unwrap();
+        let of = |key| credentials.secret_of(key).unwrap();
         assert_eq!(of("AKIDEXAMPLE").key.as_str(), "wJalr=/x");
         assert!(of("AKIDEXAMPLE").session_token.is_none());
         assert_eq!(of("ASIA").session_token.as_ref().unwrap().as_str(), "token=");
         assert_eq!(of("AKIAOLD").key.as_str(), "a=b:c");
         assert_eq!(of("AKIAOLD").session_token.as_ref().unwrap().as_str(), "older");
-        assert!(credentials.of("other").is_none());
+        assert!(credentials.secret_of("other").is_none());
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Authenticates API calls and determines their region, which only the signature's credential scope names.
+//! Authenticates API calls, and determines their region. The only place where a request names its region is the
+//! credential scope of its signature, as in `Credential=<key>/<date>/<region>/cloudhsm/aws4_request`.
 
 mod authorization;
 pub mod credentials;
@@ -39,7 +40,12 @@ impl Authenticator {
     }
 
     /// Authenticates a request and returns its region.
-    pub(super) fn region(&self, request: &Parts, body: &[u8], now: SystemTime) -> Result<Region, HttpError> {
+    pub(super) fn authenticate(
+        &self,
+        request: &Parts,
+        body: &[u8],
+        now: SystemTime,
+    ) -> Result<Region, HttpError> {
         let header = request.headers.get(AUTHORIZATION).map(|value| value.to_str().unwrap_or_default());
         match (header, &self.policy) {
             (None, AccessPolicy::Everybody) => {
@@ -53,14 +59,15 @@ impl Authenticator {
                     AccessPolicy::Owners(known) => signature::verify(request, body, &signed, known, now)?,
                     AccessPolicy::Everybody => check_host(request)?,
                 }
-                region(signed.scope.region)
+                parse_region(signed.scope.region)
             }
         }
     }
 }
 
-/// Prevents DNS rebinding. Without credentials, any local program may call the service. A web page must not, but it
-/// could if its own host name resolved to this machine, so only `localhost` and IP addresses are accepted.
+/// Prevents DNS rebinding. If the service requires no credentials, any local program may call it, but a web page must
+/// not. A page could do so by making its own host name resolve to this machine. The `Host` header would then have that
+/// name, so only `localhost`, its subdomains and IP addresses are accepted.
 fn check_host(request: &Parts) -> Result<(), HttpError> {
     let Some(host) = request.headers.get(HOST) else { return Ok(()) };
     let authority: Option<Authority> = host.to_str().ok().and_then(|host| host.parse().ok());
@@ -72,7 +79,7 @@ fn check_host(request: &Parts) -> Result<(), HttpError> {
     Err(HttpError::OtherHost)
 }
 
-fn region(name: &str) -> Result<Region, HttpError> {
+fn parse_region(name: &str) -> Result<Region, HttpError> {
     Region::parse(name).map_err(|_| {
         let sentence = format!("Credential should be scoped to a valid region, not '{name}'.");
         HttpError::InvalidSignature(sentence)

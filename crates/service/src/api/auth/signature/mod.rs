@@ -24,7 +24,9 @@ const MAX_SKEW: Duration = Duration::minutes(15);
 const X_AMZ_DATE: &str = "x-amz-date";
 const SECURITY_TOKEN: &str = "x-amz-security-token";
 
-const STAMP: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]T[hour][minute][second]Z");
+/// The format of `X-Amz-Date`, as in `20150830T123600Z`.
+const DATE_FORMAT: &[BorrowedFormatItem<'_>] =
+    format_description!("[year][month][day]T[hour][minute][second]Z");
 
 /// Verifies that a request was signed recently, for this service, with one of the known credentials.
 pub(super) fn verify(
@@ -34,7 +36,7 @@ pub(super) fn verify(
     known: &Credentials,
     now: SystemTime,
 ) -> Result<(), HttpError> {
-    let secret = known.of(signed.access_key).ok_or(HttpError::UnrecognizedClient)?;
+    let secret = known.secret_of(signed.access_key).ok_or(HttpError::UnrecognizedClient)?;
     check_session_token(request, secret)?;
     if signed.scope.service != SERVICE {
         let sentence = format!("Credential should be scoped to correct service: '{SERVICE}'.");
@@ -46,19 +48,22 @@ pub(super) fn verify(
     verify_slices_are_equal(expected.as_bytes(), signed.signature.as_bytes()).map_err(|_| mismatch())
 }
 
+/// Checks that the request has the session token that belongs to its access key. If the key has no token, the request
+/// must not have a token either.
 fn check_session_token(request: &Parts, secret: &Secret) -> Result<(), HttpError> {
     let sent = header(request, SECURITY_TOKEN).unwrap_or_default();
-    let owned = secret.session_token.as_ref().map(|token| token.as_str()).unwrap_or_default();
-    verify_slices_are_equal(sent.as_bytes(), owned.as_bytes()).map_err(|_| HttpError::UnrecognizedClient)
+    let expected = secret.session_token.as_ref().map(|token| token.as_str()).unwrap_or_default();
+    verify_slices_are_equal(sent.as_bytes(), expected.as_bytes()).map_err(|_| HttpError::UnrecognizedClient)
 }
 
-/// Returns the signing time, if it is within the tolerated skew.
+/// Returns the signing time, if it is within the tolerated skew and its day is that of the credential scope. The time
+/// is read only from `X-Amz-Date`, although the error message also mentions `Date`.
 fn check_time(request: &Parts, signed: &Authorization<'_>, now: SystemTime) -> Result<SystemTime, HttpError> {
     let text = header(request, X_AMZ_DATE).ok_or_else(|| {
         let sentence = "Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header.";
         HttpError::IncompleteSignature(sentence.to_owned())
     })?;
-    let stamp = PrimitiveDateTime::parse(text, STAMP).map_err(|_| {
+    let stamp = PrimitiveDateTime::parse(text, DATE_FORMAT).map_err(|_| {
         let what = "Date must be in ISO-8601 'basic format'.";
         let where_to_read = "See http://en.wikipedia.org/wiki/ISO_8601";
         HttpError::IncompleteSignature(format!("{what} Got '{text}'. {where_to_read}"))
@@ -77,9 +82,10 @@ fn check_time(request: &Parts, signed: &Authorization<'_>, now: SystemTime) -> R
     Ok(time.into())
 }
 
-/// Fails for a recorded request that is sent again later, and for a client whose clock is wrong.
+/// Fails if the signing time is too far from now. That happens if a recorded request is sent again later, or if the
+/// client's clock is wrong. `text` is the signing time as the client wrote it.
 fn check_skew(text: &str, time: OffsetDateTime, now: OffsetDateTime) -> Result<(), HttpError> {
-    let show = |time: OffsetDateTime| time.format(STAMP).unwrap_or_default();
+    let show = |time: OffsetDateTime| time.format(DATE_FORMAT).unwrap_or_default();
     let age = now - time;
     if age > MAX_SKEW {
         let limit = show(now - MAX_SKEW);
@@ -107,7 +113,7 @@ fn check_signed_headers(request: &Parts, signed: &Authorization<'_>) -> Result<(
         return Err(unsigned("Host"));
     }
     let mut names = request.headers.keys().map(hyper::header::HeaderName::as_str);
-    // Some clients add the session token after signing. It is checked separately.
+    // Some clients add the session token after signing, so it need not be signed. `check_session_token` checks it.
     let must_be_signed = |name: &&str| name.starts_with("x-amz-") && *name != SECURITY_TOKEN;
     match names.find(|name| must_be_signed(name) && !signed.signs(name)) {
         Some(name) => Err(unsigned(name)),
@@ -125,6 +131,8 @@ fn signature(
 ) -> Option<String> {
     let keys = AwsCredentials::new(signed.access_key, secret.key.as_str(), None, None, "file").into();
     let mut settings = SigningSettings::default();
+    // By default, the signer leaves out some headers, such as `User-Agent`. Here it must sign every header that the
+    // client has signed.
     settings.excluded_headers = None;
     let params = SigningParams::builder()
         .identity(&keys)
@@ -149,6 +157,7 @@ fn signed_headers<'a>(request: &'a Parts, signed: &'a Authorization<'_>) -> Opti
     let mut headers = Vec::new();
     for name in &signed.signed_headers {
         let mut values = request.headers.get_all(name).into_iter().peekable();
+        // Give up if the request lacks this header.
         values.peek()?;
         for value in values {
             headers.push((name.as_str(), value.to_str().ok()?));
