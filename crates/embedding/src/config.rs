@@ -1,6 +1,7 @@
 //! Reads a library's configuration, and all files that it names.
 //!
-//! A server loads a library as root, and then uses it in workers that may not read those files.
+//! A host program, such as a web server, may load a library as root and then use it in worker processes that are not
+//! allowed to read those files. So all files are read at the start.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -54,6 +55,8 @@ pub fn load(path: &Path) -> Result<Pkcs11Config, SetupError> {
 /// If the CA certificate, the client certificate or its key cannot be used.
 pub fn settings(cluster: &Pkcs11Cluster) -> Result<Settings, SetupError> {
     let mut settings = Settings::of(cluster)?;
+    // The seeds are the HSMs that the configuration lists. Load each seed's CA certificate now, because the client
+    // would otherwise read the file at each connection.
     for seed in &mut settings.seeds {
         seed.owner = Owner::Known(seed.anchor()?);
     }

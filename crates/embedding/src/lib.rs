@@ -1,4 +1,4 @@
-//! What a client library needs to run inside another program's process, whatever interface it offers.
+//! What a client library, such as the PKCS #11 library, needs in order to run inside another program's process.
 //!
 //! The host program may fork, drop its privileges, clear its environment, and call from any thread with any stack.
 

@@ -1,7 +1,7 @@
 //! Fake PEM: a file in the format of an RSA or EC private key, which refers to a key in the HSMs.
 //!
-//! Its public numbers are real, so that programs match it with a certificate. The private number is a placeholder: a marker
-//! and the key's handle.
+//! The file's public numbers are real, so that programs can match the file with a certificate. In place of the private
+//! exponent or scalar, the file has a *placeholder*: a fixed marker, followed by the key's handle.
 
 use der::asn1::UintRef;
 use der::{Decode, Encode};
@@ -19,14 +19,17 @@ const MARKER: &[u8] = b"CHSMKEY1";
 /// The length of a [`placeholder`] in bytes.
 pub const PLACEHOLDER_LEN: usize = MARKER.len() + size_of::<u32>();
 
-/// The content of a fake PEM file. Only the public numbers identify the key, because every cluster assigns the same handles.
+/// The content of a fake PEM file.
+///
+/// The handle alone does not identify the key, because another cluster uses the same handles for other keys. Only the
+/// public numbers do.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reference {
     /// The handle that the key had when the file was written.
     pub handle: KeyHandle,
     /// The RSA modulus or the EC point, as in [`Attributes::modulus`].
     pub public: Vec<u8>,
-    /// `None` for an EC key.
+    /// The public exponent of an RSA key, or `None` for an EC key.
     exponent: Option<Vec<u8>>,
 }
 
@@ -46,6 +49,7 @@ impl Reference {
     /// Returns a reference to a key, or `None` if it is neither an RSA key nor an EC key for ECDSA.
     #[must_use]
     pub fn of(handle: KeyHandle, attributes: &Attributes) -> Option<Self> {
+        // For an EC key, the field `modulus` has the point.
         let public = attributes.modulus.as_deref()?;
         match attributes.key_type {
             KeyType::Rsa => Some(Self::rsa(handle, public, attributes.public_exponent.as_deref()?)),
@@ -110,7 +114,8 @@ pub fn placeholder_handle(private: &[u8]) -> Option<KeyHandle> {
 }
 
 fn encode_rsa(modulus: &[u8], exponent: &[u8], private: &[u8]) -> der::Result<Vec<u8>> {
-    // With zeros, OpenSSL fails to sign in software. With the ones that earlier releases wrote, it makes a wrong signature.
+    // The primes and the other CRT values are 0, so that OpenSSL fails if it tries to sign with the file in software.
+    // If they were 1, OpenSSL would make a wrong signature instead.
     let zero = UintRef::new(&[0])?;
     let key = RsaPrivateKey {
         modulus: UintRef::new(modulus)?,
@@ -127,6 +132,7 @@ fn encode_rsa(modulus: &[u8], exponent: &[u8], private: &[u8]) -> der::Result<Ve
 }
 
 fn encode_ec(curve: Curve, point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
+    // SEC 1 gives the private key a fixed length for each curve, so the placeholder gets leading zeros.
     let length = usize::try_from(curve.bits().div_ceil(8)).ok()?;
     let mut padded = vec![0; length.checked_sub(private.len())?];
     padded.extend_from_slice(private);
@@ -138,7 +144,8 @@ fn encode_ec(curve: Curve, point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
     key.to_der().ok()
 }
 
-/// Converts an uncompressed point: 2 or 3 for the parity of y, and then x.
+/// Compresses a point. The uncompressed form is the byte 4, x and y. The compressed form is the byte 2 if y is even or
+/// 3 if y is odd, and then x.
 fn compress(point: &[u8]) -> Option<Vec<u8>> {
     let coordinates = point.strip_prefix(&[4])?;
     let (x, y) = coordinates.split_at(coordinates.len() / 2);

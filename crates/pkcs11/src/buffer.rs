@@ -19,7 +19,8 @@ impl Capacity {
     ///
     /// # Errors
     ///
-    /// Fails if it does not. The operation must then not run yet.
+    /// Fails with [`Error::TooShort`] if the output does not fit, or if the caller only requests its length. The
+    /// operation must then not run yet, because the caller will repeat the call.
     pub(crate) fn check_fits(self, length: usize) -> Result<(), Error> {
         match self {
             Self::Bytes(capacity) if capacity >= length => Ok(()),

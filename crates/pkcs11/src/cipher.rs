@@ -13,7 +13,8 @@ use crate::slot::Slot;
 /// An encryption mechanism with its parsed parameter.
 #[derive(Clone)]
 pub(crate) enum CipherMode {
-    /// AES-GCM, whose parameter means something else in each direction.
+    /// AES-GCM. If the parameter has an IV buffer, an encryption writes the HSM's IV to the buffer, and a decryption
+    /// reads the IV from it.
     Gcm(GcmParameters),
     Other(CipherAlgorithm),
 }
@@ -37,12 +38,14 @@ impl CipherMode {
 }
 
 impl ActiveCipher {
+    /// Begins an encryption or decryption with a key.
     pub(crate) fn begin(mode: CipherMode, key: &LoadedKey, direction: Direction) -> Result<Self, Error> {
         if let (CipherMode::Gcm(parameters), Direction::Encrypt) = (&mode, direction) {
             parameters.check_for_encryption()?;
         }
         let (algorithm, iv_buffer) = match mode {
             CipherMode::Other(algorithm) => (algorithm, None),
+            // Without an IV buffer, the IV precedes the ciphertext.
             CipherMode::Gcm(GcmParameters { gcm, iv: None }) => (CipherAlgorithm::AesGcmPrefixed(gcm), None),
             CipherMode::Gcm(GcmParameters { gcm, iv: Some(buffer) }) => match direction {
                 Direction::Encrypt => (CipherAlgorithm::AesGcm { gcm, iv: None }, Some(buffer)),
@@ -70,7 +73,8 @@ impl ActiveCipher {
     }
 }
 
-/// PKCS #11 has a return value of its own for a ciphertext that is too long.
+/// Converts the client's error. An HSM has one refusal for data that is too long, but PKCS #11 has a separate return
+/// value if that data is a ciphertext.
 fn cipher_error(error: client::Error, direction: Direction) -> Error {
     match (Error::from(error), direction) {
         (error @ Error::Refused(Refusal::DataTooLong), Direction::Decrypt) => {

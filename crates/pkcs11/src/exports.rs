@@ -24,8 +24,8 @@ const NAME: &[u8; 8] = b"PKCS 11\0";
 
 static INTERFACE: Interface = Interface { name: NAME, functions: &FUNCTIONS, flags: 0 };
 
-/// Works like [`C_GetFunctionList`], for applications that use PKCS #11 3.0. Without it, they would find another
-/// library's.
+/// Works like [`C_GetFunctionList`], for applications that use PKCS #11 3.0. If this library did not export the name,
+/// these applications could find another library's `C_GetInterface`.
 #[unsafe(no_mangle)]
 pub extern "C" fn C_GetInterface(
     name: InText,
@@ -37,6 +37,7 @@ pub extern "C" fn C_GetInterface(
         let own = FUNCTIONS.version;
         (version.major, version.minor) == (own.major, own.minor)
     };
+    // A null pointer for the name or the version accepts any.
     let is_supported = name.text().is_none_or(|name| name.to_bytes_with_nul() == NAME)
         && version.read().ok().is_none_or(has_version)
         && flags == 0;

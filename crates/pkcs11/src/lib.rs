@@ -1,18 +1,20 @@
 //! `libcloudhsm_pkcs11.so`, the PKCS #11 library for the HSMs of a cluster.
 //!
 //! An application loads the library and finds the [`functions`] by name or through its [`exports`]. [`abi`] converts
-//! the application's pointers to slices, and no code below it is `unsafe`. From there a call passes through:
+//! the application's pointers to slices, so that the modules that do the work need no `unsafe` code. From there a call
+//! passes through these modules:
 //!
 //! | | |
 //! | --- | --- |
 //! | `library` | the state between `C_Initialize` and `C_Finalize`, which no forked child may touch |
-//! | `session` | an operation that several calls make together: a search, a digest, a signature |
+//! | `session` | the operations that span several calls, such as a search, a digest or a signature |
 //! | `mechanism` | the table that lists the mechanisms, parses their parameters and selects their algorithms |
 //! | `slot` | one cluster, and the login to it |
 //! | `objects` | the keys and certificates that the program knows by handles |
 //!
-//! Membership, connections, failover and the key operations belong to [`client::Client`]. No thread outlives a call,
-//! except a resolver's if the configuration has host names. So an application may fork or exit at any time.
+//! [`client::Client`] discovers the cluster's HSMs, connects to them, fails over between them, and runs the key
+//! operations. No thread outlives a call, except the thread that resolves host names, if the configuration has any. So
+//! an application may fork or exit at any time.
 
 pub mod abi;
 mod attributes;

@@ -2,7 +2,7 @@
 
 use crate::error::Error;
 
-/// Logs a failed call. Before a configuration is read, it goes to standard error.
+/// Logs a failed call. Before a configuration is read, the message goes to standard error.
 pub(crate) fn failure(function: &str, error: &Error) {
     let (code, name) = error.named_code();
     embedding::log::or_standard_error(|| {

@@ -6,11 +6,12 @@ use client::ops::Usage;
 
 use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 
+/// Expands a list of constants to pairs of a value and its name.
 macro_rules! named {
     ($($name:ident)*) => { &[$(($name, stringify!($name)),)*] };
 }
 
-/// The attributes that PKCS #11 2.40 defines for keys and certificates, and AWS's.
+/// The attributes that PKCS #11 2.40 defines for keys and certificates, and AWS's vendor-defined attribute.
 const ATTRIBUTES: &[(CK_ATTRIBUTE_TYPE, &str)] = named! {
     CKA_CLASS CKA_TOKEN CKA_PRIVATE CKA_LABEL CKA_APPLICATION CKA_VALUE CKA_OBJECT_ID CKA_CERTIFICATE_TYPE
     CKA_ISSUER CKA_SERIAL_NUMBER CKA_AC_ISSUER CKA_OWNER CKA_ATTR_TYPES CKA_TRUSTED CKA_CERTIFICATE_CATEGORY

@@ -15,7 +15,7 @@ use crate::abi::{IvBuffer, RawMechanism};
 use crate::error::Error;
 use crate::slot::Slot;
 
-/// `CK_GCM_PARAMS`
+/// The parsed `CK_GCM_PARAMS`.
 #[derive(Clone)]
 pub(crate) struct GcmParameters {
     pub(crate) gcm: Gcm,
@@ -30,7 +30,8 @@ impl GcmParameters {
         Ok(Self { gcm: aad_and_tag(raw)?, iv: Some(iv) })
     }
 
-    /// Parses the parameter of `CKM_CLOUDHSM_AES_GCM`. A buffer of zeros is not an IV, and does no harm.
+    /// Parses the parameter of `CKM_CLOUDHSM_AES_GCM`, which takes no IV. A buffer of zeros is harmless, so it is
+    /// refused only if the cluster imitates one of AWS's HSM types. Any other IV is always refused.
     pub(crate) fn without_iv(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
         let refusal = || Error::parameter("pIv must be NULL, because the IV precedes the ciphertext");
         match raw.gcm_iv()? {
@@ -41,7 +42,8 @@ impl GcmParameters {
         Ok(Self { gcm: aad_and_tag(raw)?, iv: None })
     }
 
-    /// Refuses what only decryption accepts. The HSM generates the IV, and a caller who passes one expects it to be used.
+    /// Makes the checks that apply only to encryption. The AAD has a size limit. The IV buffer must contain only zeros,
+    /// because the HSM generates the IV, and a caller who passes an IV would expect it to be used.
     pub(crate) fn check_for_encryption(&self) -> Result<(), Error> {
         if self.gcm.aad.len() > MAX_AAD {
             return Err(Error::parameter("ulAADLen must be at most 47 KiB"));

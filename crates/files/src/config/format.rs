@@ -5,14 +5,19 @@ use serde_json::Value;
 
 use super::lenient::Lenient;
 
+/// A format of configuration file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Format {
+    /// `cloudhsm_mgmt_util.cfg`
     Console,
+    /// `cloudhsm_client.cfg`
     Client,
+    /// `cloudhsm-pkcs11.cfg` and `cloudhsm-cli.cfg`
     Pkcs11,
 }
 
-/// Extends a parser's `reason` with the name of the right file, if the text is in a format that is not `accepted`.
+/// Returns the error message for a text that a parser has rejected for `reason`. `accepted` lists the formats that the
+/// program reads. If the text is in another format, the message also names the right file.
 pub(super) fn explain(text: &str, accepted: &[Format], reason: String) -> String {
     // Try the accepted formats first, because a file may also contain keys of another format.
     let mut formats = accepted.iter().chain(&[Format::Console, Format::Client, Format::Pkcs11]);
@@ -36,6 +41,7 @@ impl Format {
         serde_json::from_str::<Value>(Lenient::read(text).json()).is_ok_and(|json| json.get(key).is_some())
     }
 
+    /// Returns the programs that read this format.
     fn readers(self) -> &'static str {
         match self {
             Self::Console => "cloudhsm_mgmt_util",

@@ -14,7 +14,7 @@
 //!     "hsm_ca_file": "customerCA.crt",
 //!     "servers": [{"hostname": "10.0.0.1", "port": 2225, "enable": true}]
 //! }}]}"#;
-//! // `Pkcs11Config::load` reads a file. Relative paths are resolved against the file's directory.
+//! // `Pkcs11Config::load` would read the text from the file.
 //! let config = Pkcs11Config::from_text(Path::new("/etc/hsm/cloudhsm-pkcs11.cfg"), text)?;
 //! let servers: Vec<_> = config.clusters().flat_map(|cluster| cluster.servers()).collect();
 //! assert_eq!(servers[0].hostname, "10.0.0.1");
