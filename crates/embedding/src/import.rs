@@ -1,7 +1,8 @@
-//! Key import with the cause of a refusal.
+//! Imports a key, and explains why if the HSM refuses the key's value.
 //!
-//! An HSM refuses a key's value as it does a wrapped key, without a reason, so that it is no padding oracle. A library has
-//! the plaintext, and can tell more. It looks only after the refusal, so the HSM alone decides what is accepted.
+//! An HSM gives no reason when it refuses a wrapped key, because the reason could serve as a padding oracle. It refuses
+//! an imported value in the same way. A client library has the plaintext, so it can work out the reason itself. The
+//! library examines the value only after the refusal, so the HSM alone decides what is accepted.
 
 use client::cluster::PrepareError;
 use client::ops::{KeyValue, NewKey};
@@ -14,7 +15,8 @@ use protocol::key::{KeyType, MAX_ID, MAX_TEXT};
 /// The error of [`import_key`].
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
-    /// The key's value is at fault. The client's error does not say so.
+    /// The key's value is at fault. The fields are the cause, and the client's original error, which does not name the
+    /// cause.
     #[error("{0}")]
     Value(KeyValueError, Error),
     /// Any other error.
@@ -45,7 +47,7 @@ pub enum KeyValueError {
 ///
 /// # Errors
 ///
-/// Fails in the same cases.
+/// Fails whenever [`Client::import_key`] does.
 pub fn import_key(client: &Client, value: KeyValue<'_>, new: &NewKey) -> Result<Key, ImportError> {
     match client.import_key(value, new.clone()) {
         Ok(key) => Ok(key),
@@ -54,23 +56,31 @@ pub fn import_key(client: &Client, value: KeyValue<'_>, new: &NewKey) -> Result<
     }
 }
 
+/// Returns whether the key's value caused the error, and not its label, its ID or anything else.
 fn is_about_value(error: &Error, value: KeyValue<'_>, new: &NewKey) -> bool {
-    if !matches!(error, Error::Refused(Refusal::InvalidInput) | Error::Unaskable(PrepareError::TooLong)) {
+    let is_ambiguous =
+        matches!(error, Error::Refused(Refusal::InvalidInput) | Error::Unaskable(PrepareError::TooLong));
+    if !is_ambiguous {
         return matches!(error, Error::Refused(Refusal::WrappedKeyInvalid));
     }
 
-    // These errors have several causes. An HSM checks the label and the ID, then the value, and then the properties.
+    // An ambiguous error has several possible causes, so follow the order of the HSM's checks: the label and the ID,
+    // then the value, and then the properties, such as a wrap template.
     if new.template.label.len() > MAX_TEXT || new.template.id.len() > MAX_ID {
         return false;
     }
     match value {
+        // A secret or private value causes an ambiguous error only by being too long.
         KeyValue::Secret(_, bytes) | KeyValue::Private(_, bytes) => bytes.len() > MAX_DATA,
+        // Without properties, only the value is left as the cause. With properties, the value counts as the cause only
+        // if it is known to be unsupported.
         KeyValue::Public(_) => {
             new.properties.is_empty() || matches!(cause(value), KeyValueError::Unsupported(_))
         }
     }
 }
 
+/// Returns the most likely reason why an HSM has refused this value.
 fn cause(value: KeyValue<'_>) -> KeyValueError {
     let unsupported = match value {
         KeyValue::Secret(KeyType::Aes, bytes) => return KeyValueError::Aes(bytes.len()),
@@ -82,7 +92,7 @@ fn cause(value: KeyValue<'_>) -> KeyValueError {
     };
 
     match unsupported {
-        // The other kinds include Ed25519, which HSMs do import.
+        // `OtherKind` means anything but RSA, EC and DSA. Its message would mislead for Ed25519, which HSMs do import.
         None | Some(UnsupportedKeyError::OtherKind) => KeyValueError::Invalid,
         Some(unsupported) => KeyValueError::Unsupported(unsupported),
     }

@@ -1,6 +1,7 @@
 //! The library's log, in the line format of AWS's libraries.
 //!
-//! It has a subscriber of its own, because that of `tracing-subscriber` panics on a thread that is exiting.
+//! This module implements its own `tracing` subscriber, because the subscriber of `tracing-subscriber` panics on a
+//! thread that is exiting.
 
 use std::io::{self, Write};
 use std::process;
@@ -18,14 +19,16 @@ use files::config::Log;
 
 static IS_STARTED: AtomicBool = AtomicBool::new(false);
 
-static NEXT_THREAD: AtomicU64 = AtomicU64::new(1);
+static NEXT_THREAD_NUMBER: AtomicU64 = AtomicU64::new(1);
 
 thread_local! {
-    /// Unlike `std::thread::current`, it lasts as long as its thread.
-    static THREAD: u64 = NEXT_THREAD.fetch_add(1, Ordering::Relaxed);
+    /// The thread's number in the log. Unlike `std::thread::current`, this value is still available while the thread
+    /// exits.
+    static THREAD_NUMBER: u64 = NEXT_THREAD_NUMBER.fetch_add(1, Ordering::Relaxed);
 }
 
-/// Starts logging to the configured file, or to standard error. The first call in a process decides.
+/// Starts logging to the configured file, or to standard error. Only the first call in a process sets the log's
+/// destination and level.
 pub fn start(log: &Log) {
     let level = log.log_level.as_deref().and_then(|level| level.parse().ok()).unwrap_or(Level::WARN);
     // A subscriber that is already installed stays.
@@ -36,7 +39,8 @@ pub fn start(log: &Log) {
     IS_STARTED.store(true, Ordering::Relaxed);
 }
 
-/// Runs `log`, whose warnings go to standard error if the log has not been started.
+/// Runs `log`, a closure that emits events. If [`start`] has not been called yet, the closure's warnings and errors go
+/// to standard error.
 pub fn or_standard_error(log: impl FnOnce()) {
     if IS_STARTED.load(Ordering::Relaxed) {
         return log();
@@ -67,7 +71,7 @@ impl<W: for<'a> MakeWriter<'a> + 'static> Subscriber for AwsLog<W> {
         let _ = DefaultFields::new().format_fields(Writer::new(&mut message), event);
         let level = event.metadata().level();
         let module = event.metadata().target();
-        let thread = THREAD.with(|thread| *thread);
+        let thread = THREAD_NUMBER.with(|thread| *thread);
         let line = format!("{time} {level} [{}] ThreadId({thread}) [{module}] {message}\n", process::id());
         // A log that cannot be written must not fail the call.
         let _ = self.output.make_writer().write_all(line.as_bytes());

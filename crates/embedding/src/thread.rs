@@ -1,9 +1,9 @@
-//! The thread that runs a call.
+//! Runs a call from the host program on a thread and a stack that can support it.
 //!
-//! A C program may call from places where the client cannot run: `atexit` handlers and the destructors of thread-specific
-//! data come after Rust's thread-local values are destroyed, and a thread's stack may be too small for a TLS handshake.
-//! Such a call moves to a new thread, while the caller waits. If the process may start no thread, as HAProxy after it has
-//! dropped its privileges, the call stays on its thread and gets a new stack.
+//! A C program may call from places where the client cannot run. `atexit` handlers and the destructors of
+//! thread-specific data run after Rust's thread-local values are destroyed, and a thread's stack may be too small for a
+//! TLS handshake. In these cases the call moves to a new thread, while the caller waits. If the process cannot start a
+//! thread, like HAProxy after it has dropped its privileges, the call stays on its thread and gets a new stack.
 #![expect(unsafe_code, reason = "a call with C pointers is lent to another thread, and libc knows the stack")]
 
 use std::ops::Range;
@@ -20,7 +20,8 @@ const MIN_STACK: usize = if cfg!(debug_assertions) { 768 * 1024 } else { 192 * 1
 
 const NEW_STACK: usize = 2 * 1024 * 1024;
 
-/// A new thread needs the dynamic loader's lock, which a caller inside `dlopen` or `dlclose` holds.
+/// How long to wait for a new thread to start. The thread needs the dynamic loader's lock, so it cannot start while the
+/// caller is inside `dlopen` or `dlclose`, which hold that lock.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 thread_local! {
@@ -40,13 +41,16 @@ impl Lent {
     }
 }
 
-/// Runs a call on this thread if it can, and otherwise as [`on_new_thread`] does.
+/// Runs a call on this thread if its thread-local values still exist and enough stack is left. Otherwise, works like
+/// [`on_new_thread`].
 pub fn on_capable_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
-    if has_thread_locals() && has_stack() { Some(call()) } else { on_new_thread(call) }
+    if has_thread_locals() && has_enough_stack() { Some(call()) } else { on_new_thread(call) }
 }
 
-/// Runs a call on a new thread, for a caller that knows its own stack to be too small. Returns `None` if it panicked there,
-/// or if there is no memory for a stack.
+/// Runs a call on a new thread, for a caller that knows its own stack to be too small. If no thread starts, the call
+/// runs on this thread with a new stack.
+///
+/// Returns `None` if the call panicked on the new thread, or if there is no memory for a stack.
 pub fn on_new_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
     let mut call = Some(call);
     let mut result = None;
@@ -62,34 +66,38 @@ pub fn on_new_thread<T>(call: impl FnOnce() -> T) -> Option<T> {
     result
 }
 
-/// The first check on a thread also creates tokio's thread-local value, the only one that a call cannot do without.
+/// Returns whether tokio's thread-local value is usable on this thread. That is the only thread-local value that a call
+/// cannot do without. The first check on a thread also creates the value.
 fn has_thread_locals() -> bool {
     !Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed())
 }
 
-/// The size of a stack that is not the thread's own, such as a coroutine's, is unknown.
-fn has_stack() -> bool {
+/// Returns whether enough stack is left for a call. If the caller runs on a stack that is not the thread's own, such as
+/// a coroutine's, the size is unknown and is assumed to be enough.
+fn has_enough_stack() -> bool {
     let local = 0_u8;
     let here = ptr::from_ref(&local).addr();
+    // The stack grows down toward `stack.start`.
     STACK.with(|stack| !stack.contains(&here) || here - stack.start >= MIN_STACK)
 }
 
-/// Returns `None`, and leaves the call alone, if no thread starts.
+/// Runs a call on a new thread, and waits for it. If no thread starts in time, returns `None` without running the call.
 fn lend_to_new_thread(call: &mut dyn FnMut()) -> Option<()> {
-    let (start, started) = mpsc::channel();
-    let (lend, lent) = mpsc::channel();
+    let (ready_sender, ready_receiver) = mpsc::channel();
+    let (call_sender, call_receiver) = mpsc::channel();
     let thread = Builder::new().stack_size(NEW_STACK).spawn(move || {
-        // Creating a thread-local value takes the loader's lock.
-        if has_thread_locals() && start.send(()).is_ok() {
-            lent.into_iter().for_each(Lent::run);
+        // Creating a thread-local value takes the loader's lock, and may block. So the thread does that before it
+        // reports that it is ready, while the caller can still give up.
+        if has_thread_locals() && ready_sender.send(()).is_ok() {
+            call_receiver.into_iter().for_each(Lent::run);
         }
     });
     let thread = thread.ok()?;
-    started.recv_timeout(START_TIMEOUT).ok()?;
+    ready_receiver.recv_timeout(START_TIMEOUT).ok()?;
     // SAFETY: this function does not return before the thread that has the reference has ended.
     let call = unsafe { mem::transmute::<&mut dyn FnMut(), &'static mut dyn FnMut()>(call) };
-    lend.send(Lent(call)).ok()?;
-    drop(lend);
+    call_sender.send(Lent(call)).ok()?;
+    drop(call_sender);
     drop(thread.join());
     Some(())
 }

@@ -15,7 +15,8 @@ use crypto::oid::{EC, RSA};
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyType};
 
-/// The size of the largest RSA modulus, in bytes. It bounds the time that recovering the primes takes.
+/// The size of the largest RSA modulus, in bytes. Longer numbers are refused, to limit the time that it takes to
+/// recover the primes from n, e and d.
 const MAX_MODULUS: usize = 512;
 
 /// The components of a private RSA key.
@@ -81,14 +82,19 @@ pub fn ec_public_key(curve: &[u8], point: &[u8]) -> Result<Vec<u8>, EncodingErro
 /// Returns the SubjectPublicKeyInfo of an RSA, EC or Ed25519 key pair, from the attributes of either of its keys.
 #[must_use]
 pub fn public_key_of(attributes: &Attributes) -> Option<Vec<u8>> {
+    // For an EC key, the field `modulus` has the point.
     let public = attributes.modulus.as_deref()?;
     if attributes.key_type == KeyType::Rsa {
         return rsa_public_key(public, attributes.public_exponent.as_deref()?).ok();
     }
     let curve = attributes.curve()?;
     let oid = crypto::curve::oid(curve);
-    // RFC 8410 makes the curve the algorithm, without parameters.
-    if curve == Curve::Ed25519 { spki(oid, None, public) } else { spki(EC, Some((&oid).into()), public) }.ok()
+    if curve == Curve::Ed25519 {
+        // RFC 8410 uses the curve's OID as the algorithm, without parameters.
+        spki(oid, None, public).ok()
+    } else {
+        spki(EC, Some((&oid).into()), public).ok()
+    }
 }
 
 /// Returns a private RSA key in PKCS #8.
@@ -146,6 +152,7 @@ fn ec_parameters(curve: &[u8]) -> Result<AnyRef<'_>, EncodingError> {
     AnyRef::from_der(curve).map_err(|_| EncodingError::Curve)
 }
 
+/// Returns a private RSA key in PKCS #8, after computing its primes from n, e and d.
 fn with_recovered_primes(key: &RsaComponents<'_>) -> Result<Zeroizing<Vec<u8>>, EncodingError> {
     let n = number(key.modulus).ok_or(EncodingError::Modulus)?;
     let e = number(key.public_exponent).ok_or(EncodingError::PublicExponent)?;
@@ -155,6 +162,7 @@ fn with_recovered_primes(key: &RsaComponents<'_>) -> Result<Zeroizing<Vec<u8>>, 
     Ok(der.to_bytes())
 }
 
+/// Parses a big-endian number. Returns `None` if it is empty, or longer than the largest modulus.
 fn number(bytes: &[u8]) -> Option<BoxedUint> {
     let digits = UintRef::new(bytes).ok()?.as_bytes();
     (1..=MAX_MODULUS).contains(&digits.len()).then(|| BoxedUint::from_be_slice_vartime(digits))

@@ -2,6 +2,9 @@
 //!
 //! An HSM imports a private key in PKCS #8 and a public key as a SubjectPublicKeyInfo, so older formats are converted
 //! to these. The HSM checks whether the numbers form a valid key.
+//!
+//! A private key's file may also be a [fake PEM file](fake_pem). That has no secret, but a *reference* to a key that
+//! stays in the HSMs: the key's handle and its public numbers.
 
 mod deprecated;
 pub mod encoding;
@@ -78,7 +81,7 @@ impl From<DamagedPem> for KeyFileError {
     }
 }
 
-/// What warnings call a file whose path is not known.
+/// The name that warnings use in place of a path, if the caller has passed only a file's content.
 const UNNAMED: &str = "key file";
 
 /// The size limit for a key file, in bytes.
@@ -99,7 +102,8 @@ pub fn private_key(path: &str) -> Result<PrivateKeyFile, KeyFileError> {
 ///
 /// Fails as [`private_key`] does.
 pub fn reference(path: &str) -> Result<Option<Reference>, KeyFileError> {
-    Ok(parse_pkcs8(path, &Zeroizing::new(read(path, MAX_FILE)?))?.1)
+    let (_, reference) = parse_pkcs8(path, &Zeroizing::new(read(path, MAX_FILE)?))?;
+    Ok(reference)
 }
 
 /// Reads a file with a public key, and returns its SubjectPublicKeyInfo.
@@ -124,10 +128,11 @@ fn key_or_handle((key, reference): (PrivateKey, Option<Reference>)) -> PrivateKe
     reference.map_or(PrivateKeyFile::Real(key), |reference| PrivateKeyFile::Handle(reference.handle))
 }
 
-/// Converts a file's key to PKCS #8, and also returns the reference if the key is one.
+/// Converts a file's key to PKCS #8. If the file is a fake PEM file, also returns its reference.
 fn parse_pkcs8(path: &str, text: &[u8]) -> Result<(PrivateKey, Option<Reference>), KeyFileError> {
     let block = first_pem_block(Path::new(path), text, |label| label.ends_with("PRIVATE KEY"))?
         .ok_or(KeyFileError::NotPrivate)?;
+    // OpenSSL's older formats mark an encrypted key with the header `Proc-Type`.
     if block.tag() == "ENCRYPTED PRIVATE KEY" || block.headers().get("Proc-Type").is_some() {
         return Err(KeyFileError::Encrypted);
     }
@@ -146,6 +151,7 @@ fn parse_pkcs8(path: &str, text: &[u8]) -> Result<(PrivateKey, Option<Reference>
     Ok((PrivateKey { key_type, pkcs8 }, reference))
 }
 
+/// Returns the type of a private key. For RSA, also checks that the key is well-formed PKCS #1.
 fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, KeyFileError> {
     match key.algorithm.oid {
         RSA => {
@@ -200,25 +206,29 @@ fn from_sec1(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyFileError> {
     let key = EcPrivateKey::from_der(der)?;
     let curve =
         key.parameters.and_then(EcParameters::named_curve).ok_or(UnsupportedKeyError::NamelessCurve)?;
-    let bare = Zeroizing::new(EcPrivateKey { parameters: None, ..key }.to_der()?);
-    Ok(pkcs8(EC, Some(AnyRef::from(&curve)), &bare)?)
+    let without_curve = Zeroizing::new(EcPrivateKey { parameters: None, ..key }.to_der()?);
+    Ok(pkcs8(EC, Some(AnyRef::from(&curve)), &without_curve)?)
 }
 
-/// Returns whether the curve has explicit parameters. The crate `sec1` reports such a key as malformed.
+/// Returns whether a key in SEC 1 spells out the parameters of its curve instead of naming the curve. The crate `sec1`
+/// would report that key as malformed, so this function reads the DER itself.
 fn has_explicit_curve(der: &[u8]) -> bool {
-    let parameters = AnyRef::from_der(der).and_then(|key| {
+    let is_explicit = AnyRef::from_der(der).and_then(|key| {
         key.sequence(|reader| -> der::Result<bool> {
+            // Skip the version and the private key.
             u8::decode(reader)?;
             <&OctetStringRef>::decode(reader)?;
             let parameters = ContextSpecific::<AnyRef<'_>>::decode_explicit(reader, TagNumber(0))?;
+            // Skip the rest, because `sequence` fails if any bytes are left.
             reader.read_slice(reader.remaining_len())?;
             Ok(parameters.is_some_and(|parameters| parameters.value.tag() == Tag::Sequence))
         })
     });
-    parameters.unwrap_or(false)
+    is_explicit.unwrap_or(false)
 }
 
-/// Converts the traditional encoding, the numbers 0, p, q, g, y and x, to PKCS #8, where p, q and g are parameters.
+/// Converts a DSA key from OpenSSL's traditional encoding to PKCS #8. The traditional encoding is a sequence of the
+/// version 0 and the numbers p, q, g, y and x. In PKCS #8, p, q and g are algorithm parameters, and x is the key.
 fn from_dsa(der: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyFileError> {
     let numbers = SliceReader::new(der)?.sequence(|reader| -> der::Result<Vec<UintRef<'_>>> {
         (0..6).map(|_| UintRef::decode(reader)).collect()

@@ -7,7 +7,7 @@ use pkcs1::{RsaPrivateKeyRef, RsaPublicKeyRef};
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 
-/// HSMs do not support a key. If `openssl` can convert it, the message says how.
+/// The reason why HSMs do not support a key. If `openssl` can convert the key, the message says how.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum UnsupportedKeyError {
@@ -42,7 +42,7 @@ impl UnsupportedKeyError {
                 let numbers = RsaPrivateKeyRef::from_der(key.private_key.as_bytes()).ok()?;
                 Self::of_rsa(numbers.modulus, numbers.public_exponent)
             }
-            // A compressed point does not matter, because the HSM recomputes it.
+            // The public point in a private key may be compressed, because the HSM recomputes the point.
             EC => Self::of_curve(&key.algorithm),
             DSA => Self::of_dsa(&key.algorithm),
             _ => Some(Self::OtherKind),
@@ -66,11 +66,12 @@ impl UnsupportedKeyError {
     }
 
     fn of_rsa(modulus: UintRef<'_>, exponent: UintRef<'_>) -> Option<Self> {
-        let bits = bits(modulus);
+        let modulus_bits = bit_length(modulus);
+        // The odd numbers of 17 to 31 bits are those from 65537 to 2147483647.
         let is_odd = exponent.as_bytes().last().is_some_and(|last| last % 2 == 1);
-        if !(2048..=4096).contains(&bits) {
-            Some(Self::RsaBits(bits))
-        } else if !(17..=31).contains(&self::bits(exponent)) || !is_odd {
+        if !(2048..=4096).contains(&modulus_bits) {
+            Some(Self::RsaBits(modulus_bits))
+        } else if !(17..=31).contains(&bit_length(exponent)) || !is_odd {
             Some(Self::RsaExponent)
         } else {
             None
@@ -86,14 +87,15 @@ impl UnsupportedKeyError {
     }
 
     fn of_dsa(algorithm: &AlgorithmIdentifierRef<'_>) -> Option<Self> {
-        let prime = |parameters: AnyRef<'_>| {
+        let prime_bits = |parameters: AnyRef<'_>| {
             parameters.sequence(|reader| -> der::Result<usize> {
-                let prime = bits(reader.decode()?);
+                // The parameters are p, q and g. The size of the key is that of p, so the rest is skipped.
+                let bits = bit_length(reader.decode()?);
                 reader.read_slice(reader.remaining_len())?;
-                Ok(prime)
+                Ok(bits)
             })
         };
-        let bits = prime(algorithm.parameters?).ok()?;
+        let bits = prime_bits(algorithm.parameters?).ok()?;
         if [2048, 3072].contains(&bits) { None } else { Some(Self::DsaBits(bits)) }
     }
 }
@@ -102,7 +104,7 @@ fn is_compressed(point: &[u8]) -> bool {
     matches!(point, [2 | 3, ..])
 }
 
-fn bits(number: UintRef<'_>) -> usize {
+fn bit_length(number: UintRef<'_>) -> usize {
     let zeros = number.as_bytes().first().map_or(0, |first| first.leading_zeros() as usize);
     number.as_bytes().len().saturating_mul(8).saturating_sub(zeros)
 }

@@ -1,4 +1,5 @@
-//! The attributes of keys in PKCS #11's encoding: bytes in native order.
+//! Encodes the attributes of keys as PKCS #11 does, with numbers in native byte order, and writes them to the template
+//! of `C_GetAttributeValue`.
 
 use cryptoki_sys::{
     CK_ATTRIBUTE_TYPE, CK_UNAVAILABLE_INFORMATION, CKA_ALWAYS_SENSITIVE, CKA_CHECK_VALUE, CKA_CLASS,
@@ -26,7 +27,7 @@ use crate::vendor::CKA_CLOUDHSM_PARAMETER_SET;
 pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
     let flag = |is_set: bool| Ok(vec![u8::from(is_set)]);
     let number = |number: u32| Ok(u64::from(number).to_ne_bytes().to_vec());
-    let secret = || {
+    let refuse_secret = || {
         if key.class == KeyClass::Public {
             Err(Error::AttributeTypeInvalid)
         } else {
@@ -41,10 +42,12 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
         CKA_PRIVATE => flag(true),
         CKA_MODIFIABLE => flag(!key.unmodifiable),
         CKA_CLOUDHSM_PARAMETER_SET if key.key_type == KeyType::MlDsa => {
-            let set = (1..)
+            // The values 1, 2 and 3 stand for ML-DSA-44, -65 and -87. The key's length shows which set it has.
+            let (set_number, _) = (1..)
                 .zip(ParameterSet::ALL)
-                .find(|(_, set)| Some(*set) == ParameterSet::of_length(key.value_len));
-            number(set.ok_or(Error::BadReply)?.0)
+                .find(|(_, set)| Some(*set) == ParameterSet::of_length(key.value_len))
+                .ok_or(Error::BadReply)?;
+            number(set_number)
         }
         CKA_LABEL => Ok(key.label.clone().into_bytes()),
         CKA_ID => Ok(key_id::bytes(&key.id)),
@@ -62,13 +65,14 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
         CKA_DESTROYABLE => flag(key.destroyable),
         CKA_CHECK_VALUE => key.kcv.map(|kcv| kcv.to_vec()).ok_or(Error::AttributeTypeInvalid),
         CKA_MODULUS | CKA_MODULUS_BITS | CKA_PUBLIC_EXPONENT | CKA_EC_PARAMS | CKA_EC_POINT => {
-            public(key, kind)
+            public_component(key, kind)
         }
         CKA_VALUE_LEN if matches!(key.key_type, KeyType::Aes | KeyType::GenericSecret) => {
             number(key.value_len)
         }
         CKA_VALUE | CKA_PRIVATE_EXPONENT | CKA_PRIME_1 | CKA_PRIME_2 | CKA_EXPONENT_1 | CKA_EXPONENT_2
-        | CKA_COEFFICIENT => secret(),
+        | CKA_COEFFICIENT => refuse_secret(),
+        // Only private and secret keys have the remaining attributes.
         _ if key.class == KeyClass::Public => Err(Error::AttributeTypeInvalid),
         CKA_SENSITIVE => flag(key.sensitive),
         CKA_EXTRACTABLE => flag(key.extractable),
@@ -78,7 +82,7 @@ pub(crate) fn value(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>
     }
 }
 
-/// Returns whether only keys of other classes have this flag.
+/// Returns whether `kind` is a flag that keys of this class do not have, such as `CKA_SIGN` for a public key.
 pub(crate) fn is_of_other_class(kind: CK_ATTRIBUTE_TYPE, class: KeyClass) -> bool {
     match kind {
         CKA_SIGN_RECOVER => class != KeyClass::Private,
@@ -88,7 +92,8 @@ pub(crate) fn is_of_other_class(kind: CK_ATTRIBUTE_TYPE, class: KeyClass) -> boo
     }
 }
 
-/// Returns whether AWS's tables deny a key an attribute that can be read from an unrestricted cluster.
+/// Returns whether this key lacks the attribute at AWS, according to AWS's tables of attributes. This library is more
+/// lenient on an unrestricted cluster, which is a cluster that imitates none of AWS's HSM types.
 pub(crate) fn is_unreadable_at_aws(kind: CK_ATTRIBUTE_TYPE, key: &Attributes) -> bool {
     match kind {
         CKA_CHECK_VALUE => key.key_type == KeyType::MlDsa,
@@ -100,8 +105,8 @@ pub(crate) fn is_unreadable_at_aws(kind: CK_ATTRIBUTE_TYPE, key: &Attributes) ->
     }
 }
 
-/// Reads a number or point of the public key.
-fn public(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
+/// Returns a component of the public key: an RSA number, the curve or the point.
+fn public_component(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
     let is_public = key.class == KeyClass::Public;
     let value = match (key.key_type, kind) {
         (KeyType::Rsa, CKA_MODULUS) => key.modulus.clone(),
@@ -112,7 +117,8 @@ fn public(key: &Attributes, kind: CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error> {
         (KeyType::Ec, CKA_EC_PARAMS) => key.curve().and_then(|curve| crypto::curve::oid(curve).to_der().ok()),
         // AWS's library returns a SubjectPublicKeyInfo for this curve.
         (KeyType::Ec, CKA_EC_POINT) if key.is_ed25519() => key_file::encoding::public_key_of(key),
-        // A private key has the point too. Without it, libp11 pairs the key with any public key that has the same ID.
+        // A private key also reports its point. Otherwise libp11 would pair the private key with any public key that
+        // has the same ID. For an EC key, the field `modulus` has the point.
         (KeyType::Ec, CKA_EC_POINT) => {
             key.modulus.as_deref().and_then(|point| OctetStringRef::new(point).ok()?.to_der().ok())
         }
@@ -129,7 +135,8 @@ pub(crate) enum Content {
     Template(Vec<(CK_ATTRIBUTE_TYPE, Vec<u8>)>),
 }
 
-/// Fills the template of `C_GetAttributeValue`. An attribute that fails does not affect the others.
+/// Fills the template of `C_GetAttributeValue` with the results of `value`. If an attribute fails, the others are still
+/// filled, and the first error is returned.
 pub(crate) fn fill_template(
     value: impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error>,
     requested: Vec<AttributeOut<'_>>,
@@ -141,14 +148,15 @@ pub(crate) fn fill_template(
             Content::Bytes(value) => attribute.put(&value),
             Content::Template(values) => put_template(values, &attribute),
         });
-        attribute
-            .report(kind, written.as_ref().map_or(CK_UNAVAILABLE_INFORMATION, |length| count(*length)))?;
+        let length = written.as_ref().map_or(CK_UNAVAILABLE_INFORMATION, |length| count(*length));
+        attribute.report(kind, length)?;
         result = result.and(written.map(drop).map_err(|error| error.at(kind)));
     }
     result
 }
 
-/// Writes a nested template. The caller requests its length first, then the lengths of the values, then the values.
+/// Writes a nested template, and returns the size of its array in bytes. An application typically calls three times:
+/// for that size, then for the lengths of the values, and then for the values.
 fn put_template(
     values: Vec<(CK_ATTRIBUTE_TYPE, Vec<u8>)>,
     attribute: &AttributeOut<'_>,

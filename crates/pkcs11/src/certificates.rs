@@ -1,4 +1,6 @@
-//! Certificate objects. They are public, and the HSMs store them unchecked, so applications must validate them.
+//! Certificate objects, which applications create, find, read and change.
+//!
+//! Certificates are public objects. The HSMs store them unchecked, so applications must validate them.
 
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use cryptoki_sys::{
@@ -52,7 +54,8 @@ pub(crate) fn read(slot: &Slot, id: CertificateId) -> Result<StoredCertificate, 
 
 /// Returns the certificates that match a template.
 pub(crate) fn find(slot: &Slot, template: &Template<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
-    // Most searches are for keys.
+    // Most searches are for keys. Avoid a request to the HSMs if the template has an attribute that no certificate has,
+    // or another class.
     let may_match = template.kinds().all(|kind| value(&StoredCertificate::default(), kind).is_ok())
         && (template.bytes(CKA_CLASS).is_none() || is_for_certificate(template));
     if !slot.stores_certificates || !may_match {
@@ -63,7 +66,8 @@ pub(crate) fn find(slot: &Slot, template: &Template<'_>) -> Result<Vec<CK_OBJECT
     Ok(all.into_iter().map(|(id, _)| slot.objects().add_certificate(id)).collect())
 }
 
-/// Sets the attributes that a template names. Many attributes can have only one value.
+/// Sets the attributes that a template names. Many attributes, such as `CKA_TOKEN`, have the same fixed value in every
+/// certificate. A template may repeat that value, but cannot change it.
 fn change(certificate: &mut StoredCertificate, template: &Template<'_>) -> Result<(), Error> {
     for kind in template.kinds() {
         let given = template.bytes(kind).unwrap_or_default();
@@ -82,10 +86,13 @@ fn change(certificate: &mut StoredCertificate, template: &Template<'_>) -> Resul
             CKA_PUBLIC_KEY_INFO => &mut certificate.public_key_info,
             CKA_VALUE => &mut certificate.value,
             CKA_CHECK_VALUE => return Err(Error::AttributeReadOnly.at(kind)),
-            kind if value(certificate, kind).map_err(|_| Error::misplaced(kind).at(kind))? == given => {
+            _ => {
+                let fixed = value(certificate, kind).map_err(|_| Error::misplaced(kind).at(kind))?;
+                if fixed != given {
+                    return Err(Error::AttributeValueInvalid.at(kind));
+                }
                 continue;
             }
-            _ => return Err(Error::AttributeValueInvalid.at(kind)),
         };
         given.clone_into(target);
     }
@@ -97,6 +104,7 @@ pub(crate) fn value(certificate: &StoredCertificate, kind: CK_ATTRIBUTE_TYPE) ->
     Ok(match kind {
         CKA_CLASS => number(CKO_CERTIFICATE),
         CKA_CERTIFICATE_TYPE => number(CKC_X_509),
+        // The category 0 means "unspecified".
         CKA_CERTIFICATE_CATEGORY => number(0),
         CKA_TOKEN | CKA_MODIFIABLE | CKA_DESTROYABLE => vec![1],
         CKA_PRIVATE | CKA_COPYABLE | CKA_TRUSTED => vec![0],
@@ -110,6 +118,7 @@ pub(crate) fn value(certificate: &StoredCertificate, kind: CK_ATTRIBUTE_TYPE) ->
         CKA_PUBLIC_KEY_INFO => certificate.public_key_info.clone(),
         CKA_VALUE => certificate.value.clone(),
         CKA_CHECK_VALUE => {
+            // PKCS #11 defines the check value as the first three bytes of the certificate's SHA-1 hash.
             let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, &certificate.value);
             hash.as_ref().iter().take(3).copied().collect()
         }

@@ -1,4 +1,7 @@
-//! The parameter of the counter-mode KDF of NIST SP 800-108.
+//! Parses the parameter of the counter-mode KDF of NIST SP 800-108.
+//!
+//! The KDF computes MACs of an input that contains a counter. The application describes that input as a list of parts,
+//! such as the counter's format, a label, a context and the length of the derived key.
 
 use cryptoki_sys::CK_ULONG;
 
@@ -10,7 +13,8 @@ use crate::abi::KdfPart;
 use crate::error::Error;
 use crate::slot::Slot;
 
-// The types of `CK_PRF_DATA_PARAM`, as AWS's header numbers them.
+// The types of `CK_PRF_DATA_PARAM`, as AWS's header numbers them. The header has two sets of names, `CK_SP800_108_*`
+// for 1 to 3 and `SP800_108_*` for 4 to 8, so several types here mean the same.
 const ITERATION_VARIABLE: CK_ULONG = 1;
 const KEY_LENGTH: CK_ULONG = 2;
 const BYTES: CK_ULONG = 3;
@@ -20,7 +24,15 @@ const CONTEXT: CK_ULONG = 6;
 const KEY_LENGTH_FORMAT: CK_ULONG = 7;
 const BYTE_ARRAY: CK_ULONG = 8;
 
-/// A pseudorandom function, and its input around the counter.
+// The values of `dkmLengthMethod`.
+const SUM_OF_KEYS: CK_ULONG = 1;
+const SUM_OF_SEGMENTS: CK_ULONG = 2;
+
+const MAX_COUNTER_BYTES: u8 = 4;
+const MAX_KEY_LENGTH_FIELD_BYTES: u8 = 8;
+
+/// A pseudorandom function (PRF) and its input: the fields `before`, a counter of `counter_bytes` bytes, and the fields
+/// `after`.
 #[derive(Clone)]
 pub(crate) struct CounterKdf {
     prf: MacMechanism,
@@ -33,7 +45,8 @@ pub(crate) struct CounterKdf {
 #[derive(Clone)]
 enum Field {
     Bytes(Vec<u8>),
-    /// The length of the key in bits, rounded up to a multiple of `unit` bytes, as a number of `width` bytes.
+    /// The length of the derived key. The length is rounded up to a multiple of `unit` bytes, converted to bits, and
+    /// written as a big-endian number of `width` bytes. For a key of 24 bytes, a `unit` of 16 gives 256.
     KeyLength {
         unit: u64,
         width: u8,
@@ -48,9 +61,10 @@ impl CounterKdf {
 
         for part in in_order(parts) {
             let field = match part.map(|part| (part.kind(), part)) {
+                // The zero byte that separates the label from the context.
                 None => Field::Bytes(vec![0]),
                 Some((ITERATION_VARIABLE | COUNTER_FORMAT, part)) if counter.is_none() => {
-                    counter = Some(width_in_bytes(part.value()?, 4)?);
+                    counter = Some(width_in_bytes(part.value()?, MAX_COUNTER_BYTES)?);
                     continue;
                 }
                 Some((KEY_LENGTH | KEY_LENGTH_FORMAT, part)) => Field::key_length(part.value()?, prf)?,
@@ -60,10 +74,15 @@ impl CounterKdf {
                     return Err(Error::parameter(rule));
                 }
             };
-            if counter.is_none() { &mut before } else { &mut after }.push(field);
+            if counter.is_none() {
+                before.push(field);
+            } else {
+                after.push(field);
+            }
         }
 
         let counter_bytes = counter.ok_or_else(|| Error::parameter("pDataParams lacks a counter format"))?;
+        // AWS accepts fewer widths. `enforce` fails only if the cluster imitates one of AWS's HSM types.
         let has_unusual_width =
             |field: &Field| matches!(field, Field::KeyLength { width, .. } if !width.is_power_of_two());
         if !matches!(counter_bytes, 2 | 4) || before.iter().chain(&after).any(has_unusual_width) {
@@ -90,14 +109,15 @@ impl CounterKdf {
 }
 
 impl Field {
-    /// Parses `CK_SP800_108_DKM_LENGTH_FORMAT`: the length is the key's own, or that of the MACs that it is cut from.
+    /// Parses `CK_SP800_108_DKM_LENGTH_FORMAT`. The method says whether the field has the length of the key itself, or
+    /// the total length of the MACs from which the key is cut.
     fn key_length([method, bits]: [CK_ULONG; 2], prf: MacMechanism) -> Result<Self, Error> {
         let unit = match method {
-            1 => 1,
-            2 => prf.bytes() as u64,
+            SUM_OF_KEYS => 1,
+            SUM_OF_SEGMENTS => prf.bytes() as u64,
             _ => return Err(Error::parameter("dkmLengthMethod must be 1 or 2")),
         };
-        Ok(Self::KeyLength { unit, width: width_in_bytes(bits, 8)? })
+        Ok(Self::KeyLength { unit, width: width_in_bytes(bits, MAX_KEY_LENGTH_FIELD_BYTES)? })
     }
 
     fn bytes(&self, key_bytes: u32) -> Result<Vec<u8>, Error> {
@@ -115,8 +135,10 @@ impl Field {
     }
 }
 
-/// Returns the parts in the order of concatenation, with `None` for a zero byte. With a label or context and no byte
-/// arrays, the order is counter, label, zero, context and length, whatever the caller's order.
+/// Returns the parts in the order in which they are concatenated. That is normally the caller's order.
+///
+/// If the parts include a label or a context but no byte array, the order is fixed instead: the counter, the label, a
+/// zero byte, the context and the key length. `None` stands for that zero byte.
 fn in_order<'a, 'call>(parts: &'a [KdfPart<'call>]) -> Vec<Option<&'a KdfPart<'call>>> {
     let has = |kinds: [CK_ULONG; 2]| parts.iter().any(|part| kinds.contains(&part.kind()));
     let mut ordered: Vec<_> = parts.iter().map(Some).collect();

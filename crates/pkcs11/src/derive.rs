@@ -25,6 +25,7 @@ pub(crate) enum Kdf {
     /// ECDH with the peer's point, either raw or encoded like `CKA_EC_POINT`.
     Ecdh {
         public: Vec<u8>,
+        /// The ANSI X9.63 KDF for the shared secret, or `None` for `CKD_NULL`, which uses the secret as it is.
         kdf: Option<X963>,
     },
     Counter(CounterKdf),
@@ -51,7 +52,7 @@ impl Kdf {
         Ok(Self::Ecdh { public: public.to_vec(), kdf })
     }
 
-    /// Parses `CK_SP800_108_KDF_PARAMS`. `mac` looks up the mechanism in its `prftype`.
+    /// Parses `CK_SP800_108_KDF_PARAMS`. `mac` converts the field `prftype` to a MAC mechanism.
     pub(crate) fn counter(
         slot: &Slot,
         raw: &RawMechanism,
@@ -75,14 +76,16 @@ pub(crate) fn derive_key(
     if class != KeyClass::Secret {
         return Err(Error::TemplateInconsistent.at(CKA_CLASS));
     }
-    let (bytes, consumed): (_, &[_]) = match key_type {
+    // A Triple DES key has a fixed length. `consumed` lists the attributes that are read here, which `for_new` then
+    // skips.
+    let (key_bytes, consumed): (_, &[_]) = match key_type {
         KeyType::TripleDes => (24, &[]),
         _ => (template.number(CKA_VALUE_LEN)?, &[CKA_VALUE_LEN]),
     };
     let base = slot.usable(base)?;
     let derivation = match kdf {
-        Kdf::Ecdh { public, kdf } => Derivation::Agreement { public: point(&public, &base)?, kdf },
-        Kdf::Counter(kdf) => kdf.derivation(bytes)?,
+        Kdf::Ecdh { public, kdf } => Derivation::Agreement { public: peer_point(&public, &base)?, kdf },
+        Kdf::Counter(kdf) => kdf.derivation(key_bytes)?,
     };
     if matches!(derivation, Derivation::Agreement { kdf: None, .. }) {
         check_null_kdf(slot, template)?;
@@ -90,7 +93,8 @@ pub(crate) fn derive_key(
     let properties = template.properties((class, key_type))?;
     let template = template.for_new(&slot.restrictions(), (class, key_type), Flags::default(), consumed)?;
     let lifetime = template.lifetime;
-    let key = slot.client.derive_key(&base, derivation, key_type, bytes, NewKey { template, properties })?;
+    let key =
+        slot.client.derive_key(&base, derivation, key_type, key_bytes, NewKey { template, properties })?;
     Ok(slot.register(key, lifetime, session))
 }
 
@@ -107,11 +111,13 @@ fn check_null_kdf(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
     }
 }
 
-/// Returns the peer's raw point, for an agreement with this key.
-fn point(public: &[u8], base: &LoadedKey) -> Result<Vec<u8>, Error> {
+/// Returns the peer's raw point, for an agreement with the key `base`. The application may pass the point raw, or
+/// wrapped in a DER OCTET STRING.
+fn peer_point(public: &[u8], base: &LoadedKey) -> Result<Vec<u8>, Error> {
     if !base.supports_ecdh() {
         return Err(Error::KeyType);
     }
+    // A raw point is as long as the base key's own point, which is in the field `modulus`.
     if base.attributes.modulus.as_ref().is_some_and(|own| own.len() == public.len()) {
         return Ok(public.to_vec());
     }

@@ -9,14 +9,15 @@ use protocol::Refusal;
 
 use crate::names;
 
-/// A return value and its name.
+/// Expands to a return value and its name.
 macro_rules! code {
     ($code:ident) => {
         ($code, stringify!($code))
     };
 }
 
-/// Each line of the table gives an error its return value and its message.
+/// Defines [`Error`] from the table below, in which each row gives a variant its return value and its message. The
+/// variants that have fields are defined in the macro itself.
 macro_rules! errors {
     ($($name:ident = $code:ident, $text:literal;)*) => {
         /// The error of a call.
@@ -27,15 +28,15 @@ macro_rules! errors {
             #[error("{0}")]
             NotConfigured(String),
             /// An HSM has refused the request.
-            #[error("{}; {}", .0.text().trim_end_matches('.'), explain(*.0).1)]
+            #[error("{}; {}", .0.text().trim_end_matches('.'), remedy(*.0))]
             Refused(Refusal),
             /// An HSM that is needed does not respond.
             #[error("{0}; check that the HSMs are running and reachable, then repeat the call")]
             NoHsm(String),
-            /// The caller's buffer has fewer elements than this.
+            /// The caller's buffer is too short. The field is the number of elements that it needs.
             #[error("the buffer is too short; repeat the call with space for {0} elements")]
             TooShort(usize),
-            /// This key fails the availability check.
+            /// A key is on fewer than the two HSMs that the key availability check requires. The field names the key.
             #[error(
                 "{0} does not meet the availability requirements - The key must be available on at least 2 HSMs before \
                  being used. Add an HSM, or run configure-pkcs11 --disable-key-availability-check"
@@ -52,7 +53,10 @@ macro_rules! errors {
                 match self {
                     $(Self::$name => code!($code),)*
                     Self::NotConfigured(_) => code!(CKR_GENERAL_ERROR),
-                    Self::Refused(refusal) => explain(*refusal).0,
+                    Self::Refused(refusal) => {
+                        let (named_code, _) = explain(*refusal);
+                        named_code
+                    }
                     Self::NoHsm(_) => code!(CKR_DEVICE_ERROR),
                     Self::TooShort(_) => code!(CKR_BUFFER_TOO_SMALL),
                     Self::Unavailable(_) => code!(CKR_FUNCTION_FAILED),
@@ -140,22 +144,25 @@ impl Error {
     /// Returns the `CK_RV` of the error.
     #[must_use]
     pub fn code(&self) -> CK_RV {
-        self.named_code().0
+        let (code, _) = self.named_code();
+        code
     }
 
-    /// Returns whether the library or an HSM has no key with a handle.
+    /// Returns whether the error says that a handle refers to no key, either in the library or on an HSM.
     pub(crate) fn is_missing_key(&self) -> bool {
         matches!(self, Self::KeyHandle | Self::Refused(Refusal::InvalidHandle | Refusal::KeyAccessDenied))
     }
 
-    /// Converts the error of a function that takes any object, and not only keys.
+    /// Converts the client's error for a function that takes any object, and not only keys. If the object no longer
+    /// exists, the error is about an object handle instead of a key handle.
     pub(crate) fn from_object_error(error: client::Error) -> Self {
         if error.is_gone() { Self::ObjectHandle } else { error.into() }
     }
 
-    /// Returns the error for an attribute that does not belong in a template.
+    /// Returns the error for an attribute that does not belong in a template. The error depends on whether the library
+    /// knows the attribute at all.
     pub(crate) fn misplaced(kind: CK_ATTRIBUTE_TYPE) -> Self {
-        names::attribute(kind).map_or(Self::AttributeTypeInvalid, |_| Self::TemplateInconsistent)
+        if names::attribute(kind).is_some() { Self::TemplateInconsistent } else { Self::AttributeTypeInvalid }
     }
 
     /// Returns the error for a mechanism's parameter that violates this rule.
@@ -168,7 +175,8 @@ impl Error {
         self.about(names::attribute(kind).map_or_else(|| format!("attribute {kind:#x}"), str::to_owned))
     }
 
-    /// Adds context to the error. A short buffer stays unwrapped, because its length goes to the caller.
+    /// Puts `subject` in front of the error's message. [`Error::TooShort`] stays as it is, because other code matches
+    /// that variant to report the required length to the caller.
     pub(crate) fn about(self, subject: impl Display) -> Self {
         if matches!(self, Self::TooShort(_)) {
             self
@@ -178,7 +186,12 @@ impl Error {
     }
 }
 
-/// Returns the `CK_RV` for an HSM's refusal, and the remedy.
+fn remedy(refusal: Refusal) -> &'static str {
+    let (_, remedy) = explain(refusal);
+    remedy
+}
+
+/// Returns the `CK_RV` for an HSM's refusal together with its name, and then the remedy for the log.
 fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
     use Refusal::*;
     const SIZES: &str = "check CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT or the key's value against \
@@ -204,7 +217,8 @@ fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
             (code!(CKR_ACTION_PROHIBITED), "set CKA_DESTROYABLE with cloudhsm-cli key set-attribute")
         }
         KeyUnfit => (code!(CKR_KEY_FUNCTION_NOT_PERMITTED), USAGE),
-        // The standard prescribes this value.
+        // The handle is valid, but PKCS #11 prescribes this return value for a key that does not match the wrap
+        // template.
         TemplateExcludesKey => (code!(CKR_KEY_HANDLE_INVALID), "check the wrapping key's CKA_WRAP_TEMPLATE"),
         TrustedKeyDecrypts => (
             code!(CKR_KEY_FUNCTION_NOT_PERMITTED),

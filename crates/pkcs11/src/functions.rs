@@ -1,6 +1,9 @@
-//! The functions of PKCS #11, in the standard's order: the table is the `CK_FUNCTION_LIST` that a program gets.
+//! The functions of PKCS #11, in the standard's order. The macro `functions!` turns each entry below into an exported C
+//! function, and into a field of the `CK_FUNCTION_LIST` that a program gets.
 //!
-//! An entry turns the caller's pointers into values, and has the modules below do the work.
+//! An entry has a name, arguments, and a body that returns `Result<(), Error>`. The body converts the caller's pointers
+//! to values, and leaves the work to other modules. An argument such as `data[length]` stands for two C arguments, a
+//! pointer and its length. The body gets them as one `Result`, which is why it says `data?`.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -24,7 +27,7 @@ use crate::buffer::count;
 use crate::certificates::is_for_certificate;
 use crate::error::Error;
 use crate::library::{self, library, session};
-use crate::mechanism::{self, with};
+use crate::mechanism::{self, with as with_mechanism};
 use crate::session::{Operation, Step};
 use crate::template::{SearchCriteria, Template};
 use crate::{attributes, certificates, derive, generate, import, info, key_templates, log, wrap};
@@ -36,9 +39,11 @@ type Attributes<'call> = InArray<'call, Attribute>;
 type Buffer<'call> = OutList<'call, CK_BYTE>;
 type Length<'call> = Out<'call, CK_ULONG>;
 type Mechanism<'call> = In<'call, RawMechanism<'call>>;
+/// A pointer that is only compared with null.
 type Opaque<'call> = In<'call, u8>;
 
-/// Runs the body of a function and logs its error. A panic must not unwind into C.
+/// Runs the body of a function, logs its error, and returns the `CK_RV`. Panics are caught, because they must not
+/// unwind into C. The body moves to another thread if the caller's thread cannot run it.
 pub(crate) fn guarded(name: &str, function: impl FnOnce() -> Result<(), Error>) -> CK_RV {
     let code = on_capable_thread(|| {
         let result = catch_unwind(AssertUnwindSafe(function)).unwrap_or(Err(Error::Panic));
@@ -64,15 +69,19 @@ functions! {
     };
     C_GetTokenInfo(id: CK_SLOT_ID, out: Out<CK_TOKEN_INFO>) {
         let library = library()?;
-        let (number, slot) = library.slot(id)?;
-        out.write(info::token(slot, library.count_sessions(number)))
+        let (slot_index, slot) = library.slot(id)?;
+        out.write(info::token(slot, library.count_sessions(slot_index)))
     };
     C_GetMechanismList(id: CK_SLOT_ID, list[length]: OutList<CK_MECHANISM_TYPE>) {
-        let kinds = mechanism::list(library()?.slot(id)?.1);
+        let library = library()?;
+        let (_, slot) = library.slot(id)?;
+        let kinds = mechanism::list(slot);
         list?.put(Ok(kinds))
     };
     C_GetMechanismInfo(id: CK_SLOT_ID, kind: CK_MECHANISM_TYPE, out: Out<CK_MECHANISM_INFO>) {
-        out.write(mechanism::info(library()?.slot(id)?.1, kind)?)
+        let library = library()?;
+        let (_, slot) = library.slot(id)?;
+        out.write(mechanism::info(slot, kind)?)
     };
     C_InitToken(_: CK_SLOT_ID, _: Bytes, _: CK_ULONG, _: Bytes) unsupported();
     C_InitPIN(_: Session, _: Bytes, _: CK_ULONG) unsupported();
@@ -91,7 +100,8 @@ functions! {
     C_CloseAllSessions(id: CK_SLOT_ID) library()?.close_all_sessions(id);
     C_GetSessionInfo(handle: Session, out: Out<CK_SESSION_INFO>) {
         let session = session(handle)?;
-        out.write(info::session(session.slot.id(session.index), session.is_writable, session.slot.is_logged_in()))
+        let slot_id = session.slot.id(session.slot_index);
+        out.write(info::session(slot_id, session.is_writable, session.slot.is_logged_in()))
     };
     C_GetOperationState(_: Session, _: Buffer, _: Length) unsupported();
     C_SetOperationState(_: Session, _: Bytes, _: CK_ULONG, _: Object, _: Object) unsupported();
@@ -136,7 +146,8 @@ functions! {
     C_SetAttributeValue(handle: Session, object: Object, template[length]: Attributes) {
         let session = session(handle)?;
         session.check_writable()?;
-        // As with AWS's library, only the tools change the attributes of keys.
+        // As with AWS's library, this function changes only certificates. The attributes of keys are changed with the
+        // command-line tools, such as `cloudhsm-cli`.
         let id = session.slot.certificate(object).ok_or(Error::NotSupported)?;
         certificates::set(&session.slot, id, &Template::consistent(template?)?)
     };
@@ -157,7 +168,9 @@ functions! {
     C_FindObjectsFinal(handle: Session) session(handle)?.end_find();
     C_EncryptInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Direction::Encrypt))
+        with_mechanism(&session.slot, &mechanism.read()?, |mechanism| {
+            session.begin_cipher(mechanism, key, Direction::Encrypt)
+        })
     };
     C_Encrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Single, |session| {
@@ -182,7 +195,9 @@ functions! {
     };
     C_DecryptInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_cipher(mechanism, key, Direction::Decrypt))
+        with_mechanism(&session.slot, &mechanism.read()?, |mechanism| {
+            session.begin_cipher(mechanism, key, Direction::Decrypt)
+        })
     };
     C_Decrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Single, |session| {
@@ -209,7 +224,7 @@ functions! {
         let session = session(handle)?;
         // No digest has a parameter, and PowerDNS 4.7 leaves the parameter's pointer and length uninitialized.
         let mechanism = mechanism.read_without_parameter()?;
-        with(&session.slot, &mechanism, |mechanism| session.begin_digest(mechanism))
+        with_mechanism(&session.slot, &mechanism, |mechanism| session.begin_digest(mechanism))
     };
     C_Digest(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Digest, Step::Single, |session| {
@@ -231,7 +246,7 @@ functions! {
     };
     C_SignInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_sign(mechanism, key))
+        with_mechanism(&session.slot, &mechanism.read()?, |mechanism| session.begin_sign(mechanism, key))
     };
     C_Sign(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Sign, Step::Single, |session| {
@@ -254,7 +269,7 @@ functions! {
     C_SignRecover(_: Session, _: Bytes, _: CK_ULONG, _: Buffer, _: Length) unsupported();
     C_VerifyInit(handle: Session, mechanism: Mechanism, key: Object) {
         let session = session(handle)?;
-        with(&session.slot, &mechanism.read()?, |mechanism| session.begin_verify(mechanism, key))
+        with_mechanism(&session.slot, &mechanism.read()?, |mechanism| session.begin_verify(mechanism, key))
     };
     C_Verify(handle: Session, data[length]: Bytes, signature[signature_length]: Bytes) {
         session(handle)?.step(Operation::Verify, Step::Single, |session| session.verify(data?, signature?))
@@ -279,7 +294,7 @@ functions! {
         let out = out.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        out.write(with(&session.slot, &mechanism, |mechanism| {
+        out.write(with_mechanism(&session.slot, &mechanism, |mechanism| {
             generate::secret_key(&session.slot, handle, mechanism.secret_generator()?, &template)
         })?)
     };
@@ -296,7 +311,7 @@ functions! {
         let mechanism = mechanism.read()?;
         let public = Template::consistent(public?)?;
         let private = Template::consistent(private?)?;
-        let [public, private] = with(&session.slot, &mechanism, |mechanism| {
+        let [public, private] = with_mechanism(&session.slot, &mechanism, |mechanism| {
             generate::key_pair(&session.slot, handle, mechanism.pair_generator()?, &public, &private)
         })?;
         public_out.write(public).and(private_out.write(private))
@@ -307,7 +322,7 @@ functions! {
         let session = session(handle)?;
         let mechanism = mechanism.read()?;
         let out = out?;
-        let result = with(&session.slot, &mechanism, |mechanism| {
+        let result = with_mechanism(&session.slot, &mechanism, |mechanism| {
             wrap::wrap_key(&session.slot, (mechanism.key_wrap()?, wrapping), key, out.capacity())
         });
         out.put(result)
@@ -322,7 +337,7 @@ functions! {
         let mechanism = mechanism.read()?;
         let wrapped = wrapped?;
         let template = Template::consistent(template?)?;
-        out.write(with(&session.slot, &mechanism, |mechanism| {
+        out.write(with_mechanism(&session.slot, &mechanism, |mechanism| {
             wrap::unwrap_key(&session.slot, handle, (mechanism.key_wrap()?, unwrapping), wrapped, &template)
         })?)
     };
@@ -335,7 +350,7 @@ functions! {
         let out = out.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
-        out.write(with(&session.slot, &mechanism, |mechanism| {
+        out.write(with_mechanism(&session.slot, &mechanism, |mechanism| {
             derive::derive_key(&session.slot, handle, (mechanism.kdf()?, base), &template)
         })?)
     };
@@ -343,6 +358,7 @@ functions! {
     C_GenerateRandom(handle: Session, out[length]: OutArray<CK_BYTE>) {
         let session = session(handle)?;
         let mut out = out?;
+        // One request returns at most `MAX_RANDOM` bytes. Each `append` reduces the remaining capacity.
         while let left @ 1.. = out.capacity()? {
             let mut random = Zeroizing::new(vec![0; left.min(MAX_RANDOM as usize)]);
             session.slot.client.random(&mut random)?;

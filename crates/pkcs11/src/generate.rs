@@ -46,11 +46,12 @@ pub(crate) fn secret_key(
         }
         SecretGenerator::TripleDes => (KeyType::TripleDes, KeySpec::TripleDes),
     };
-    let uses = Flags { sign: true, verify: true, ..Flags::default() };
+    let default_uses = Flags { sign: true, verify: true, ..Flags::default() };
+    // `consumed` lists the attributes that were read above, which `for_new` then skips.
     let consumed: &[_] = if key_type == KeyType::TripleDes { &[] } else { &[CKA_VALUE_LEN] };
     let kind = (KeyClass::Secret, key_type);
     let properties = template.properties(kind)?;
-    let template = template.for_new(&slot.restrictions(), kind, uses, consumed)?;
+    let template = template.for_new(&slot.restrictions(), kind, default_uses, consumed)?;
     let lifetime = template.lifetime;
     let key = slot.client.generate_key(spec, NewKey { template, properties })?;
     Ok(slot.register(key, lifetime, session))
@@ -64,14 +65,18 @@ pub(crate) fn key_pair(
     public: &Template<'_>,
     private: &Template<'_>,
 ) -> Result<[CK_OBJECT_HANDLE; 2], Error> {
+    // `consumed` lists the attributes of the public template that are read here, which `for_new` then skips.
     let (key_type, spec, consumed): (_, _, &[_]) = match generator {
-        PairGenerator::Rsa => (KeyType::Rsa, rsa(public)?, &[CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT]),
+        PairGenerator::Rsa => (KeyType::Rsa, rsa_spec(public)?, &[CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT]),
         PairGenerator::Ec => {
             (KeyType::Ec, KeySpec::Ec(public.parsed(CKA_EC_PARAMS, curve)?), &[CKA_EC_PARAMS])
         }
-        PairGenerator::MlDsa => (KeyType::MlDsa, ml_dsa(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET]),
+        PairGenerator::MlDsa => {
+            (KeyType::MlDsa, ml_dsa_spec(public, private)?, &[CKA_CLOUDHSM_PARAMETER_SET])
+        }
     };
 
+    // The private template may repeat the parameter set of ML-DSA.
     let private_consumed = if key_type == KeyType::MlDsa { consumed } else { &[] };
     let public_kind = (KeyClass::Public, key_type);
     let private_kind = (KeyClass::Private, key_type);
@@ -80,7 +85,8 @@ pub(crate) fn key_pair(
     let public = public.for_new(&slot.restrictions(), public_kind, Flags::default(), consumed)?;
     let private = private.for_new(&slot.restrictions(), private_kind, Flags::default(), private_consumed)?;
 
-    // The two keys are copied to the other HSMs together, or stay together on one.
+    // A pair of token keys is copied to the other HSMs together, and a pair of session keys stays together on one HSM.
+    // So a pair cannot have one key of each kind.
     if public.lifetime != private.lifetime {
         return Err(Error::TemplateInconsistent.about("CKA_TOKEN differs between the two keys"));
     }
@@ -100,13 +106,15 @@ fn curve(parameters: &[u8]) -> Option<Curve> {
     crypto::curve::named(ObjectIdentifier::from_der(parameters).ok()?)
 }
 
-fn rsa(template: &Template<'_>) -> Result<KeySpec, Error> {
-    let digit = |number: u32, byte: &u8| number.checked_mul(256)?.checked_add(u32::from(*byte));
-    let exponent = template.parsed(CKA_PUBLIC_EXPONENT, |exponent| exponent.iter().try_fold(0, digit))?;
+fn rsa_spec(template: &Template<'_>) -> Result<KeySpec, Error> {
+    // The exponent is big-endian, and must fit in 32 bits.
+    let append_byte = |number: u32, byte: &u8| number.checked_mul(256)?.checked_add(u32::from(*byte));
+    let exponent =
+        template.parsed(CKA_PUBLIC_EXPONENT, |exponent| exponent.iter().try_fold(0, append_byte))?;
     Ok(KeySpec::RsaWithExponent { bits: template.number(CKA_MODULUS_BITS)?, exponent })
 }
 
-fn ml_dsa(public: &Template<'_>, private: &Template<'_>) -> Result<KeySpec, Error> {
+fn ml_dsa_spec(public: &Template<'_>, private: &Template<'_>) -> Result<KeySpec, Error> {
     for template in [public, private] {
         template.forbid_usage(|usage| !matches!(usage, Usage::Sign | Usage::Verify))?;
     }
@@ -114,6 +122,8 @@ fn ml_dsa(public: &Template<'_>, private: &Template<'_>) -> Result<KeySpec, Erro
     if public.bytes(kind).zip(private.bytes(kind)).is_some_and(|(one, other)| one != other) {
         return Err(Error::TemplateInconsistent.at(kind));
     }
-    let set = |value| (1..).zip(ParameterSet::ALL).find(|(known, _)| number(value).ok() == Some(*known));
-    Ok(KeySpec::MlDsa(public.parsed(kind, set)?.1))
+    // The values 1, 2 and 3 stand for ML-DSA-44, -65 and -87.
+    let find_set = |value| (1..).zip(ParameterSet::ALL).find(|(known, _)| number(value).ok() == Some(*known));
+    let (_, set) = public.parsed(kind, find_set)?;
+    Ok(KeySpec::MlDsa(set))
 }

@@ -38,8 +38,8 @@ pub(crate) fn import_key(
     let import = |value: KeyValue<'_>| embedding::import::import_key(&slot.client, value, &new);
     let key = match class {
         KeyClass::Public => import(KeyValue::Public(&public_key(template, key_type)?)),
-        KeyClass::Private => import(KeyValue::Private(key_type, &value(template, key_type)?)),
-        KeyClass::Secret => import(KeyValue::Secret(key_type, &value(template, key_type)?)),
+        KeyClass::Private => import(KeyValue::Private(key_type, &secret_value(template, key_type)?)),
+        KeyClass::Secret => import(KeyValue::Secret(key_type, &secret_value(template, key_type)?)),
     };
 
     match key {
@@ -49,7 +49,7 @@ pub(crate) fn import_key(
     }
 }
 
-/// Returns the attributes that make up the value of such a key.
+/// Returns the attributes that make up the value of a key of this class and type.
 fn components(class: KeyClass, key_type: KeyType) -> &'static [CK_ATTRIBUTE_TYPE] {
     match (class, key_type) {
         (KeyClass::Public, KeyType::Rsa) => &[CKA_MODULUS, CKA_PUBLIC_EXPONENT],
@@ -88,7 +88,7 @@ fn public_key(template: &Template<'_>, key_type: KeyType) -> Result<Vec<u8>, Err
 }
 
 /// Returns the value of the secret key in a template, or its private key in PKCS #8.
-fn value(template: &Template<'_>, key_type: KeyType) -> Result<Zeroizing<Vec<u8>>, Error> {
+fn secret_value(template: &Template<'_>, key_type: KeyType) -> Result<Zeroizing<Vec<u8>>, Error> {
     let pkcs8 = match key_type {
         KeyType::Aes | KeyType::GenericSecret | KeyType::TripleDes => {
             return Ok(Zeroizing::new(template.required(CKA_VALUE)?.to_vec()));
@@ -108,6 +108,7 @@ fn value(template: &Template<'_>, key_type: KeyType) -> Result<Zeroizing<Vec<u8>
     pkcs8.map_err(invalid_component)
 }
 
+/// Returns the CRT values of a private RSA key, or `None` unless the template has all five.
 fn crt_components<'a>(template: &Template<'a>) -> Option<[&'a [u8]; 5]> {
     let [p, q, dp, dq, q_inverse] =
         [CKA_PRIME_1, CKA_PRIME_2, CKA_EXPONENT_1, CKA_EXPONENT_2, CKA_COEFFICIENT]

@@ -37,21 +37,22 @@ pub(crate) fn slot() -> CK_SLOT_INFO {
 
 const FIRMWARE: CK_VERSION = CK_VERSION { major: 10, minor: 23 };
 
-const FLAGS: CK_FLAGS = CKF_RNG | CKF_LOGIN_REQUIRED | CKF_USER_PIN_INITIALIZED | CKF_TOKEN_INITIALIZED;
+const TOKEN_FLAGS: CK_FLAGS = CKF_RNG | CKF_LOGIN_REQUIRED | CKF_USER_PIN_INITIALIZED | CKF_TOKEN_INITIALIZED;
 
 /// Returns the token's information. The counts are of all sessions and of the read/write ones.
 pub(crate) fn token(slot: &Slot, (sessions, writable_sessions): (usize, usize)) -> CK_TOKEN_INFO {
     CK_TOKEN_INFO {
+        // Client SDK 3 labels its token `cavium`, and Client SDK 5 labels it `hsm1`.
         label: padded(if slot.has_sdk3_token { "cavium" } else { "hsm1" }),
         manufacturerID: padded(MANUFACTURER),
         model: padded(slot.client.cluster_type().token_model()),
         serialNumber: padded(&slot.serial),
-        flags: FLAGS,
+        flags: TOKEN_FLAGS,
         ulMaxSessionCount: 1024,
         ulSessionCount: count(sessions),
         ulMaxRwSessionCount: 1024,
         ulRwSessionCount: count(writable_sessions),
-        // `user:password`
+        // The PIN is `user:password`. A name has 1 to 31 characters, and a password has 7 to 32.
         ulMaxPinLen: 31 + 1 + 32,
         ulMinPinLen: 1 + 1 + 7,
         ulTotalPublicMemory: CK_UNAVAILABLE_INFORMATION,

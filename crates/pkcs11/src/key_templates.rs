@@ -1,4 +1,7 @@
 //! The templates that a key has for other keys: `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
+//!
+//! This module converts these templates between PKCS #11's encoding and the HSMs'. It also has [`reader`], through
+//! which `C_GetAttributeValue` reads all attributes of a key, including the templates.
 
 use std::sync::Arc;
 
@@ -22,12 +25,18 @@ use crate::slot::Slot;
 use crate::template::{self, Template};
 
 impl Template<'_> {
-    /// Returns the restrictions of a new key of this class and type that a [`protocol::key::KeyTemplate`] cannot
-    /// express.
+    /// Returns the properties of a new key of this class and type. Properties are the settings for which a
+    /// [`protocol::key::KeyTemplate`] has no field: here, the wrap and unwrap templates, and a false `CKA_MODIFIABLE`.
     pub(crate) fn properties(&self, key: (KeyClass, KeyType)) -> Result<Vec<Property>, Error> {
-        let templates = Some(self.key_templates(key)?).filter(|templates| !templates.is_empty());
-        let unmodifiable = (self.bytes(CKA_MODIFIABLE) == Some(&[0])).then_some(Property::Unmodifiable);
-        Ok(templates.map(Property::Templates).into_iter().chain(unmodifiable).collect())
+        let mut properties = Vec::new();
+        let templates = self.key_templates(key)?;
+        if !templates.is_empty() {
+            properties.push(Property::Templates(templates));
+        }
+        if self.bytes(CKA_MODIFIABLE) == Some(&[0]) {
+            properties.push(Property::Unmodifiable);
+        }
+        Ok(properties)
     }
 
     /// Returns the wrap and unwrap templates of a new key.
@@ -40,7 +49,8 @@ impl Template<'_> {
                 (CKA_UNWRAP_TEMPLATE, KeyClass::Private | KeyClass::Secret) => &mut templates.unwrap,
                 _ => return Err(Error::TemplateInconsistent.at(*kind)),
             };
-            // HSMs do not compare `CKA_MODIFIABLE`.
+            // The HSMs' templates cannot contain `CKA_MODIFIABLE`. The value true is the default, so it is left out
+            // here. `from_pkcs11` refuses any other value.
             let values = values.iter().filter(|(kind, value)| (*kind, *value) != (CKA_MODIFIABLE, &[1]));
             *target = values
                 .map(|(kind, value)| from_pkcs11(*kind, value).map_err(|error| error.at(*kind)))
@@ -50,15 +60,18 @@ impl Template<'_> {
     }
 }
 
-/// Returns a function that reads a key's current attributes. It requests the templates from an HSM only if they are
-/// read.
+/// Returns a function that reads one attribute of a key for `C_GetAttributeValue`. `kinds` lists all attributes that
+/// the call requests.
+///
+/// Most values come from `key`. The two templates and the value of a public ML-DSA key are not in `key`, so the
+/// function requests them from an HSM when they are read.
 pub(crate) fn reader(
     slot: &Slot,
     handle: CK_OBJECT_HANDLE,
     key: Arc<Attributes>,
     kinds: &[CK_ATTRIBUTE_TYPE],
 ) -> impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Content, Error> {
-    let values = move |kind| -> Result<_, Error> {
+    let fetch_template = move |kind| -> Result<_, Error> {
         let templates = slot.client.key_templates(&slot.object(handle)?.key)?;
         Ok(if kind == CKA_WRAP_TEMPLATE { templates.wrap } else { templates.unwrap })
     };
@@ -73,15 +86,19 @@ pub(crate) fn reader(
         (CKA_WRAP_TEMPLATE, KeyClass::Private) | (CKA_UNWRAP_TEMPLATE, KeyClass::Public) => {
             Err(Error::AttributeTypeInvalid)
         }
-        (CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE, _) => Ok(Content::Template(to_pkcs11(&values(kind)?))),
+        (CKA_WRAP_TEMPLATE | CKA_UNWRAP_TEMPLATE, _) => {
+            Ok(Content::Template(to_pkcs11(&fetch_template(kind)?)))
+        }
         _ => attributes::value(key, kind).map(Content::Bytes),
     };
 
-    // A caller who also requests the class is probing, as bindings do for every key, and expects some attributes to
-    // fail.
+    // Language bindings probe every key: they request its class together with attributes that it may not have, and
+    // expect some of those to fail. A probe is therefore not reported as something that AWS would reject.
     let is_probe = kinds.contains(&CKA_CLASS);
     move |kind| match read(kind, &key) {
         content if !attributes::is_unreadable_at_aws(kind, &key) => content,
+        // In the remaining cases, the key lacks the attribute at AWS. A cluster that imitates one of AWS's HSM types
+        // refuses the attribute. Any other cluster returns the result, and `enforce` reports the difference.
         Ok(content) if is_probe && !slot.has_aws_type() => Ok(content),
         Ok(content) => slot.enforce(Rule::UnlistedAttribute, Error::AttributeTypeInvalid).map(|()| content),
         Err(_) if slot.has_aws_type() => Err(Error::AttributeTypeInvalid),

@@ -1,6 +1,6 @@
 //! The state between `C_Initialize` and `C_Finalize`.
 //!
-//! A forked child does not inherit it, and calls `C_Initialize` again.
+//! A forked child does not inherit this state, so the child must call `C_Initialize` again.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,7 +16,7 @@ use crate::slot::Slot;
 
 static LIBRARY: ProcessLocal<Library> = ProcessLocal::empty();
 
-/// The clusters, and the sessions with them.
+/// The slots, one for each cluster, and their open sessions.
 pub(crate) struct Library {
     pub(crate) slots: Vec<Arc<Slot>>,
     sessions: Mutex<Sessions>,
@@ -24,7 +24,7 @@ pub(crate) struct Library {
 
 type Sessions = BTreeMap<CK_SESSION_HANDLE, Arc<Session>>;
 
-/// The counter outlasts `C_Finalize`, so that an old handle never names a new session.
+/// The handle of the next session. The counter outlasts `C_Finalize`, so that an old handle never names a new session.
 static NEXT_SESSION: AtomicU64 = AtomicU64::new(1);
 
 /// The limit of AWS's library for one process.
@@ -40,11 +40,13 @@ pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), 
             UnlockMutex: unlock,
             ..
         } = arguments;
+        // PKCS #11 requires either all four mutex functions or none.
         let is_partial =
             [destroy, lock, unlock].iter().any(|function| function.is_some() != create.is_some());
         if !arguments.pReserved.is_null() || is_partial {
             return Err(Error::ArgumentsBad);
         }
+        // The library cannot use the application's mutex functions, so it needs permission to use its own locks.
         if create.is_some() && arguments.flags & cryptoki_sys::CKF_OS_LOCKING_OK == 0 {
             return Err(Error::CantLock);
         }
@@ -52,6 +54,7 @@ pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), 
     if LIBRARY.get().is_some() {
         return Err(Error::AlreadyInitialized);
     }
+    // `set` fails if another thread has initialized the library in the meantime.
     LIBRARY.set(Library::start()?).map(drop).map_err(|_| Error::AlreadyInitialized)
 }
 
@@ -77,7 +80,7 @@ impl Library {
     fn start() -> Result<Self, Error> {
         let setup = Setup::read()?;
         let slots = setup.clusters.iter().map(|cluster| Slot::connect(cluster.clone()).map(Arc::new));
-        // AWS's library returns the same value if no HSM is reachable.
+        // A failure to connect becomes `CKR_GENERAL_ERROR`, which AWS's library also returns if no HSM is reachable.
         let slots =
             slots.collect::<Result<_, _>>().map_err(|error| Error::NotConfigured(error.to_string()))?;
         Ok(Self { slots, sessions: Mutex::default() })
@@ -88,7 +91,7 @@ impl Library {
         self.slots.iter().enumerate().map(|(index, slot)| slot.id(index)).collect()
     }
 
-    /// Returns the slot with this ID, and its index.
+    /// Returns the index of the slot with this ID, and the slot.
     pub(crate) fn slot(&self, id: CK_SLOT_ID) -> Result<(usize, &Arc<Slot>), Error> {
         self.slots.iter().enumerate().find(|(index, slot)| slot.id(*index) == id).ok_or(Error::SlotId)
     }
@@ -104,11 +107,11 @@ impl Library {
         Ok(handle)
     }
 
-    /// Ends a session and deletes its keys. Closing the last session of a slot also logs out.
+    /// Ends a session and deletes its session keys. Closing the last session of a slot also logs out.
     pub(crate) fn close_session(&self, handle: CK_SESSION_HANDLE) -> Result<(), Error> {
         let mut sessions = self.sessions();
         let closed = sessions.remove(&handle).ok_or(Error::SessionHandle)?;
-        let is_last = !sessions.values().any(|other| other.index == closed.index);
+        let is_last = !sessions.values().any(|other| other.slot_index == closed.slot_index);
         drop(sessions);
         if is_last && closed.slot.is_logged_in() {
             return closed.slot.log_out();
@@ -117,17 +120,17 @@ impl Library {
         Ok(())
     }
 
-    /// Ends the sessions with a slot.
+    /// Ends all sessions of a slot, and logs out.
     pub(crate) fn close_all_sessions(&self, id: CK_SLOT_ID) -> Result<(), Error> {
         let (index, slot) = self.slot(id)?;
-        self.sessions().retain(|_, session| session.index != index);
+        self.sessions().retain(|_, session| session.slot_index != index);
         if slot.is_logged_in() { slot.log_out() } else { Ok(()) }
     }
 
     /// Returns how many sessions a slot has, and how many of them are read/write.
     pub(crate) fn count_sessions(&self, index: usize) -> (usize, usize) {
         let sessions = self.sessions();
-        let of_slot = || sessions.values().filter(|session| session.index == index);
+        let of_slot = || sessions.values().filter(|session| session.slot_index == index);
         (of_slot().count(), of_slot().filter(|session| session.is_writable).count())
     }
 

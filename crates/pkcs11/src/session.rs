@@ -21,10 +21,13 @@ use crate::mechanism::Mechanism;
 use crate::slot::Slot;
 use crate::template::SearchCriteria;
 
-/// A session. Its lock is held for a whole call, as PKCS #11 gives each thread a session of its own.
+/// A PKCS #11 session.
+///
+/// A method may hold the lock of `active` while it waits for an HSM. That delays no other thread, as long as each
+/// thread has a session of its own, which PKCS #11 expects.
 pub(crate) struct Session {
-    /// The index of the session's slot.
-    pub(crate) index: usize,
+    /// The position of `slot` among the library's slots.
+    pub(crate) slot_index: usize,
     pub(crate) slot: Arc<Slot>,
     pub(crate) is_writable: bool,
     active: Mutex<Active>,
@@ -33,15 +36,23 @@ pub(crate) struct Session {
 /// The operations that have begun and not ended.
 #[derive(Default)]
 struct Active {
+    /// The results of a search that `C_FindObjects` has not returned yet.
     found: Option<IntoIter<CK_OBJECT_HANDLE>>,
-    hashing: Option<(usize, Context)>,
+    hashing: Option<Hashing>,
     signing: Option<Signer>,
     verifying: Option<Verifier>,
     encrypting: Option<ActiveCipher>,
     decrypting: Option<ActiveCipher>,
-    /// The operations that have received a part of their data.
+    /// The operations that have had an `Update` call.
     updated: BTreeSet<Operation>,
+    /// The last call of `C_GetAttributeValue`, if it requested lengths.
     length_query: Option<LengthQuery>,
+}
+
+/// An active digest operation.
+struct Hashing {
+    digest_len: usize,
+    context: Context,
 }
 
 /// The kinds of operation that take data. A session can have one of each.
@@ -57,14 +68,15 @@ pub(crate) enum Operation {
 /// A call after an operation's `Init`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
+    /// The single-part function, such as `C_Sign`.
     Single,
     Update,
     Final,
 }
 
 impl Session {
-    pub(crate) fn new(index: usize, slot: Arc<Slot>, is_writable: bool) -> Self {
-        Self { index, slot, is_writable, active: Mutex::default() }
+    pub(crate) fn new(slot_index: usize, slot: Arc<Slot>, is_writable: bool) -> Self {
+        Self { slot_index, slot, is_writable, active: Mutex::default() }
     }
 
     /// Fails in a read-only session, which may not create or delete objects.
@@ -72,15 +84,17 @@ impl Session {
         if self.is_writable { Ok(()) } else { Err(Error::SessionReadOnly) }
     }
 
-    /// Runs a call of an operation. As PKCS #11 demands, any error but a short buffer ends the operation.
+    /// Runs `call`, which is one step of an operation, and then records whether the operation continues. As PKCS #11
+    /// demands, any error but a short buffer ends the operation.
     pub(crate) fn step(
         &self,
         operation: Operation,
         step: Step,
         call: impl FnOnce(&Self) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let is_mixed = step == Step::Single && self.active().updated.contains(&operation);
-        let allowed = if is_mixed {
+        // `enforce` refuses a single-part call after an `Update` only if the cluster imitates one of AWS's HSM types.
+        let is_single_after_update = step == Step::Single && self.active().updated.contains(&operation);
+        let allowed = if is_single_after_update {
             self.slot.enforce(Rule::SinglePartAfterUpdate, Error::SinglePartAfterUpdate)
         } else {
             Ok(())
@@ -89,13 +103,15 @@ impl Session {
         let mut active = self.active();
         match &result {
             Ok(()) if step == Step::Update => _ = active.updated.insert(operation),
+            // The caller has only requested the output's length, or has passed too short a buffer, and will call again.
             Ok(()) | Err(Error::TooShort(_)) if active.has(operation) => {}
             Ok(()) | Err(_) => active.end(operation),
         }
         result
     }
 
-    /// Returns the attributes of a key for `C_GetAttributeValue`.
+    /// Returns the attributes of a key for `C_GetAttributeValue`. They are read from an HSM, unless this call fetches
+    /// the values whose lengths the previous call has requested. In that case the cached attributes are returned.
     pub(crate) fn attributes(
         &self,
         key: CK_OBJECT_HANDLE,
@@ -110,6 +126,7 @@ impl Session {
         Ok(attributes)
     }
 
+    /// Begins a search, and collects all its results. Without a login, only certificates are found.
     pub(crate) fn find(&self, criteria: &SearchCriteria<'_>) -> Result<(), Error> {
         let mut active = self.active();
         check_inactive(active.found.as_ref())?;
@@ -139,21 +156,27 @@ impl Session {
         let mut active = self.active();
         check_inactive(active.hashing.as_ref())?;
         let hash = mechanism.digest()?;
-        active.hashing = Some((hash.bytes(), Context::new(crypto::digest::algorithm(hash))));
+        active.hashing = Some(Hashing {
+            digest_len: hash.bytes(),
+            context: Context::new(crypto::digest::algorithm(hash)),
+        });
         Ok(())
     }
 
     pub(crate) fn update_digest(&self, part: &[u8]) -> Result<(), Error> {
         let mut active = self.active();
-        active.hashing.as_mut().ok_or(Error::OperationNotInitialized)?.1.update(part);
+        active.hashing.as_mut().ok_or(Error::OperationNotInitialized)?.context.update(part);
         Ok(())
     }
 
+    /// Ends a digest. `last` is all the data for `C_Digest`, and is empty for `C_DigestFinal`. The methods `sign` and
+    /// `verify` work in the same way.
     pub(crate) fn digest(&self, last: &[u8], capacity: Capacity) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let (_, mut hashing) = take(&mut active.hashing, |(length, _)| capacity.check_fits(*length))?;
-        hashing.update(last);
-        Ok(hashing.finish().as_ref().to_vec())
+        let Hashing { mut context, .. } =
+            take_if_fits(&mut active.hashing, |hashing| capacity.check_fits(hashing.digest_len))?;
+        context.update(last);
+        Ok(context.finish().as_ref().to_vec())
     }
 
     pub(crate) fn begin_sign(&self, mechanism: &Mechanism, key: CK_OBJECT_HANDLE) -> Result<(), Error> {
@@ -170,7 +193,7 @@ impl Session {
 
     pub(crate) fn sign(&self, last: &[u8], capacity: Capacity) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let signer = take(&mut active.signing, |signer| capacity.check_fits(signer.signature_len()))?;
+        let signer = take_if_fits(&mut active.signing, |signer| capacity.check_fits(signer.signature_len()))?;
         Ok(self.slot.client.sign(signer, last)?)
     }
 
@@ -188,7 +211,7 @@ impl Session {
 
     pub(crate) fn verify(&self, last: &[u8], signature: &[u8]) -> Result<(), Error> {
         let mut active = self.active();
-        let verifier = take(&mut active.verifying, |_| Ok(()))?;
+        let verifier = take_if_fits(&mut active.verifying, |_| Ok(()))?;
         if signature.len() != verifier.signature_len() {
             return Err(Error::SignatureLength);
         }
@@ -218,7 +241,8 @@ impl Session {
         let mut active = self.active();
         let entry = active.cipher(direction);
         let fits = |active: &ActiveCipher| capacity.check_fits(active.cipher.update_len(part.len())?);
-        let mut cipher = take(entry, fits)?;
+        // The operation is taken out of the session, and is put back only if the update succeeds.
+        let mut cipher = take_if_fits(entry, fits)?;
         let updated = cipher.update(&self.slot, part)?;
         *entry = Some(cipher);
         Ok(updated)
@@ -239,21 +263,25 @@ impl Session {
         self.end_cipher(direction, &[], capacity, Cipher::finish_len)
     }
 
+    /// Ends an encryption or decryption, unless the output does not fit. `max_output_len` gives an upper bound for the
+    /// output's length.
     fn end_cipher(
         &self,
         direction: Direction,
         last: &[u8],
         capacity: Capacity,
-        max: impl FnOnce(&Cipher) -> Result<usize, InputError>,
+        max_output_len: impl FnOnce(&Cipher) -> Result<usize, InputError>,
     ) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
         let entry = active.cipher(direction);
-        // Removing the padding shortens the plaintext, so only the result shows whether it fits.
-        let fits = |active: &ActiveCipher| match (max(&active.cipher)?, direction, capacity) {
+        // Removing the padding shortens the plaintext, so it may fit in a buffer below the upper bound. A decryption
+        // therefore runs with any buffer, and the length of its result is checked afterward.
+        let fits = |active: &ActiveCipher| match (max_output_len(&active.cipher)?, direction, capacity) {
             (_, Direction::Decrypt, Capacity::Bytes(_)) => Ok(()),
             (max, ..) => capacity.check_fits(max),
         };
-        let cipher = take(entry, fits)?;
+        let cipher = take_if_fits(entry, fits)?;
+        // Finish a copy, so that the operation can be put back if the output does not fit.
         let output = cipher.clone().finish(&self.slot, last)?;
         if capacity.check_fits(output.len()).is_err() {
             *entry = Some(cipher);
@@ -301,8 +329,14 @@ fn check_inactive<T>(operation: Option<&T>) -> Result<(), Error> {
     if operation.is_none() { Ok(()) } else { Err(Error::OperationActive) }
 }
 
-/// Takes an operation to end it, unless the check fails.
-fn take<T>(operation: &mut Option<T>, fits: impl FnOnce(&T) -> Result<(), Error>) -> Result<T, Error> {
-    operation.as_ref().map(fits).transpose()?;
+/// Removes an operation from the session and returns it. If `fits` fails, as it does when the caller's buffer is too
+/// short for the output, the operation stays in the session.
+fn take_if_fits<T>(
+    operation: &mut Option<T>,
+    fits: impl FnOnce(&T) -> Result<(), Error>,
+) -> Result<T, Error> {
+    if let Some(operation) = operation.as_ref() {
+        fits(operation)?;
+    }
     operation.take().ok_or(Error::OperationNotInitialized)
 }

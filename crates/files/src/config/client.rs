@@ -13,7 +13,7 @@ use protocol::message::{CLIENT_PORT, PORT};
 
 /// The configuration of `key_mgmt_util`, which accepts two formats.
 pub enum KeyConfig {
-    /// A `cloudhsm_client.cfg`. The one HSM that it names reports the other members.
+    /// A `cloudhsm_client.cfg`. The file names one HSM, from which the other HSMs of the cluster are discovered.
     Client(ClientConfig),
     /// A `cloudhsm_mgmt_util.cfg`, which lists all HSMs.
     Console(Config),
@@ -32,11 +32,13 @@ pub struct ClientConfig {
 
 #[derive(Clone, Debug, Deserialize)]
 struct Client {
-    #[serde(default = "one")]
+    #[serde(default = "default_minimum_nodes")]
     create_object_minimum_nodes: usize,
+    /// The cluster's CA certificate, `customerCA.crt`.
     e2e_owner_crt_path: PathBuf,
 }
 
+/// The HSM that a client connects to first, in order to discover the others.
 #[derive(Clone, Debug, Deserialize)]
 struct SeedServer {
     hostname: String,
@@ -60,7 +62,7 @@ impl KeyConfig {
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let text = read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?;
         if Format::Console.matches(&text) {
-            return Config::from_text(path, &text)?.configured(path).map(Self::Console);
+            return Config::from_text(path, &text)?.require_address(path).map(Self::Console);
         }
         let config = ClientConfig::parse(path, &text, &[Format::Client, Format::Console])?;
         config.require_address(path)?;
@@ -81,7 +83,7 @@ impl KeyConfig {
     pub fn minimum_nodes(&self) -> usize {
         match self {
             Self::Client(config) => config.client.create_object_minimum_nodes.max(1),
-            Self::Console(_) => one(),
+            Self::Console(_) => default_minimum_nodes(),
         }
     }
 }
@@ -96,6 +98,8 @@ impl ClientConfig {
         Self::parse(path, text, &[Format::Client])
     }
 
+    /// Parses the text of a `cloudhsm_client.cfg`. `accepted` lists the formats that the calling program reads, so that
+    /// an error can suggest the right file.
     fn parse(path: &Path, text: &str, accepted: &[Format]) -> Result<Self, ConfigError> {
         let read = lenient::read::<Self>(path, text);
         let (config, warnings) =
@@ -118,15 +122,15 @@ impl ClientConfig {
         placeholder::refuse(path, [self.server.hostname.as_str()].into_iter(), "`configure -a IP`")
     }
 
-    /// Returns the configured HSM once for each port on which it may listen, in the order in which to try them.
+    /// Returns the configured HSM once for each port on which it may listen, in the order in which to try them. If the
+    /// file has AWS's client port, 2223, the ports are 2223 and then 2225. Any other port is tried alone.
     #[must_use]
     pub fn servers(&self) -> Vec<ServerConfig> {
-        let written = self.member(&self.server.hostname, self.server.port);
-        let is_client_port = written.port == CLIENT_PORT;
-        [written].into_iter().chain(is_client_port.then(|| self.server())).collect()
+        let as_written = self.member(&self.server.hostname, self.server.port);
+        if as_written.port == CLIENT_PORT { vec![as_written, self.server()] } else { vec![as_written] }
     }
 
-    /// Returns the configured HSM. AWS's client port, 2223, is mapped to the management port.
+    /// Returns the configured HSM. AWS's client port, 2223, is mapped to the management port, 2225.
     #[must_use]
     pub fn server(&self) -> ServerConfig {
         let port = match self.server.port {
@@ -146,7 +150,7 @@ impl ClientConfig {
     }
 }
 
-fn one() -> usize {
+fn default_minimum_nodes() -> usize {
     1
 }
 

@@ -1,4 +1,5 @@
-//! `cloudhsm_mgmt_util.cfg`: the console's configuration, in AWS's format and the variants that other tools write.
+//! `cloudhsm_mgmt_util.cfg`: the configuration of the console, which is the program `cloudhsm_mgmt_util`. This module
+//! reads AWS's format, and the variants that other tools write.
 
 use std::path::{Path, PathBuf};
 
@@ -18,6 +19,7 @@ pub struct Config {
     #[serde(default)]
     scard: Scard,
     servers: Vec<ServerConfig>,
+    /// The directory in which the file was generated. See the module `relocation`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     created_in: Option<PathBuf>,
     #[serde(skip)]
@@ -74,7 +76,7 @@ pub struct ServerConfig {
     ssl_ciphers: String,
 }
 
-/// The `e2e_encryption` section. As in AWS's tool, `enable` is ignored and the banner says so.
+/// The `e2e_encryption` section. As in AWS's tool, `enable` is ignored, and the console says so when it starts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct E2e {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -82,6 +84,7 @@ struct E2e {
     owner_cert_path: PathBuf,
 }
 
+/// A flag, which this format writes as `"yes"` or `"no"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Switch {
@@ -111,17 +114,18 @@ impl Config {
     /// Fails unless the file is a valid configuration with an enabled server.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?
-            .configured(path)
+            .require_address(path)
     }
 
     /// Rejects a file that still contains the placeholder address.
-    pub(super) fn configured(self, path: &Path) -> Result<Self, ConfigError> {
+    pub(super) fn require_address(self, path: &Path) -> Result<Self, ConfigError> {
         let hostnames = self.servers().map(|server| server.hostname.as_str());
         placeholder::refuse(path, hostnames, "`configure --cmu IP`")?;
         Ok(self)
     }
 
-    /// Parses a file's text. `path` appears in errors, and is the base of relative paths.
+    /// Parses a file's text. `path` appears in errors and warnings. If the file has moved away from its
+    /// [`created_in`](Self::created_in) directory, the CA certificate may be looked for next to `path`.
     ///
     /// # Errors
     ///
@@ -131,11 +135,10 @@ impl Config {
         let mut config = Self::parse(&mut lenient).map_err(|message| {
             ConfigError::Invalid(path.to_owned(), explain(text, &[Format::Console], message))
         })?;
-        for (index, server) in
-            config.servers.iter().enumerate().filter(|(index, _)| config.is_duplicate(*index))
-        {
+        let duplicates = config.servers.iter().enumerate().filter(|(index, _)| config.is_duplicate(*index));
+        for (index, server) in duplicates {
             let duplicate = WarningKind::Twice { hostname: server.hostname.clone(), port: server.port };
-            lenient.add("servers", index, duplicate);
+            lenient.warn_about_element("servers", index, duplicate);
         }
         for e2e in config.servers.iter_mut().filter_map(|server| server.e2e_encryption.as_mut()) {
             relocate(&mut e2e.owner_cert_path, config.created_in.as_deref(), path);
@@ -153,7 +156,7 @@ impl Config {
         Self { scard: Scard::default(), servers, created_in: None, warnings: Vec::new() }
     }
 
-    /// Returns the enabled servers in the order of their numbers, without duplicates.
+    /// Returns the enabled servers in the file's order, without duplicates. The console numbers them in this order.
     pub fn servers(&self) -> impl Iterator<Item = &ServerConfig> {
         let enabled = self.servers.iter().enumerate().filter(|(_, server)| server.is_enabled());
         enabled.filter(|(index, _)| !self.is_duplicate(*index)).map(|(_, server)| server)
@@ -183,7 +186,8 @@ impl Config {
         self.servers().filter_map(|server| server.e2e_encryption.as_ref()).any(|e2e| e2e.enable.is_some())
     }
 
-    /// Returns whether an earlier entry has the same address. Two connections to one HSM would apply each change twice.
+    /// Returns whether the entry at `index` is enabled, and has the address of an earlier enabled entry. A duplicate is
+    /// skipped, because two connections to one HSM would apply each change twice.
     fn is_duplicate(&self, index: usize) -> bool {
         let Some((earlier, [server, ..])) = self.servers.split_at_checked(index) else { return false };
         let mut enabled = earlier.iter().filter(|other| other.is_enabled());

@@ -26,9 +26,8 @@ impl Log {
     /// Returns the log file, or `None` if the log goes to standard error.
     #[must_use]
     pub fn file(&self) -> Option<&Path> {
-        self.log_file
-            .as_deref()
-            .filter(|_| self.log_type.as_deref().is_none_or(|kind| kind.eq_ignore_ascii_case("file")))
+        let logs_to_file = self.log_type.as_deref().is_none_or(|kind| kind.eq_ignore_ascii_case("file"));
+        if logs_to_file { self.log_file.as_deref() } else { None }
     }
 
     /// Opens the log file. Returns `None` if none is configured or it cannot be written.

@@ -1,4 +1,4 @@
-//! The configuration format of Client SDK 5, as in `cloudhsm-pkcs11.cfg` and `cloudhsm-cli.cfg`.
+//! The configuration format of AWS's Client SDK 5, as in `cloudhsm-pkcs11.cfg` and `cloudhsm-cli.cfg`.
 
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
@@ -15,13 +15,14 @@ use super::{lenient, placeholder};
 use crate::{limit, read_text_or_pipe, unreadable};
 use protocol::message::{CLIENT_PORT, PORT};
 
-/// The contents of a Client SDK 5 configuration file. Unknown keys cause a warning.
+/// The contents of a Client SDK 5 configuration file. Unknown keys in `clusters` and `logging` cause a warning.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Pkcs11Config {
     clusters: Vec<Entry>,
     /// The client's logging settings.
     #[serde(default)]
     pub logging: Log,
+    /// The directory in which the file was generated. See the module `relocation`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     created_in: Option<PathBuf>,
     #[serde(skip)]
@@ -31,7 +32,7 @@ pub struct Pkcs11Config {
 /// One element of `clusters`, which the PKCS #11 library presents as a slot.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Entry {
-    /// Always `hsm1`, whatever the HSM type.
+    /// Written as `hsm1`, whatever the cluster's HSM type. The value has no effect.
     #[serde(rename = "type", default = "hsm1")]
     kind: String,
     cluster: Pkcs11Cluster,
@@ -43,6 +44,7 @@ pub struct Pkcs11Cluster {
     /// The ID that `cloudhsm-cli --cluster-id` selects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cluster_id: Option<String>,
+    /// The cluster's CA certificate, `customerCA.crt`.
     hsm_ca_file: PathBuf,
     servers: Vec<Address>,
     /// The client certificate, for HSMs that require one.
@@ -50,7 +52,8 @@ pub struct Pkcs11Cluster {
     client_cert_path: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     client_key_path: Option<PathBuf>,
-    /// Alternative names of the previous two settings. A file may contain both pairs.
+    /// This setting and the next are alternatives to `client_cert_path` and `client_key_path`. They are used only where
+    /// those are missing or empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     client_cert_hsm_tls_path: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,12 +65,13 @@ pub struct Pkcs11Cluster {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Address {
     hostname: String,
-    #[serde(default = "port")]
+    #[serde(default = "default_port")]
     port: u16,
     #[serde(default = "yes")]
     enable: bool,
 }
 
+/// A cluster's `options`. The methods of [`Pkcs11Cluster`] say what each option means.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Options {
@@ -84,22 +88,23 @@ struct Options {
     /// The value `off` disables retries.
     #[serde(skip_serializing_if = "Option::is_none")]
     default_retry_mode: Option<String>,
-    /// An extension of this project.
+    /// AWS does not have this option.
     #[serde(skip_serializing_if = "Option::is_none")]
     failover_timeout_ms: Option<NonZeroU32>,
-    /// An extension of this project.
+    /// AWS does not have this option.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_sdk3_token: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     aes_key_wrap_mapping: Option<KeyWrapMapping>,
 }
 
-/// The meaning of `CKM_AES_KEY_WRAP`. Except with `None`, `CKM_AES_KEY_WRAP_PAD` means RFC 5649.
+/// The meaning of `CKM_AES_KEY_WRAP`, on which the standard and AWS's SDKs disagree. The mappings `NoPad` and
+/// `Pkcs5Pad` also enable `CKM_AES_KEY_WRAP_PAD`, which then means RFC 5649.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum KeyWrapMapping {
-    /// Both mechanisms are rejected, as in Client SDK 5.
+    /// `CKM_AES_KEY_WRAP` and `CKM_AES_KEY_WRAP_PAD` are rejected, as in Client SDK 5.
     None,
     /// RFC 3394, as in the standard.
     NoPad,
@@ -122,7 +127,8 @@ impl Pkcs11Config {
         Ok(config)
     }
 
-    /// Parses a file's text. `path` appears in errors, and is the base of relative paths.
+    /// Parses a file's text. `path` appears in errors and warnings. If the file has moved away from its
+    /// [`created_in`](Self::created_in) directory, the CA certificate may be looked for next to `path`.
     ///
     /// # Errors
     ///
@@ -155,7 +161,7 @@ impl Pkcs11Config {
     }
 
     /// Creates the configuration of one cluster. With a single HSM, the key availability check is disabled, because it
-    /// could never pass.
+    /// requires each token key to be on two HSMs.
     #[must_use]
     pub fn of(servers: &[(String, u16)], ca_file: &Path) -> Self {
         let address = |(hostname, port): &(String, u16)| Address {
@@ -200,7 +206,8 @@ impl Pkcs11Cluster {
         enabled.map(|server| self.server(server)).collect()
     }
 
-    /// Returns whether the file gives an enabled HSM the port 2223, which [`servers`](Self::servers) replaces with 2225.
+    /// Returns whether the file gives an enabled HSM the port 2223, which [`servers`](Self::servers) replaces with
+    /// 2225.
     #[must_use]
     pub fn has_port_2223(&self) -> bool {
         self.servers.iter().any(|server| server.enable && server.port == CLIENT_PORT)
@@ -230,7 +237,7 @@ impl Pkcs11Cluster {
         self.options.enable_ecdh_without_kdf
     }
 
-    /// Returns whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
+    /// Returns whether, in FIPS mode, ECDSA may sign a hash that is weaker than the curve.
     #[must_use]
     pub fn allows_weak_ecdsa(&self) -> bool {
         self.options.enable_ecdsa_with_weak_hash_function
@@ -242,13 +249,14 @@ impl Pkcs11Cluster {
         self.options.enable_clear_key_extraction_in_software
     }
 
-    /// Returns whether the token has the label and slot ID of Client SDK 3.
+    /// Returns whether the PKCS #11 token has the label and slot ID that it had in Client SDK 3: `cavium` and 1.
     #[must_use]
     pub fn has_sdk3_token(&self) -> bool {
         self.options.enable_sdk3_token
     }
 
-    /// Returns the meaning of `CKM_AES_KEY_WRAP`. The default is that of the SDK whose token is emulated.
+    /// Returns the meaning of `CKM_AES_KEY_WRAP`. The default is that of Client SDK 3 if
+    /// [`has_sdk3_token`](Self::has_sdk3_token) is true, and otherwise that of Client SDK 5.
     #[must_use]
     pub fn key_wrap_mapping(&self) -> KeyWrapMapping {
         let default = if self.has_sdk3_token() { KeyWrapMapping::Pkcs5Pad } else { KeyWrapMapping::None };
@@ -268,14 +276,15 @@ impl Pkcs11Cluster {
     }
 
     fn server(&self, Address { hostname, port, .. }: &Address) -> ServerConfig {
-        // Files written for AWS name its client port, which an HSM here may not have been able to bind.
+        // A file that was written for AWS has AWS's client port, 2223. Our HSMs listen on 2223 only if that port is
+        // free, so use their main port, 2225.
         let port = if *port == CLIENT_PORT { PORT } else { *port };
         let mut server = ServerConfig::new(hostname, port, &self.hsm_ca_file);
-        let first = |paths: [&Option<PathBuf>; 2]| {
+        let first_nonempty = |paths: [&Option<PathBuf>; 2]| {
             paths.into_iter().flatten().find(|path| !path.as_os_str().is_empty()).cloned().unwrap_or_default()
         };
-        server.certificate = first([&self.client_cert_path, &self.client_cert_hsm_tls_path]);
-        server.pkey = first([&self.client_key_path, &self.client_key_hsm_tls_path]);
+        server.certificate = first_nonempty([&self.client_cert_path, &self.client_cert_hsm_tls_path]);
+        server.pkey = first_nonempty([&self.client_key_path, &self.client_key_hsm_tls_path]);
         server
     }
 }
@@ -284,7 +293,7 @@ fn hsm1() -> String {
     "hsm1".to_owned()
 }
 
-fn port() -> u16 {
+fn default_port() -> u16 {
     PORT
 }
 

@@ -3,7 +3,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
-/// A problem in a file that was accepted but should be corrected. The program that loads the file reports it.
+/// A problem that did not prevent a file from loading, but should be corrected. The program that loads the file reports
+/// the warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning {
     /// The file that has the problem.
@@ -32,7 +33,7 @@ pub enum WarningKind {
     #[error("\"{0}\" should be a number, without quotes")]
     Quoted(u32),
     /// `true` or `false` instead of `"yes"` or `"no"`.
-    #[error("{0} should be {meaning}", meaning = self.meaning())]
+    #[error("{0} should be {replacement}", replacement = self.replacement())]
     Boolean(bool),
     /// A server entry that duplicates an earlier one.
     #[error("{hostname}:{port} is listed twice; this entry is ignored")]
@@ -48,6 +49,8 @@ pub enum WarningKind {
     UnknownValue { value: String, choices: &'static [&'static str] },
 }
 
+/// Says why a key is ignored. If the most similar known key is the key itself, the key is spelt correctly but is in the
+/// wrong section.
 fn advice(key: &str, similar: Option<&str>) -> String {
     match similar {
         Some(similar) if similar == key => "it does not belong here".to_owned(),
@@ -57,8 +60,9 @@ fn advice(key: &str, similar: Option<&str>) -> String {
 }
 
 impl WarningKind {
-    /// Returns the JSON that replaces a value of the wrong type.
-    pub(super) fn meaning(&self) -> String {
+    /// Returns the JSON that replaces a value of the wrong type, such as `2225` for `"2225"`. For other kinds of
+    /// problem, the result is empty.
+    pub(super) fn replacement(&self) -> String {
         match self {
             Self::Quoted(number) => number.to_string(),
             Self::Boolean(true) => "\"yes\"".to_owned(),

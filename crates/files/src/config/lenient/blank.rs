@@ -14,15 +14,17 @@ pub(super) fn blank(text: &str) -> (String, Vec<(usize, WarningKind)>) {
     let mut found = Vec::new();
     let mut previous = Previous::Other;
 
+    // Every token adds as many bytes to `blanked` as it has in `text`, so the length of `blanked` is also the position
+    // in `text`.
     while let Some(rest) = text.get(blanked.len()..).filter(|rest| !rest.is_empty()) {
         let at = blanked.len();
         let (token, length) = token(rest);
-        let word = rest.get(..length).unwrap_or(rest);
+        let token_text = rest.get(..length).unwrap_or(rest);
 
         match (token, previous) {
             (Token::Comment, _) => {
                 found.push((at, WarningKind::Comment));
-                blanked.extend(word.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
+                blanked.extend(token_text.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }));
                 continue;
             }
             (Token::Closing, Previous::Comma(comma)) => {
@@ -35,7 +37,7 @@ pub(super) fn blank(text: &str) -> (String, Vec<(usize, WarningKind)>) {
             (Token::Value | Token::Closing, _) => previous = Previous::Value,
             (Token::Comma | Token::Opening, _) => previous = Previous::Other,
         }
-        blanked.push_str(word);
+        blanked.push_str(token_text);
     }
 
     (blanked, found)
@@ -67,33 +69,34 @@ enum Token {
 fn token(text: &str) -> (Token, usize) {
     let first = text.chars().next().unwrap_or_default();
     match first {
-        '#' => (Token::Comment, line(text)),
-        '/' if text.starts_with("//") => (Token::Comment, line(text)),
+        '#' => (Token::Comment, line_len(text)),
+        '/' if text.starts_with("//") => (Token::Comment, line_len(text)),
         '/' if text.starts_with("/*") => match text.get(2..).and_then(|rest| rest.find("*/")) {
-            Some(length) => (Token::Comment, length.saturating_add(4)),
+            Some(length) => (Token::Comment, length.saturating_add("/**/".len())),
+            // An unterminated comment stays in the text, so that the JSON parser reports it.
             None => (Token::Value, text.len()),
         },
         ' ' | '\t' | '\r' | '\n' => (Token::Whitespace, 1),
         ',' => (Token::Comma, 1),
         '[' | '{' | ':' => (Token::Opening, 1),
         ']' | '}' => (Token::Closing, 1),
-        '"' => (Token::Value, string(text)),
+        '"' => (Token::Value, string_len(text)),
         other => (Token::Value, other.len_utf8()),
     }
 }
 
 /// Returns the length of the first line, without its terminator.
-fn line(text: &str) -> usize {
+fn line_len(text: &str) -> usize {
     text.find(['\r', '\n']).unwrap_or(text.len())
 }
 
 /// Returns the length of the string literal at the start of a text, including its quotes.
-fn string(text: &str) -> usize {
+fn string_len(text: &str) -> usize {
     let mut is_escaped = false;
     let end = text.char_indices().skip(1).find(|(_, character)| {
-        let is_complete = *character == '"' && !is_escaped;
+        let is_closing_quote = *character == '"' && !is_escaped;
         is_escaped = *character == '\\' && !is_escaped;
-        is_complete
+        is_closing_quote
     });
     end.map_or(text.len(), |(at, _)| at.saturating_add(1))
 }

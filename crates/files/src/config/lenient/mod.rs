@@ -22,13 +22,16 @@ pub use blank::blanked;
 /// A file's text, and its translation to strict JSON.
 pub(super) struct Lenient<'a> {
     original: &'a str,
-    /// The text without comments and trailing commas. Its offsets are those of `original`.
+    /// The text with spaces in place of comments and trailing commas. Its byte offsets are those of `original`.
     blanked: String,
+    /// The strict JSON: `blanked`, with the values of the wrong type replaced.
     json: String,
+    /// The problems found so far, each with its byte offset in `original`.
     problems: Vec<(usize, WarningKind)>,
 }
 
-/// The paths of all settings whose value is a number.
+/// The settings whose value is accepted as a number in quotes. Each is given by its path, the keys that lead to it
+/// without array indexes. For example, `["servers", "port"]` stands for the `port` of every element of `servers`.
 const NUMBERS: &[&[&str]] = &[
     &["servers", "port"],
     &["scard", "port"],
@@ -51,12 +54,12 @@ impl<'a> Lenient<'a> {
         let original = text.trim_start_matches(BYTE_ORDER_MARK);
         let (blanked, mut problems) = blank::blank(original);
         let mut json = blanked.clone();
-        let mut replacements = replacements(&blanked);
+        let mut replacements = mistyped_values(&blanked);
         // Replace from the end, because each replacement shifts the offsets after it.
         replacements.sort_by_key(|(range, _)| std::cmp::Reverse(range.start));
-        for (range, oddity) in replacements {
-            json.replace_range(range.clone(), &oddity.meaning());
-            problems.push((range.start, oddity));
+        for (range, kind) in replacements {
+            json.replace_range(range.clone(), &kind.replacement());
+            problems.push((range.start, kind));
         }
         Self { original, blanked, json, problems }
     }
@@ -69,12 +72,12 @@ impl<'a> Lenient<'a> {
     pub(super) fn parse<T: DeserializeOwned>(&mut self) -> Result<T, String> {
         let mut json = serde_json::Deserializer::from_str(&self.json);
         let mut unknown = BTreeSet::new();
-        let mut ignored = |path: serde_ignored::Path<'_>| {
+        let mut record_unknown = |path: serde_ignored::Path<'_>| {
             tracing::debug!(key = %path, "ignored");
             unknown.insert(keys(&path));
         };
-        let known = serde_ignored::Deserializer::new(&mut json, &mut ignored);
-        let parsed = serde_path_to_error::deserialize(known)
+        let deserializer = serde_ignored::Deserializer::new(&mut json, &mut record_unknown);
+        let parsed = serde_path_to_error::deserialize(deserializer)
             .map_err(|error| json_error(&self.json, error.inner(), &error))?;
         json.end().map_err(|error| {
             json_error(&self.json, &error, &format!("{error}: nothing may follow the last closing bracket"))
@@ -83,18 +86,20 @@ impl<'a> Lenient<'a> {
         Ok(parsed)
     }
 
+    /// Adds warnings about unknown keys, whose paths are in `unknown`, and about values that are not among their
+    /// setting's choices.
     fn warn_about_misspellings(&mut self, unknown: &BTreeSet<Vec<String>>) {
-        let Some(root) = parse(&self.blanked) else { return };
+        let Some(root) = syntax_tree(&self.blanked) else { return };
         for path in unknown.iter().take(MAX_UNKNOWN) {
             let path: Vec<&str> = path.iter().map(String::as_str).collect();
-            let Some(oddity) = spelling::unknown_key(&path) else { continue };
-            visit(&root, &path, &mut |value| self.problems.push((value.start(), oddity.clone())));
+            let Some(kind) = spelling::unknown_key(&path) else { continue };
+            visit(&root, &path, &mut |value| self.problems.push((value.start(), kind.clone())));
         }
         for (path, choices) in spelling::CHOICES {
             visit(&root, path, &mut |value| {
-                let oddity =
+                let kind =
                     value.as_string_lit().and_then(|text| spelling::unknown_value(&text.value, choices));
-                self.problems.extend(oddity.map(|oddity| (value.start(), oddity)));
+                self.problems.extend(kind.map(|kind| (value.start(), kind)));
             });
         }
     }
@@ -105,26 +110,26 @@ impl<'a> Lenient<'a> {
     }
 
     /// Adds a warning about an element of the top-level array `key`.
-    pub(super) fn add(&mut self, key: &str, index: usize, oddity: WarningKind) {
-        let start = match parse(&self.blanked) {
+    pub(super) fn warn_about_element(&mut self, key: &str, index: usize, kind: WarningKind) {
+        let start = match syntax_tree(&self.blanked) {
             Some(Value::Object(root)) => {
                 root.get_array(key).and_then(|array| array.elements.get(index)).map(Ranged::start)
             }
             _ => None,
         };
-        self.problems.push((start.unwrap_or_default(), oddity));
+        self.problems.push((start.unwrap_or_default(), kind));
     }
 
-    /// Returns the warnings in file order. Equal ones are merged into the first.
+    /// Returns the warnings in file order. A problem that occurs several times gets one warning, at its first position.
     pub(super) fn warnings(mut self, path: &Path) -> Vec<Warning> {
         self.problems.sort_by_key(|(at, _)| *at);
         let mut warnings: Vec<Warning> = Vec::new();
-        for (at, oddity) in self.problems {
-            match warnings.iter_mut().find(|warning| warning.oddity == oddity) {
+        for (at, kind) in self.problems {
+            match warnings.iter_mut().find(|warning| warning.oddity == kind) {
                 Some(warning) => warning.repeated = warning.repeated.saturating_add(1),
                 None => {
                     let (line, column) = position(self.original, at);
-                    warnings.push(Warning { path: path.to_owned(), line, column, oddity, repeated: 0 });
+                    warnings.push(Warning { path: path.to_owned(), line, column, oddity: kind, repeated: 0 });
                 }
             }
         }
@@ -160,20 +165,20 @@ fn keys(path: &serde_ignored::Path<'_>) -> Vec<String> {
 }
 
 /// Finds the values of the wrong type, with their byte ranges.
-fn replacements(json: &str) -> Vec<(Range<usize>, WarningKind)> {
-    let Some(root) = parse(json) else { return Vec::new() };
+fn mistyped_values(json: &str) -> Vec<(Range<usize>, WarningKind)> {
+    let Some(root) = syntax_tree(json) else { return Vec::new() };
     let mut found = Vec::new();
-    for (paths, oddity) in [(NUMBERS, quoted as fn(&Value<'_>) -> _), (SWITCHES, boolean)] {
+    for (paths, detect) in [(NUMBERS, quoted_number as fn(&Value<'_>) -> _), (SWITCHES, boolean_switch)] {
         for path in paths {
             visit(&root, path, &mut |value| {
-                found.extend(oddity(value).map(|oddity| (value.start()..value.end(), oddity)));
+                found.extend(detect(value).map(|kind| (value.start()..value.end(), kind)));
             });
         }
     }
     found
 }
 
-fn parse(json: &str) -> Option<Value<'_>> {
+fn syntax_tree(json: &str) -> Option<Value<'_>> {
     parse_to_ast(json, &CollectOptions::default(), &ParseOptions::default()).ok()?.value
 }
 
@@ -192,12 +197,12 @@ fn visit(value: &Value<'_>, path: &[&str], visitor: &mut dyn FnMut(&Value<'_>)) 
     }
 }
 
-fn quoted(value: &Value<'_>) -> Option<WarningKind> {
+fn quoted_number(value: &Value<'_>) -> Option<WarningKind> {
     let number: u32 = value.as_string_lit()?.value.parse().ok()?;
     Some(WarningKind::Quoted(number))
 }
 
-fn boolean(value: &Value<'_>) -> Option<WarningKind> {
+fn boolean_switch(value: &Value<'_>) -> Option<WarningKind> {
     Some(WarningKind::Boolean(value.as_boolean_lit()?.value))
 }
 

@@ -2,14 +2,14 @@
 
 use super::super::warning::WarningKind;
 
-/// The keys of all client configurations, at any depth.
+/// The keys that a warning can suggest. They come from all three configuration formats, and from any depth.
 const KEYS: &str = "aes_key_wrap_mapping certificate client client_cert_hsm_tls_path client_cert_path \
     client_key_hsm_tls_path client_key_path cluster cluster_id clusters create_object_minimum_nodes created_in \
     default_retry_mode disable_key_availability_check e2e_encryption e2e_owner_crt_path enable enable_certificate_storage \
     enable_ecdh_without_kdf enable_ecdsa_with_weak_hash_function enable_sdk3_token failover_timeout_ms hostname hsm_ca_file \
     log_file log_interval log_level log_type logging name options owner_cert_path pkey port server servers ssl type";
 
-/// Keys that the configure tools write but that have no effect here.
+/// The paths of keys that the configure tools write but that have no effect here. These keys cause no warning.
 const UNUSED: [&str; 4] = [
     "client.log_level",
     "ssl.server_ssl",
@@ -17,7 +17,7 @@ const UNUSED: [&str; 4] = [
     "clusters.cluster.options.disable_validate_key_at_init",
 ];
 
-/// The settings whose value is one of a few words, compared case-insensitively.
+/// The settings whose value is one of a few words, each as its path and its words. Case does not matter.
 pub(super) const CHOICES: [(&[&str], &[&str]); 4] = [
     (&["logging", "log_type"], &["term", "file"]),
     (&["logging", "log_level"], &["off", "error", "warn", "info", "debug", "trace"]),
@@ -25,12 +25,18 @@ pub(super) const CHOICES: [(&[&str], &[&str]); 4] = [
     (&["clusters", "cluster", "options", "default_retry_mode"], &["off", "standard"]),
 ];
 
-/// Returns the warning for an ignored key, given its path. Other tools store their own keys in Client SDK 3's files, so
-/// there a key is reported only if it resembles a known one.
+/// Returns the warning for an ignored key, given its path.
+///
+/// Inside `clusters` and `logging`, the sections of Client SDK 5's format, every unknown key is reported. Anywhere
+/// else, a key is reported only if it resembles a known key, because other tools store their own keys in the files of
+/// Client SDK 3.
 pub(super) fn unknown_key(path: &[&str]) -> Option<WarningKind> {
-    let (key, above) = path.split_last().filter(|_| !UNUSED.contains(&path.join(".").as_str()))?;
+    let (key, parents) = path.split_last()?;
+    if UNUSED.contains(&path.join(".").as_str()) {
+        return None;
+    }
     let similar = similar(key);
-    let is_sdk5 = matches!(above.first(), Some(&("clusters" | "logging")));
+    let is_sdk5 = matches!(parents.first(), Some(&("clusters" | "logging")));
     (is_sdk5 || similar.is_some()).then(|| WarningKind::UnknownKey { key: (*key).to_owned(), similar })
 }
 
@@ -40,11 +46,13 @@ pub(super) fn unknown_value(value: &str, choices: &'static [&'static str]) -> Op
     (!is_known).then(|| WarningKind::UnknownValue { value: value.to_owned(), choices })
 }
 
+/// Returns the known key that is closest to `key`, if few edits separate them. Case and separators do not count, so
+/// `Log-Levl` is one edit from `log_level`.
 fn similar(key: &str) -> Option<&'static str> {
     let letters = |key: &str| key.replace(['_', '-', ' '], "").to_lowercase();
     let written = letters(key);
     let distances =
         KEYS.split_ascii_whitespace().map(|known| (strsim::osa_distance(&written, &letters(known)), known));
-    let most = if written.len() < 6 { 1 } else { 2 };
-    distances.filter(|(distance, _)| *distance <= most).min().map(|(_, known)| known)
+    let max_distance = if written.len() < 6 { 1 } else { 2 };
+    distances.filter(|(distance, _)| *distance <= max_distance).min().map(|(_, known)| known)
 }
