@@ -1,12 +1,13 @@
 //! Code shared by the commands of `key_mgmt_util` that import and export keys, and the file checks of other commands.
 //!
-//! A key enters or leaves an HSM only wrapped, so moving a plaintext key takes two steps. An import encrypts the value
-//! with a wrapping key, and an HSM then unwraps the result as a new key. An export has an HSM wrap the key, and then
-//! decrypts the result. Normally the HSM does the encrypting or decrypting too. With `-wk`, the user supplies the
-//! wrapping key's value in a file, and this tool does that step locally.
+//! An HSM imports and exports a secret or private key in wrapped form, so moving a plaintext key takes two steps. An
+//! import encrypts the value with a wrapping key, and an HSM then unwraps the result as a new key. An export has an HSM
+//! wrap the key, and then decrypts the result. Normally the HSM does the encrypting or decrypting too. With `-wk`, the
+//! user supplies the wrapping key's value in a file, and this tool does that step locally.
 //!
-//! Each step has a result line, such as `Cfm3WrapKey returned: 0x00 : HSM Return: SUCCESS`, which names a call of AWS's
-//! library. A `call` parameter selects that name. A node is one HSM of the cluster, identified by its number.
+//! Each step that an HSM performs has a result line, such as `Cfm3WrapKey returned: 0x00 : HSM Return: SUCCESS`, which
+//! names a call of AWS's library. A `call` parameter selects that name. A node is one HSM of the cluster, identified by
+//! its number.
 
 use zeroize::Zeroizing;
 
@@ -194,7 +195,7 @@ pub(super) fn attributes(session: &mut Session<'_>, handle: KeyHandle) -> Option
 
 /// Returns the nodes that have all these keys. Not every node will do, because a session key exists on only one.
 ///
-/// A key that none of the remaining nodes has is ignored, so that the caller still sends its request and can show an
+/// A key that would leave no node in the list is ignored, so that the caller still sends its request and can show an
 /// HSM's error.
 pub(super) fn nodes_with(session: &mut Session<'_>, handles: &[KeyHandle]) -> Vec<usize> {
     session.watched(async |cluster| holders_of_all(cluster, handles).await)

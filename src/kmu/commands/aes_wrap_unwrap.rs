@@ -104,8 +104,8 @@ impl Mode {
 
 impl Action for AesWrapUnwrap {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        // Record what the output depends on, so that a check of a saved session can tell whether it may differ between
-        // runs.
+        // Record what the output depends on, so that a check of a saved session can tell whether the output may differ
+        // between runs.
         session.result.follows_from(Origin::Key(self.wrapping));
         if matches!(self.mode, Mode::Unwrap) {
             session.result.follows_from(Origin::Input);

@@ -52,7 +52,7 @@ impl Action for ApproveToken {
         let was_refused = commits.is_empty();
         let is_failure = |code: Code| code != Code::SUCCESS && !(was_refused && code.is_of_cluster());
 
-        // The dry runs and the commits each have one entry for each approval, so the approvers are gone through twice.
+        // The dry runs and the commits each have one entry for each approval, so `cycle` repeats the approvers.
         let mut last_states = Vec::new();
         for ((approver, _), responses) in
             approvals.signed.iter().cycle().zip(dry_runs.into_iter().chain(commits))

@@ -1,4 +1,6 @@
-//! The `delToken` command, which deletes quorum tokens, which other users sign to approve the use or change of a key.
+//! The `delToken` command, which deletes quorum tokens.
+//!
+//! A quorum token is what other users sign to approve the use or change of a key.
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;

@@ -37,7 +37,7 @@ impl Action for DeleteKey {
             Err(DeleteError::Unaskable(error)) => {
                 session.build.finish("FindKey", error.refusal().into(), &[])
             }
-            // No HSM has the key. The result line then names the search, `FindKey`, and not the deletion.
+            // No HSM that responded has the key. The result line then names the search, `FindKey`, not the deletion.
             Err(DeleteError::NotFound(responses)) => {
                 let node_states = states(&session.with_errors_recorded(responses));
                 session.build.finish("FindKey", Code::of_none(&node_states), &node_states)

@@ -1,4 +1,4 @@
-//! The `findSingleKey` command, which checks that every HSM has a key.
+//! The `findSingleKey` command, which checks that every HSM has the key with a given handle.
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::states;

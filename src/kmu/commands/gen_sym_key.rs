@@ -35,7 +35,7 @@ struct GenSymKey {
     template: Template,
 }
 
-/// The key that `-t` and `-s` ask for. An unsupported key is not a usage error, but fails when the command runs.
+/// The key that `-t` and `-s` ask for. RC4 and a wrong size are not usage errors, but fail when the command runs.
 enum RequestedKey {
     Supported(KeySpec),
     /// A triple DES key of any size but 24 bytes. The sizes of other types are left for the HSM to check.

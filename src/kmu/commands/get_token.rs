@@ -55,7 +55,6 @@ impl Action for GetToken {
         // Check the file first, so that the HSMs do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.node_numbers().len()).map_err(cannot_write)?;
 
-        // The request names the user who is logged in.
         let login = session.cluster.servers().iter().find_map(|server| server.login());
         let name = login.map(|user| user.name.clone()).unwrap_or_default();
         let nodes = session.node_numbers();

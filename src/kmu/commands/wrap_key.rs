@@ -98,8 +98,8 @@ impl Action for WrapKey {
         let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
         let may_be_private = key_attributes.as_ref().is_none_or(|key| key.class == KeyClass::Private);
         if may_be_private {
-            // A private key's DER is shorter if one of its numbers happens to be short. Record that the number after `"
-            // length` in the message below may differ between runs.
+            // A private key's DER is shorter if one of its numbers happens to be short. Record that the length in the
+            // message below may differ between runs.
             session.result.measured("\" length");
         }
 
