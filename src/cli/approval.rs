@@ -26,7 +26,7 @@ impl ApprovalOption {
     }
 }
 
-/// Submits the signatures in a token file. Fails if one is invalid, or if the operation needs more of them.
+/// Submits the signatures in a token file. Fails if a signature is invalid, or if there are too few approvals.
 pub(super) fn submit(session: &mut Session<'_>, path: &str) -> Result<(), CliError> {
     let file = QuorumFile::load(path)?;
     if file.signatures.is_empty() {

@@ -1,6 +1,6 @@
 //! Parses and classifies the lines of a session by the grammar, which is clap's definition of the commands.
 //!
-//! The grammar is built only once, because building it takes ten times as long as parsing a line.
+//! One grammar is shared by all lines, because building it takes ten times as long as parsing a line.
 
 use std::collections::HashSet;
 use std::iter;

@@ -212,7 +212,7 @@ impl Deregister {
                 found.trust_anchors.iter().all(|anchor| anchor.reference != reference)
             };
             // An earlier run of this command may have missed an HSM. So the reference is unknown only if all HSMs lack
-            // it. Otherwise the change leaves out the HSMs that do.
+            // it. Otherwise the change leaves out the HSMs that lack it.
             let lacking: Vec<_> = found.iter().filter(lacks).map(|(number, _)| *number).collect();
             if lacking == session.cluster().members() {
                 return Err(CliError(format!("No trust anchor has the reference {name}")));

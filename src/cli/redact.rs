@@ -17,9 +17,9 @@ const LEADING_WORDS: usize = 5;
 /// The result of [`visible_length`] for a word that has no password in it.
 const WHOLE_WORD: usize = usize::MAX;
 
-/// Replaces passwords with asterisks, as in `login --password ******`. The line may still be being typed.
+/// Replaces passwords with asterisks, as in `login --password ******`. The line may be incomplete.
 ///
-/// A line is complete once it ends with a newline that no backslash escapes. If a complete line is invalid and
+/// A line is complete once it ends with a newline that does not follow a backslash. If a complete line is invalid and
 /// resembles a command with a password, the password may be anywhere in it. Then the words that the grammar does not
 /// know are replaced too.
 pub(crate) fn redact(line: &str) -> String {
@@ -88,7 +88,8 @@ pub(crate) fn lacks_password(line: &str) -> bool {
     words.windows(2).any(ends_in_command_name) && redact(line) == line
 }
 
-/// Returns whether a word resembles the name of a command with a password: it begins with the name, or has one typo.
+/// Returns whether a word resembles the name of a command with a password: it begins with the name, or has one typo
+/// after the first letter.
 fn resembles_password_command(word: &str) -> bool {
     let word = word.to_ascii_lowercase();
     // Every line is tested, so the costly comparison comes last.

@@ -39,7 +39,7 @@ pub struct Session<'a> {
     /// there are any, each line first logs in from the variables, as a command on the program's command line does.
     pub(crate) variables: Vec<(String, protocol::Secret)>,
     /// The IDs of the clusters for which the configuration file has the port 2223. A single cluster may have no ID.
-    /// The client connects to port 2225 in its place, so the advice after a failure to connect mentions that.
+    /// The client connects to 2225 instead of 2223, so the advice after a failure to connect mentions that.
     pub(crate) clusters_with_port_2223: Vec<Option<String>>,
     /// What the current command has recorded so far: its effects, and the printed values that differ from run to run.
     pub(crate) result: CommandResult,
@@ -170,8 +170,8 @@ impl<'a> Session<'a> {
         &self.current.cluster
     }
 
-    /// Call this when a command violates `rule`. Which rules apply depends on the type of the selected cluster, and
-    /// this function fails only if `rule` does.
+    /// Call this when a command violates `rule`. The type of the selected cluster determines which rules apply, and
+    /// this function fails only if `rule` is among them.
     pub(super) fn enforce(&self, rule: protocol::restriction::Rule) -> Result<(), CliError> {
         let restrictions =
             client::Restrictions::new(self.cluster().settings(), self.cluster().cluster_type());

@@ -90,7 +90,6 @@ pub(super) struct KeyFilter {
 }
 
 impl KeyFilter {
-    /// Returns the only matching key, as [`Condition::available`] does.
     fn find(&self, session: &mut Session<'_>) -> Result<Key, CliError> {
         Condition::available(session, &self.filter)
     }

@@ -1,7 +1,8 @@
 //! The JSON description of a key.
 //!
 //! Each HSM has its own copy of a key, and the copies can differ. A *coverage* in the output is `full` if all HSMs
-//! agree on the key or on one of its users, and otherwise `inconsistent`. A session key is on one HSM only.
+//! agree on the key or on one of its users, and otherwise `inconsistent`. A session key is on one HSM only, and its
+//! `cluster-coverage` is `session`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -296,8 +297,8 @@ pub(super) fn view(
     let copies: Vec<Replica> = described.iter().map(to_replica).collect();
 
     let coverage = |count: usize| if count >= expected_copies { "full" } else { "inconsistent" };
-    // Lists the users that `users_of` selects in any copy. A user's coverage says whether all HSMs have that user
-    // there.
+    // Lists the users that `users_of` selects in any copy. A user's coverage says whether `users_of` selects that
+    // user on all HSMs.
     let key_users = |users_of: fn(&Replica) -> &BTreeSet<String>| -> Vec<KeyUser> {
         let all: BTreeSet<_> = copies.iter().flat_map(users_of).collect();
         let with_coverage = |name: &String| KeyUser {
@@ -316,7 +317,7 @@ pub(super) fn view(
         if highest_m > 1 { session.wait(async |cluster| cluster.use_quorum(key).await) } else { Ok(None) };
     let Some(use_quorum) = unless_gone(use_quorum)? else { return Ok(None) };
 
-    // Record the values that follow from the key material, because they differ between runs of a transcript.
+    // Record the values that follow from the key material, because they may differ between runs of a transcript.
     if let Some(AttributesView { check_value, modulus, ec_point, .. }) =
         copies.first().map(|copy| AttributesView::from(&copy.attributes))
     {

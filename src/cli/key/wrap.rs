@@ -80,7 +80,7 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
     let payload_key_reference = reference(payload_handle);
     let wrapping_key_reference = reference(wrapping_handle);
     let wrapped_key_data = BASE64.encode(&bytes);
-    // Record the values that differ between runs of a transcript.
+    // Record the values that may differ between runs of a transcript.
     session.result.random("wrapped", &wrapped_key_data);
     session.result.random("iv", &HEXLOWER.encode(&iv));
     if has_hyphenated_fields {
