@@ -30,7 +30,7 @@ pub const MEMBER: u16 = 0x8000;
 pub const PORT: u16 = 2225;
 
 /// The port that AWS's client daemon and Client SDK 5 use. If a configuration for them names this port, our clients
-/// connect to [`PORT`] instead.
+/// connect to [`PORT`] instead. Some of them try this port first.
 pub const CLIENT_PORT: u16 = 2223;
 
 /// The client's first frame.

@@ -110,8 +110,8 @@ pub trait Visit<T> {
 pub enum Effect {
     /// The operation changes nothing.
     None,
-    /// The operation changes only session state: a login, a quorum token, a second-factor challenge or a session key.
-    /// Using a key, as `Sign` does, has this effect because it may consume a quorum token.
+    /// The operation changes only state that is not durable, such as a login, a quorum token, a second-factor challenge
+    /// or a session key. Using a key, as `Sign` does, has this effect because it may consume a quorum token.
     ///
     /// If the request is sent again, the HSM executes it again, instead of repeating its earlier response.
     Session,

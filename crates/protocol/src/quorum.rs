@@ -1,7 +1,7 @@
 //! Quorum authentication: operations that M of N users must approve, by signing a token outside the HSM.
 //!
-//! The *M value* is the number of approvals that are required. Each class of operations, called a [`Service`], has its
-//! own. The services for keys have one for each key.
+//! The *M value* is the number of approvals that are required. For administration, it is set for a class of
+//! operations, called a [`Service`]. For using and managing keys, it is set for each key.
 //!
 //! The requester gets a [`Token`] from every HSM, and concatenates them in one file. The approvers sign that
 //! file (RSA-2048, PKCS #1 v1.5, SHA-256), so that one signature is valid for all HSMs. Each HSM receives the

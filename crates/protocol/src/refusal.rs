@@ -202,7 +202,8 @@ refusals! {
     /// OBJ_ATTR_WRAP_WITH_TRUSTED is 1, and the wrapping key's OBJ_ATTR_TRUSTED is 0.
     2: TrustedKeyNeeded or KeyUnfit = 0x10032, "HSM Error: Only a trusted key may wrap this key";
     /// This key may have wrapped other keys whose values must stay secret, so it must not decrypt data: the plaintext
-    /// could be one of those values.
+    /// could be one of those values. If it is a secret key with OBJ_ATTR_DECRYPT, `Encrypt` is refused too, because the
+    /// result could not be decrypted.
     2: TrustedKeyDecrypts or KeyUnfit = 0x10033, "HSM Error: A trusted key, or one that only trusted keys may wrap, does not decrypt data";
     /// The wrapped key was altered or truncated, was wrapped with another key or mechanism, or is of another
     /// type. The cause is not disclosed, because it could help to recover the value.

@@ -25,6 +25,7 @@ impl Sign {
     /// The new request names the hash function with the longest output that fits in `order`, and pads the hash to that
     /// length. For example, a SHA-1 hash for P-256 gets 12 leading zero bytes, and is sent as a SHA-256 hash. The
     /// signature is valid for the original hash: ECDSA reads a hash as an integer, which leading zeros do not change.
+    /// A request whose hash is longer than that length stays as it is.
     #[must_use]
     pub fn into_raw_ecdsa(mut self, order: usize) -> Self {
         let widest = [Hash::Sha512, Hash::Sha384, Hash::Sha256, Hash::Sha224]

@@ -107,8 +107,8 @@ impl RequestMetadata for WrapHost {
 /// has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UnwrapHost {
-    /// The key, with `OBJ_ATTR_DECRYPT`. It must not have `OBJ_ATTR_TRUSTED`, or this request could reveal the keys
-    /// that it has wrapped.
+    /// The key, with `OBJ_ATTR_DECRYPT`. This request could reveal the keys that it has wrapped, so it must not be a
+    /// key that protects other keys, such as one with `OBJ_ATTR_TRUSTED`.
     pub wrapping: KeyHandle,
     /// The mechanism that was used for encryption.
     pub mechanism: WrapMechanism,

@@ -1,4 +1,4 @@
-//! Message framing: a four-byte big-endian length, followed by that many bytes: a message in the postcard format.
+//! Message framing: a four-byte big-endian length, followed by a message of that many bytes in the postcard format.
 //!
 //! Frames carry passwords, so each has its own buffer, which is never reallocated and is wiped on drop.
 

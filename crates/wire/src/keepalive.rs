@@ -22,7 +22,8 @@ const COUNT: u32 = 3;
 ///
 /// TCP sends no probes while sent data is unacknowledged, and `TCP_USER_TIMEOUT`, which would limit that wait, stays
 /// unset. A client does not need it, because each request has its own timeout. But if a client vanishes while a
-/// response is in flight, the HSM keeps the login until TCP stops retransmitting, after about 16 minutes on Linux.
+/// response is in flight, the HSM keeps the login until TCP stops retransmitting. With Linux's default settings, that
+/// takes at least 15 minutes.
 ///
 /// # Errors
 ///

@@ -212,13 +212,14 @@ impl Link {
         self.cluster_type
     }
 
-    /// Returns the ID of the HSM's cluster, or `None` if the link's protocol version is older than 10.
+    /// Returns the ID of the HSM's cluster, or `None` if the link's protocol version is older than 10, or the link
+    /// connects two HSMs.
     #[must_use]
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.cluster_id
     }
 
-    /// Returns the protocol version that is used on this link.
+    /// Returns the protocol version that is used on this link. Between two HSMs, it includes the [`MEMBER`] bit.
     #[must_use]
     pub fn version(&self) -> u16 {
         self.version
