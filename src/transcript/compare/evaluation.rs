@@ -51,8 +51,8 @@ pub(crate) struct Evaluation {
     pub(crate) findings: Vec<Finding>,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
-    /// Whether a command has run that makes the file a test. `quit` does not count. A hidden command (`#! run COMMAND`)
-    /// counts only if the page shows its output.
+    /// Whether a command other than `quit` has run. A hidden command (`#! run COMMAND`) counts only if the page shows
+    /// its output.
     pub(crate) has_command: bool,
     /// The kinds of hints that are not to be given any more, because they were given already, or would mislead.
     hinted: Vec<Discriminant<FindingKind>>,
@@ -322,7 +322,7 @@ impl Evaluation {
     }
 
     /// Adds a hint about the directive that would have prevented this failure. Each kind of hint is given only once. If
-    /// the failed command is itself a login, the page does not lack a login, so that hint is never given.
+    /// the failed command is itself a login, the page does not lack a login, so that hint is not given from then on.
     fn hint(&mut self, command: &Command, printed: &str) {
         if command.typed.as_ref().is_some_and(|(tool, line)| login_name(*tool, line.expose()).is_some()) {
             self.hinted.push(discriminant(&FindingKind::NeedsLogin("")));
@@ -338,8 +338,8 @@ impl Evaluation {
 /// Returns whether a page presents a failed command as if it had succeeded.
 ///
 /// A page can show a failure in three ways: by a line of output that says so, by an answer that declines a prompt, or
-/// by the last piece of the command's output in full. The failure of `#! run COMMAND` is always hidden, because readers
-/// do not see that command.
+/// by the last piece of the command's output in full. The third way does not count if nothing has answered one of the
+/// command's prompts. The failure of `#! run COMMAND` is always hidden, because readers do not see that command.
 fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
     let states_failure =
         command.is_declined || outputs.iter().any(|output| shows_failure(&output.expected, command.line()));

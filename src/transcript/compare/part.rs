@@ -130,8 +130,8 @@ fn banner_length(text: &str, strictness: Strictness) -> Option<usize> {
                 .then(|| length.saturating_add(line.len()))
         });
     }
-    // Earlier builds word the banner differently. So any text counts between a line of stars with `CAUTION` and a line
-    // of only stars. A blank line below belongs to the banner.
+    // A saved session may word the banner differently. So any text counts between a line of stars with `CAUTION` and a
+    // line of only stars. A blank line below belongs to the banner.
     let is_frame =
         |line: &str, title: &str| line.contains("***") && line.trim().trim_matches('*').trim() == title;
     let mut length = lines.next().filter(|line| is_frame(line, "CAUTION"))?.len();

@@ -1,5 +1,5 @@
-//! Words the reason why a command has failed, and the hints about what the file may lack for the command to succeed,
-//! such as a directive that logs in or creates a key.
+//! Explains why a command has failed, and gives hints about what the file may lack for the command to succeed, such as
+//! a directive that logs in or creates a key.
 
 use super::failure_words::shows_failure;
 use crate::outcome::ErrorKind;

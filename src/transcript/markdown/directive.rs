@@ -27,7 +27,7 @@ impl<'a> PageDirective<'a> {
         if text.trim_start() == "skip" {
             return Some(Self::Skip);
         }
-        // Only `skip` may follow `#!` without a blank. A line such as `#!run` is an ordinary comment.
+        // Of a page's own directives, only `skip` may follow `#!` without a blank. `#!run` is an ordinary comment.
         let text = text.strip_prefix(char::is_whitespace)?.trim_start();
         let (keyword, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
         match (keyword, rest.trim_start()) {

@@ -53,8 +53,8 @@ impl Reader {
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
                 self.page.note_lost(number, Gap::OTHER_CLUSTER);
             }
-            // A line below `#! run` that is not played, but has this source, sets the login variables of
-            // `cloudhsm-cli`.
+            // A line that is not played has `Source::Script` only if it stands below `#! run`, and exports or unsets
+            // the login variables of `cloudhsm-cli`.
             let is_login = lines.iter().any(|line| line.step.source == Source::Script);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
                 self.page.note_start(number, start.tool, start.configuration());

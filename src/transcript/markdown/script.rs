@@ -116,8 +116,8 @@ fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<Script
     }
 }
 
-/// Reads an `export` or `unset` of login variables. `unset` gives a variable the empty value. Returns `None` if a value
-/// is not known without a shell.
+/// Reads an `export` or `unset` of login variables. `unset` gives a variable the empty value, which counts as not set.
+/// Returns `None` if a value is not known without a shell.
 fn read_export(line: &str) -> Option<ScriptLine<'_>> {
     let (command, arguments) = first_word(line);
     let set = |word| if command == "unset" { Some((word, String::new())) } else { assignment(word) };

@@ -109,8 +109,8 @@ impl Reader {
     }
 
     /// Returns the step for a shell's call of `cloudhsm-cli`, such as `cloudhsm-cli user list`. `prefix` has the login
-    /// variables before the program's name. If any login variable is set, the command has a turn and a session of its
-    /// own.
+    /// variables before the program's name. If the page has set or unset any login variable, there or above, the
+    /// command has a turn and a session of its own.
     fn single_command_step(
         &mut self,
         index: usize,

@@ -48,7 +48,7 @@ impl<'a> Invocation<'a> {
         let mut named = Vec::new();
         let mut previous = "";
         for word in self.assignments.iter().chain(&words(self.arguments)).flat_map(|word| word.split('=')) {
-            // The two older tools take the file without an option. A number such as `0.5` is no file.
+            // The console and `key_mgmt_util` take the file without an option. A number such as `0.5` is no file.
             if ["--config", "--cluster-id", CONFIG_VARIABLE].contains(&previous)
                 || (may_be_path(word) && word.parse::<f64>().is_err() && self.tool != Tool::Cli)
             {

@@ -1,5 +1,6 @@
 //! `#! shell`, by which an author declares the first words of a page's shell commands. After `#! shell ssh cd`, `check`
-//! leaves out the lines of code that begin with `ssh` or `cd`, and does not take them for mistyped commands.
+//! leaves out the lines of code that begin with `ssh` or `cd`, and does not take them for mistyped commands. Below a
+//! tool's prompt in a session, though, such a line may be output, so there it still needs a shell's prompt.
 
 use super::Page;
 use super::lost_step::is_command_in_any_form;

@@ -16,8 +16,8 @@ impl Reader {
     pub(super) fn skips(&mut self, element: &Element) -> bool {
         let Some((index, Mode::Skip)) = self.pending else { return false };
         if !has_code_or_step(element) {
-            // The directive stays pending. Here, these two kinds of element are only prose, which is not read. Headings
-            // and notes are still read.
+            // The directive stays pending. A `Strays` or `Code` element that gets here is only prose, and is not read.
+            // All other elements are still read.
             let is_text = matches!(element, Element::Strays(..) | Element::Code(_));
             if is_text || matches!(element, Element::Heading(_) | Element::Container(..)) {
                 self.is_skip_distant = true;

@@ -95,7 +95,8 @@ fn resembles_command(text: &str) -> bool {
 }
 
 /// Returns the error for a line that begins with a prompt, perhaps misspelt, and goes on like a command. After
-/// `Command:`, and in output, the full name of a command must follow. After another correct prompt, any text counts.
+/// `Command:`, and in output, the full name of a command must follow. In all other cases, any text may follow a correct
+/// prompt. In YAML, `Command:` is a key, and never counts.
 fn step_at_start(line: &str, place: Place) -> Option<FindingKind> {
     let Some((prompt, typed)) = command(line) else { return misspelt(line, place) };
     let is_step = match (tool_of(prompt), place) {
@@ -114,9 +115,9 @@ fn misspelt(line: &str, place: Place) -> Option<FindingKind> {
     if let Some((written, typed)) = line.find('>').map(|end| line.split_at(end + 1))
         && let Some(meant) = nearest_prompt(written)
     {
-        // A misspelt `aws-cloudhsm>`, which begins with `a`, or a prompt with a server's number counts before any word.
-        // Otherwise a command's name must follow, because diagrams and menus have arrows after the word `server`, and
-        // in output a key's label may be anything.
+        // Any word may follow a misspelt `aws-cloudhsm>` that still begins with `a`, or a prompt with a server's
+        // number. After other prompts, a command's name must follow, because diagrams and menus have arrows after the
+        // word `server`. In output, a command's name must always follow, because a key's label may be anything.
         let is_unmistakable =
             place != Place::Output && (written.starts_with(['a', 'A']) || is_numbered(written));
         let typed = typed.trim_start_matches(['>', ' ']);
