@@ -227,7 +227,7 @@ pub async fn reconnect(cluster: &mut Cluster) -> Vec<(usize, ReconnectOutcome)> 
 ///
 /// A token file has one token from each HSM, but approves only one operation. The executor has used up only its own
 /// token, so the other tokens of the file could approve the operation again. A file counts as spent if the executor no
-/// longer lists any of its tokens.
+/// longer lists any of the file's tokens, or does not return its list.
 async fn delete_spent_tokens(cluster: &mut Cluster, executor: usize) {
     if cluster.approved.is_empty() {
         return;

@@ -350,7 +350,7 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
 }
 
 /// Returns the handle together with the identity of the key that it refers to, which `FenceKey` needs. Returns `None`
-/// for a session key, or if no HSM reports the identity. HSMs of earlier releases do not.
+/// for a session key, or if no HSM reports the identity. HSMs of earlier releases cannot report it.
 async fn identify_token_key(
     cluster: &mut Cluster,
     found: &ServerResults<KeyDescription>,

@@ -39,9 +39,9 @@ pub async fn log_out(cluster: &mut Cluster) -> Result<ServerResults<()>, Prepare
     send_to_each(cluster, &cluster.server_numbers(), Logout).await
 }
 
-/// Decides whether a login holds for the cluster. One accepting HSM is enough if the others were not reached. Any other
-/// error fails the login. After a refusal, for example, the user may be locked out on that HSM, or have another
-/// password there.
+/// Decides whether a login holds for the cluster. One accepting HSM is enough if the others were not reached, or their
+/// requests were interrupted. Any other error fails the login. After a refusal, for example, the user may be locked out
+/// on that HSM, or have another password there.
 ///
 /// # Errors
 ///

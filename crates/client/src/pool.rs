@@ -1,8 +1,8 @@
 //! The client of one cluster: its members, its login, and a pool of connections.
 //!
-//! Each connection has its own single-threaded runtime. A thread takes a connection for a call, and runs that runtime
-//! itself. Connections are kept until a logout, because a session key lives only as long as the connection that created
-//! it.
+//! Each connection of the pool has its own single-threaded runtime. A thread takes a connection for a call, and runs
+//! that runtime itself. Connections are kept until a logout, because a session key lives only as long as the connection
+//! that created it.
 
 use std::sync::{Arc, Mutex};
 

@@ -69,7 +69,7 @@ impl<'a> Restrictions<'a> {
         }
         if self.settings.allows_weak_ecdsa {
             // HSMs of protocol version 9 check the rule themselves, and would refuse. The request is therefore
-            // rewritten to name a longer hash, which yields the same signature.
+            // rewritten to name a longer hash. The signature is still valid for the original hash.
             return Ok(sign.into_raw_ecdsa(order));
         }
         self.enforce(Rule::WeakEcdsaHash).map(|()| sign).map_err(|_| Error::Refused(Refusal::WeakHash))

@@ -16,7 +16,7 @@ use crate::health::Health;
 /// How hard a call tries to reach members that are silent or down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProbeEffort {
-    /// Members that failed or were probed less than [`BACKOFF`] ago are skipped.
+    /// A silent or down member is skipped if it failed or was probed less than [`BACKOFF`] ago.
     Routine,
     /// All members are probed, but silent ones are waited for only briefly, if at all.
     Fresh,

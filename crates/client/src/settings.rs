@@ -25,7 +25,7 @@ pub struct Settings {
     pub retries: bool,
     /// How long the client waits for an HSM while another could respond.
     pub failover_timeout: Duration,
-    /// The timeouts of each connection. They apply in place of `failover_timeout` if no other HSM could respond.
+    /// The timeouts of each connection. If no other HSM can serve a request, these end the wait for the response.
     pub limits: Limits,
     /// Whether ECDSA may sign a hash that is weaker than the curve in FIPS mode.
     pub allows_weak_ecdsa: bool,

@@ -24,8 +24,8 @@ pub(crate) struct State {
     pub(crate) epoch: u64,
     /// The number of connections that were created.
     pub(crate) connections: usize,
-    /// The number of the member on which all connections create their session keys, so that the keys can be used
-    /// together. It is `None` until the first session key is created.
+    /// The number of the member that all connections prefer for new session keys, so that the keys can be used
+    /// together. It is `None` until a session key has been created with that preference.
     pub(crate) session_home: Option<usize>,
 }
 

@@ -46,7 +46,6 @@ struct Outgoing {
     call: Bytes,
     /// The call's preconditions: the keys that its handles must still refer to, and the reservation to take or release.
     terms: Terms,
-    /// Who may send the request.
     access: Access,
     login: LoginEffect,
     /// The first protocol version that can decode the request.

@@ -152,7 +152,6 @@ impl Cluster {
         for (number, result) in scope.iter().copied().zip(results) {
             match self.retry_while_chosen::<O, DryRun>(number, result, request, supervisor).await {
                 Ok(()) => {
-                    // Reported again, because the server may have passed only on a retry.
                     if let Some(server) = self.servers.get(number) {
                         supervisor.dry_run_completed(server, Ok(()));
                     }
