@@ -265,8 +265,8 @@ const SKIP: &str = "or move it to a block of its own below <!-- #! skip -->";
 
 const MARK_SHELL: &str = "<!-- #! shell WORD --> marks a shell command";
 
-/// The text that a message has in place of an unused line of a `#! run` block. The line itself is not quoted, because
-/// it may be a password.
+/// The text that a message has in place of an unused line of `#! run`. The line itself is not quoted, because it may be
+/// a password.
 pub(super) const UNUSED_INPUT: &str = "it is no command of the three tools, and answers no prompt; output needs a block of its own, \
     below <!-- #! output -->; <!-- #! shell WORD --> marks a shell command, and `hsmd exec -- bash` tests a loop";
 

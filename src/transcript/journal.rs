@@ -42,8 +42,8 @@ pub(crate) struct Log {
     /// The advice since the last entry. The advice is not output, because only a human at a terminal would have seen
     /// it.
     pub(super) hints: Vec<String>,
-    /// The lines of a Markdown page's `#! run` blocks that have answered a prompt. They may be passwords, and are
-    /// masked in messages.
+    /// The lines of a Markdown page's `#! run`, in a block or hidden, that have answered a prompt. They may be
+    /// passwords, and are masked in messages.
     pub(super) answers: Vec<Secret>,
     pub(super) unplayed: Vec<UnplayedLine>,
     pub(super) findings: Vec<Finding>,

@@ -1,7 +1,7 @@
 //! Classifies the lines of a transcript, and splits them into a prompt and what was typed there.
 //!
-//! A *page* is a Markdown file that shows sessions. A *page's script* is a block below `#! run`, which has commands and
-//! answers without their prompts. The *console* is `cloudhsm_mgmt_util`.
+//! A *page* is a Markdown file that shows sessions. A *page's script* has commands and answers without their prompts.
+//! It is a block below `#! run`, or the single line of `#! run COMMAND`. The *console* is `cloudhsm_mgmt_util`.
 
 use crate::cli;
 use crate::cmu::{self, Caution, OnRefusal};

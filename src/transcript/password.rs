@@ -51,7 +51,7 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
 ///
 /// If the session has `login` commands, the variable supplies their password, unless the file types a password below
 /// one of them. If the session has no `login`, the variable logs in at the start, unless the file shows that nobody is
-/// logged in.
+/// logged in even before any `logout`.
 pub(super) fn pin_use(tool: Tool, steps: &[Step]) -> PinUse {
     if tool != Tool::Cli {
         return PinUse::Ignored;

@@ -14,8 +14,8 @@ pub(crate) enum Severity {
     Difference,
     /// A reason why `--update` must not rewrite the file. Without `--update`, the finding is not reported.
     Refusal,
-    /// A sign that an update may hide a regression. A plain check does not report the finding, because its diff shows
-    /// the change.
+    /// A sign that an update may hide a regression. Without `--update`, the diff shows the change, so the finding is
+    /// reported only if `--strict` fails the file.
     Caveat,
     /// The likely cause of a failure. The finding is normally reported only if the file or a command fails.
     Explanation,

@@ -14,8 +14,8 @@ use crate::testbed::{Directive, Site};
 /// so never take a line of output for input, even if the line looks like input.
 #[derive(Clone)]
 pub(crate) struct Step {
-    /// The line with its prompt, but without the indentation or quotation marks of its block. For a line of prose, the
-    /// text is empty.
+    /// The line with its prompt, but without the margin of its block, such as indentation or the `>` of a block quote.
+    /// For a line of prose, the text is empty.
     pub(super) text: String,
     pub(super) kind: LineKind,
     pub(super) source: Source,

@@ -1,8 +1,8 @@
 //! Finds the rows that a Markdown page shows in the table of the wrong server.
 //!
 //! A command such as `listUsers` prints one table for each server. An ellipsis stands for any lines, even for the next
-//! server's heading. Without this check, a row that the page shows below server 0 could therefore match a row of server
-//! 1.
+//! server's heading. Without this check, a row that the page shows below one server's heading could therefore match a
+//! row of a later server.
 
 use super::Alignment;
 use crate::shell::Tool;
