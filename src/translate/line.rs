@@ -8,8 +8,8 @@ pub(super) const QUOTE: &str =
     r#"cli_quote() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }"#;
 
 /// The shell function that prints an unknown option, and so makes its line invalid, unless each of its arguments is
-/// exactly one word. The old tools reject a line with an empty variable. Without the guard, a quoted empty password
-/// would reach the HSMs and count as a failed login.
+/// exactly one word. The old tools reject a line in which an empty variable leaves out an argument. Without the guard,
+/// a quoted empty password would reach the HSMs and count as a failed login.
 pub(super) const GUARD: &str = concat!(
     "cli_guard() { for word; do case $word in '' | *[[:space:]]*) ",
     "echo --a-variable-is-empty-or-has-a-space; break;; esac; done; }"

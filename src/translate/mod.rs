@@ -283,8 +283,8 @@ fn apply_rule<A: ?Sized>(
     if gaps.is_empty() { new } else { Rewrite::Lost(new.lines().to_vec(), gaps.join("; ")) }
 }
 
-/// The old tool rejects a command if a variable in it is empty or contains a space, and the new line must fail then,
-/// too. Returns the shell words that the new line checks for this, each of which must expand to exactly one word.
+/// The old tool rejects a command if a variable leaves an argument empty, or splits it at a space. The new line must
+/// then fail, too. Returns the shell words that the new line checks, each of which must expand to exactly one word.
 fn guards(command: &Command) -> Vec<String> {
     let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
     let in_line = words.iter().filter(|word| has_variable(word)).map(|word| variable::outline(word));

@@ -22,8 +22,8 @@ pub(super) enum Piece<'a> {
 pub(super) struct Expansion<'a> {
     /// The variable's name, such as `PIN` or `1`.
     pub(super) name: &'a str,
-    /// If the old script passes the value through `printf` or `echo -e`, which interpret backslashes, the first
-    /// argument of a `printf` call that does the same: `--` or `%b`.
+    /// If the old script passes the value to `echo -e`, or within the format of `printf`, its backslashes are
+    /// interpreted. This is then the first argument of a `printf` call that does the same: `%b` or `--`.
     pub(super) format: Option<&'a str>,
 }
 

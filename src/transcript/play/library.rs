@@ -99,7 +99,8 @@ pub(crate) fn record_sessions(
 }
 
 /// Records a script, and calls `session` to run each of its sessions. The last argument of `session` is the head, which
-/// selects how much of the tool's startup banner is recorded: all of it for `None`, and nothing for an empty list.
+/// selects how much of the tool's startup banner is recorded: all of it for `None`, and nothing for an empty list
+/// unless the tool fails at startup.
 pub(super) fn record_with(
     script: &str,
     testbed: &Testbed,
@@ -140,7 +141,7 @@ pub(super) fn record_with(
         check_directives()?;
     }
 
-    // A script gets fewer prompts than AWS's tool shows. This comment makes a replay skip those prompts, too.
+    // A script gets fewer prompts than AWS's tool shows. The line `AS_SCRIPT` makes a replay skip those prompts, too.
     if has_skipped_prompts {
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }

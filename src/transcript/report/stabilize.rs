@@ -1,9 +1,10 @@
 //! Turns printed lines into expected lines that the next run matches, too.
 //!
-//! Commands report which of their printed values may be random, such as a key check value. Each of these values becomes
-//! a named wildcard such as `[=kcv-1]`, which matches the same text wherever it appears. The exception is a *stable*
-//! value, which the next run prints again because of its [origin](crate::testbed::Origins). A stable value is written
-//! out, or written as a digest if it may be secret.
+//! Commands report which of their printed values may be random, such as a key check value. Such a value becomes a named
+//! wildcard such as `[=kcv-1]`, which matches the same text wherever it appears. A very short value gets no name.
+//!
+//! A *stable* value needs no wildcard, because its [origin](crate::testbed::Origins) makes the next run print it again.
+//! A stable value is written out, or written as a digest if it may be secret.
 //!
 //! Printed text that would be read as a comment, a prompt or a wildcard is escaped.
 

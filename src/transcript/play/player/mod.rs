@@ -52,7 +52,7 @@ pub struct Player<S> {
     /// The index of the last command that was typed.
     last_command: usize,
     /// The last command prompt that the tool has shown in this turn. It may explain why a command with a different
-    /// prompt was not played. Only the first command that was not played is compared with it.
+    /// prompt was not played. Reporting an unplayed command clears this field, so that the hint is not repeated.
     last_prompt: Option<String>,
     /// The place in the output at which a command prompt found no more lines in the turn.
     exhausted_at: Option<Mark>,
@@ -197,8 +197,8 @@ impl<S: Stage> Player<S> {
         self.evaluation.stops(&self.journal.log(), self.stop_rule)
     }
 
-    /// Returns whether the run must stop before the command at this index. It must if the command deletes a key or a
-    /// user, and an earlier line makes that unsafe, for example because the line was not played.
+    /// Returns whether the run must stop before the command at this index. Unless the stop rule is `Never`, it must if
+    /// the command deletes a key or a user, and an earlier line makes that unsafe, for example by not being played.
     fn stops_before_deletion(&mut self, at: usize) -> bool {
         let Some([step, below @ ..]) = self.steps.get(at..) else { return false };
         self.stop_rule != StopRule::Never
