@@ -17,7 +17,7 @@ impl Hsm {
     }
 
     /// Returns the M value of each service in [`Service::ALL`]: the number of users who must approve its operations. A
-    /// value of 1 means that no approval is needed.
+    /// value of 1 means that none is set. The services for keys always have 1, because each key has its own M value.
     #[must_use]
     pub fn quorum_values(&self) -> Vec<(Service, u8)> {
         self.all_m_values()

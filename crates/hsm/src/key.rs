@@ -63,8 +63,8 @@ pub struct Key {
     /// The number of users who must approve a change to the key. As many must approve its use, unless
     /// [`KeyProperties::use_quorum`] is set. Both 0 and 1 mean that no approval is needed.
     pub m_value: u8,
-    /// The number of changes to the key that a quorum has approved. A copy with a lower number is older, and is
-    /// rejected because it would undo such a change.
+    /// The number of changes to the key that a quorum has approved. A copy with a lower number is older, and would
+    /// undo such a change. The HSM refuses to insert that copy if the copy's M value is at least 2.
     ///
     /// The two highest bits are not part of the number. They are the key's [marks](protocol::compare::MARKS), which
     /// record that the key may protect other keys.
@@ -166,7 +166,7 @@ impl Decide for CreatePublicKey {
         let template = Template { label, id, lifetime: self.lifetime, ..Template::default() };
         context.check_template(&template, &[KeyClass::Public])?;
         let key = context.computed(Computation::TakeInPublic(self.key.clone()), ComputationOutput::key)?;
-        // `CreatePublicKey` stands for the import of AWS's Client SDK 3, which does not support Ed25519.
+        // This request imports a key as AWS's Client SDK 3 does, and that SDK does not support Ed25519.
         if key.attributes.is_ed25519() {
             return Err(Refusal::InvalidInput.into());
         }

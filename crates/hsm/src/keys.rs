@@ -212,7 +212,7 @@ impl Keys {
         self.token.ptr_eq(&other.token)
     }
 
-    /// Removes a user from the users that each key is shared with.
+    /// Unshares every token key that is shared with this user. That does not count as an approved change.
     pub(super) fn forget_user(&mut self, user: UserId) {
         for handle in self.shared_with(user) {
             if let Some(key) = self.token.get_mut(&handle) {
@@ -233,7 +233,6 @@ impl Keys {
         });
     }
 
-    /// Sets an attribute of a key.
     pub(super) fn set(&mut self, handle: KeyHandle, attribute: Attribute, value: &Value) {
         // The change may withdraw trust or grant it, so the trust is recorded both before and after.
         self.remember_trust(handle);

@@ -79,7 +79,7 @@ impl Decide for SetMValue {
         let MValues { user_management, misc_co } = context.hsm.m_values;
         let cluster = context.hsm.mutual_tls.m_value;
         // `MiscCo` is the service that approves changes of M values. Its own M value must therefore be set before
-        // another service's existing value can be changed, and must never be lower than another service's value.
+        // another service's existing value can be changed. Once set, it must be at least as high as the others.
         let conflicts_with_misc_co =
             |current: u8| (current > 0 && misc_co == 0) || (misc_co > 0 && self.m > misc_co);
         let breaks_order = match self.service {
@@ -248,7 +248,7 @@ mod tests {
     use protocol::key::KeyHandle;
     use protocol::user::{UserId, UserType};
 
-    /// `MiscCo` approves changes to both M values, so its own value is never the lower one.
+    /// `MiscCo` approves changes to both M values, so its own value, once set, is never the lower one.
     #[test]
     fn m_values_are_set_in_order_and_within_the_number_of_officers() {
         const ORDER: Result<(), Refusal> = Err(Refusal::MValueOrder);
