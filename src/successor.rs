@@ -11,7 +11,6 @@ pub enum Successor {
 
 use Successor::{Gone, Is};
 
-// The successors that several old commands share.
 const NO_SINGLE_SERVER: Successor = Gone("commands always address the whole cluster");
 const CERTIFICATES: Successor = Gone("get the certificates from `aws cloudhsmv2 describe-clusters`");
 const NO_MANUAL_COPY: Successor = Gone(

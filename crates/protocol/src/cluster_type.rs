@@ -38,7 +38,8 @@ impl ClusterType {
         if self == Self::Hsm1 { "NITROX-III" } else { Self::Hsm2mFips.model() }
     }
 
-    /// Returns the number that the tools show for the FIPS state: 2 in FIPS mode, and 0 otherwise.
+    /// Returns the number that the tools show for the FIPS state: 0 in non-FIPS mode, and otherwise 2, even for an
+    /// unrestricted HSM.
     #[must_use]
     pub fn fips_mode(self) -> u8 {
         if self == Self::Hsm2mNonFips { 0 } else { 2 }

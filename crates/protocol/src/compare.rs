@@ -106,7 +106,8 @@ pub struct KeyFingerprint {
 }
 
 impl KeyFingerprint {
-    /// Returns the number of changes to the key that its users have approved as a quorum. An older copy has fewer.
+    /// Returns the number of changes to the key that its users have approved as a quorum. A copy from before such a
+    /// change has a lower number.
     #[must_use]
     pub fn approved_changes(&self) -> u32 {
         self.approved & !MARKS

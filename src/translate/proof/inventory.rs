@@ -12,8 +12,8 @@ use protocol::Secret;
 use protocol::attribute::Attributes;
 use protocol::user::UserId;
 
-/// Lists the users and the keys. Users are listed for each HSM. A key is listed once for the original cluster or its
-/// clone, because the HSMs of a cluster replicate their keys.
+/// Lists the users and the keys. Users are listed for each HSM. A key is listed only once for each cluster that has it,
+/// because the HSMs of a cluster replicate their keys.
 pub(super) fn inventory(prepared: &PreparedCluster) -> String {
     let mut lines = Vec::new();
     let mut keys = BTreeSet::new();

@@ -142,7 +142,7 @@ impl Source {
             text.replace("\r\n", "\n").replace('\r', "\n").lines().flat_map(|line| [line, "\n"]).collect();
         let mut source = Self::default();
 
-        // A directive begins with `#!` too, but only an interpreter follows it with an absolute path.
+        // A directive begins with `#!`, too. The first line names an interpreter only if an absolute path follows.
         let interpreter = text
             .lines()
             .next()
@@ -165,7 +165,7 @@ impl Source {
         } else if interpreter.is_some() {
             source.mark(1, USE_COMMAND_LOG);
         } else if has_code_line(|line| command(line).is_some()) {
-            // The line begins with a prompt, such as `aws-cloudhsm>`.
+            // Some line begins with a prompt, such as `aws-cloudhsm>`.
             saved::read(&text, &mut source);
         } else if has_code_line(|line| shell::suggests_shell(line) && Tool::of(line).command(line).is_none())
         {

@@ -75,7 +75,7 @@ impl<'t> ShellScript<'t> {
     /// Returns a session without commands, for a call with these arguments.
     fn session(&self, tool: Tool, options: &[String]) -> Result<Session, &'static str> {
         let is_yes = |word: &String| tool == Tool::Console && ["-y", "--yes"].contains(&word.as_str());
-        // `key_mgmt_util` ignores the words `Cfm3Util` and `Cfm2Util`.
+        // `key_mgmt_util` ignores the words `Cfm3Util` and `Cfm2Util` before `singlecmd`.
         let is_config = |word: &&String| !is_yes(word) && !["Cfm3Util", "Cfm2Util"].contains(&word.as_str());
         let config = match options.iter().filter(is_config).collect::<Vec<_>>().as_slice() {
             [] => None,

@@ -31,8 +31,8 @@ impl<'t> ShellScript<'t> {
     /// Follows a command's output through redirections, `tee` and the callers of a function, and records the files that
     /// receive it. `depth` is the number of `tee` commands and functions that were followed so far.
     ///
-    /// Returns `None` if the script may read the output directly: if the output is captured, as by `$(…)`, or piped to
-    /// anything but `tee`, or if the chain is too long to follow.
+    /// Returns `None` if the script may read the output directly: if the output is captured, as by `$(…)`, is piped to
+    /// anything but `tee`, or goes to a process substitution. Also returns `None` if the chain is too long to follow.
     pub(super) fn follow_output(
         &self,
         command: Node<'t>,
