@@ -41,8 +41,9 @@ impl Cluster {
     /// Keeps each server from taking the place of another. This is for a session whose operator knows the servers by
     /// their numbers.
     ///
-    /// From now on, a server's new connection fails in two cases. Either it leads to an HSM that another server has
-    /// ever led to. Or it leads to the first cluster of another server, and that is not this server's first cluster.
+    /// From now on, a server's new connection fails in two cases. The first is that it leads to an HSM that another
+    /// server has ever led to. The second is that it takes the server out of its own first cluster, and into the first
+    /// cluster of another server.
     pub fn pin_servers(&mut self) {
         self.are_servers_pinned = true;
     }

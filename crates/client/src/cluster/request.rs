@@ -33,8 +33,8 @@ pub struct PreparedRequest<O> {
     pub(super) since: u16,
     /// The keys that the request's handles must still refer to: see [`with_keys`](Self::with_keys).
     pub(super) keys: Vec<KeyRef>,
-    /// Whether all servers must apply this request and other clients' changes of the same user, key or setting in the
-    /// same order. If so, the dry run reserves what the request changes.
+    /// Whether all servers must apply this request and other clients' changes of the same [`Resource`], such as one
+    /// key, in the same order. If so, the dry run reserves that resource.
     pub(super) is_ordered: bool,
     /// The requests that particular servers get instead of this one, by server number: see
     /// [`with_variant`](Self::with_variant).

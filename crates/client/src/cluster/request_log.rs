@@ -12,8 +12,8 @@ use protocol::message::Response;
 /// A request in flight.
 pub(super) struct RequestLog {
     operation: &'static str,
-    /// The step of a change that this request is, such as `dry run` or `commit`. It is `None` for an operation that
-    /// takes a single request, such as a read.
+    /// The step of a change that this request is, such as `dry run` or `commit`. It is `None` if the request
+    /// executes an operation that is not a change, such as a read.
     round: Option<&'static str>,
     started: Instant,
 }

@@ -1,6 +1,6 @@
 //! Logging in again after a connection was lost, when the operator chooses to retry.
 //!
-//! Elsewhere, a new connection can take over a login by presenting a ticket that the HSM has issued. But an HSM that
+//! Elsewhere, a new connection can join a login by presenting a ticket that the HSM has issued. But an HSM that
 //! has restarted no longer knows its tickets, so this module needs the password. The password is kept only if the
 //! caller requests that, with [`Cluster::keep_login`].
 

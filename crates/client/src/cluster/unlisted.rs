@@ -1,7 +1,7 @@
 //! Finds the HSMs of a cluster that are missing from the configuration, and that changes would therefore not reach.
 //!
 //! The *members* of a cluster are its HSMs, as one of them lists them, each with an address and a node ID. An *entry*
-//! is an address in the configuration. Each enabled entry has a *server* in the [`Cluster`], which connects to that
+//! is an address in the configuration. For each enabled address, the [`Cluster`] has a *server*, which connects to that
 //! address. The *source* is the server that has supplied a list of members.
 //!
 //! A member is first looked for among the entries by its address. Behind a tunnel or a port mapping, a member has
@@ -327,8 +327,8 @@ fn may_lead_to(cluster: &Cluster, source: usize, entry: &ServerConfig, member: &
         is_other_cluster || is_other_node
     };
 
-    // A disabled entry has no server, so nothing is ruled out. If the same address is configured several times, each of
-    // those entries has a server, and all of these servers must lead elsewhere.
+    // A disabled entry has no server, so nothing is ruled out. If several servers have the entry's address, the member
+    // is ruled out only if all of them lead elsewhere.
     let servers: Vec<_> = cluster.servers().iter().filter(is_of_entry).collect();
     servers.is_empty() || !servers.iter().all(leads_elsewhere)
 }

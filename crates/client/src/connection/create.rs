@@ -87,7 +87,7 @@ impl Connection {
         let min_copies = self.settings().copies;
         let mut commit = Commit::new(&[]);
         let mut possible_copies = 0;
-        // Commit the keys. If too few members get them, try once more, and then also wait for members that are slow.
+        // Commit the keys. If too few members get them, try once more, this time waiting for slow members too.
         for effort in [ProbeEffort::Fresh, ProbeEffort::Thorough] {
             self.prepare(effort).await;
             let lacking = commit.first_round(&self.members()).scope;

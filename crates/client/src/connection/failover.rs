@@ -76,11 +76,10 @@ impl Connection {
             }
             let members = member_in_doubt.map_or_else(|| self.rotated_members(), |member| vec![member]);
             let candidates = self.candidates(keys, members);
-            // Forget the errors of the members that this pass no longer considers.
             errors.retain(|member, _| candidates.iter().any(|candidate| candidate.member == *member));
 
             for attempt in schedule::attempts(candidates, policy, effort, self.settings().failover_timeout) {
-                // Some requests need a new id for each attempt.
+                // The creation of a session key, for example, needs a new id for each attempt.
                 let renewed = request.renewed()?;
                 let error = match self.attempt(attempt, renewed.as_ref().unwrap_or(request)).await {
                     Some(Ok(reply)) => return Ok((attempt.member, reply)),
@@ -158,8 +157,8 @@ impl Connection {
         }
     }
 
-    /// Returns the members in the order in which this connection tries them. To spread the load, each connection begins
-    /// with a different member. With three members, connection 1 gets the order 1, 2, 0.
+    /// Returns the members in the order in which this connection tries them. To spread the load, the connection's
+    /// number selects the first member. With three members, connections 1 and 4 get the order 1, 2, 0.
     fn rotated_members(&self) -> Vec<usize> {
         let mut members = self.members();
         let first = self.number.checked_rem(members.len()).unwrap_or_default();

@@ -277,7 +277,7 @@ impl Connection {
         }
     }
 
-    /// Asks every member to describe the key, which shows the members that have it.
+    /// Asks every member to describe the key, in order to find out which members have it.
     pub(super) async fn locate(
         &mut self,
         key: &Key,

@@ -225,8 +225,8 @@ impl Connection {
     }
 
     /// Call this after a request that was sent to `scope` at the time `sent`. If the request has run into its own
-    /// timeout, the members that did not respond have lost their links. They are recorded as silent, so that later
-    /// calls do not wait as long for them again.
+    /// timeout, the members that did not respond have lost their links. This function records them as silent, so that
+    /// later calls do not wait as long for them again.
     fn record_timeouts(&mut self, scope: &[usize], sent: Instant) {
         let waited = sent.elapsed();
         if waited >= self.settings().limits.call {

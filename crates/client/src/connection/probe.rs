@@ -256,7 +256,7 @@ async fn probe(mut detached: Cluster, number: usize, shared: Arc<Shared>) -> Pro
 }
 
 /// Finds out which HSM is at an address, and fails unless it is the expected member. This must happen before the HSM is
-/// sent a password, because the address may now lead to another cluster, even to a clone with the same certificate.
+/// sent a password, because the address may now lead to another cluster, even to a clone with the same key.
 async fn identify(detached: &mut Cluster, number: usize, shared: &Shared) -> ServerResult<()> {
     let server = detached.servers.get(number).ok_or(ServerError::Interrupted)?;
     if let Some(limitation) = server.limitation() {
