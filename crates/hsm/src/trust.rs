@@ -69,8 +69,8 @@ impl Keys {
     /// Returns the event that marks the value of a key that is being wrapped, if the key protects keys. The wrapped
     /// bytes cannot hold a mark, so the HSM must recognize the value when it is unwrapped again.
     ///
-    /// If a restricted key with the same value does not protect keys, the value is not marked. That key is a data key,
-    /// and the mark would stop it from decrypting.
+    /// If [`decided`](Self::decided) finds a key with the same value that does not protect keys, the value is not
+    /// marked. That key is a data key, and the mark could stop it from decrypting.
     pub(super) fn mark_before_wrapping(&self, key: &Key) -> Option<Event> {
         let fingerprint = key.material.fingerprint;
         let is_needed = self.protects_keys(key)

@@ -189,7 +189,8 @@ impl Decide for EndSessions {
         let (id, _) = context.hsm.find_user(self.user_type, &self.name)?;
         let sessions = context.hsm.sessions_of(id).filter(|session| *session != context.caller);
         // A ticket, with which another connection can join a login, contains the time when the user's sessions were
-        // last closed. That time must change to invalidate the old tickets, even if the clock was set back.
+        // last closed. That time must change even if the clock was set back, so that a client with an old ticket is
+        // told that the login has ended.
         let at = context.env.now.max(context.hsm.closed_at(id).saturating_add(1));
         let closed = Event::SessionsClosed { user: id, at };
         Ok(Accepted::new((), sessions.map(Event::LoggedOut).chain([closed]).collect()))

@@ -4,7 +4,8 @@
 //! A *state* is a hash of everything that the command `syncKey` copies. The hash identifies users by name instead of by
 //! ID, so equal keys have equal states on all HSMs of a cluster. A *version* is a state and the number of changes
 //! before it. Each key remembers its recent versions, and one HSM's version is newer than another's if its history
-//! contains the other's. A deleted key keeps its history, which is then called its *tombstone*.
+//! contains the other's. A deleted key keeps its history, which this module then calls its *tombstone*. The module
+//! `tombstones` keeps a separate record of the deletion, which outlasts that history.
 //!
 //! A client makes a change on every HSM, so all get the same new version. Changes on different sides of a
 //! network partition are concurrent, and are merged. Only a deletion and a restoration are ordered by a `timestamp`.
@@ -46,7 +47,7 @@ pub struct History {
     /// The first version and the most recent ones, oldest first. An entry may be no real version, but the encoded time
     /// of the last deletion or restoration: see the module `timestamp`.
     pub versions: Vec<Version>,
-    /// The client's operation that made the last change, if that operation changed no other key.
+    /// The client's operation that made the last change, if that operation changed no other key and deleted no user.
     pub operation: Option<OperationId>,
 }
 
@@ -70,8 +71,8 @@ pub(super) struct Histories {
     touched: Vec<KeyHandle>,
 }
 
-/// The number of versions that a key remembers, including its first. If one HSM is more changes ahead of another than
-/// that, their versions of the key cannot be ordered.
+/// The number of versions that a key remembers, including its first. If another HSM's version is so old that the
+/// history has dropped it, the two HSMs' versions cannot be ordered.
 const MAX_VERSIONS: usize = 256;
 
 impl History {

@@ -85,11 +85,12 @@ pub enum WorkOutput {
     Attested { statement: Vec<u8>, signature: Vec<u8> },
 }
 
-/// A new key before it has a handle or an owner, and before the caller's template is applied.
+/// A new key before it has a handle or an owner.
 #[derive(Clone)]
 #[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct NewKey {
-    /// The attributes that follow from the value, and the defaults of the key type.
+    /// The attributes that follow from the value, and the defaults of the key type. A rule may then apply the flags of
+    /// the caller's template to them.
     pub attributes: Attributes,
     pub material: Material,
 }

@@ -66,7 +66,7 @@ impl Context<'_> {
             Some((*handle, key.attributes.class))
         };
         let created: Vec<_> = events.iter().filter_map(created_key).collect();
-        // Only these two requests can create a pair. The public key is created first, and both keys share one record.
+        // If one of these requests creates two keys, they are a pair with the public key first. One record shows both.
         if let (Request::GenerateKey(_) | Request::CreateKeys(_), [_public, (private, _)]) =
             (request, created.as_slice())
         {
