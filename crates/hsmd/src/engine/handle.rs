@@ -94,8 +94,8 @@ impl Engine {
         self.published.cluster_type()
     }
 
-    /// From now on, counts the requests that this HSM executes, but that a cluster at AWS would reject. Only the first
-    /// call has an effect.
+    /// From now on, counts in `violations` each request that this HSM executes although a cluster at AWS would reject
+    /// it. Only the first call has an effect.
     pub fn count_violations(&self, violations: &Arc<super::Violations>) {
         self.published.violations.get_or_init(|| Arc::clone(violations));
     }

@@ -132,8 +132,8 @@ impl Reservations {
 
     /// Tells the watch which resource a request changes. Call this before the request is decided.
     pub(crate) fn announce(&self, request: &Request) {
-        // `FenceKey` reserves nothing. It says that the key has been changed on other HSMs, so a copy that is on its
-        // way here may be outdated too.
+        // `FenceKey` reserves nothing. It says that a key which this HSM lacked has been changed or deleted on the
+        // other HSMs, so a copy that is on its way here may be outdated.
         let resource = if let Request::FenceKey(fence) = request {
             Some(Resource::Key(fence.key.handle))
         } else {

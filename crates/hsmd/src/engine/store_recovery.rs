@@ -2,7 +2,7 @@
 //! keeps serving reads.
 //!
 //! There is no timer. The first attempt to reopen the store starts at once, and each later attempt is started by a
-//! change or a status request.
+//! client's change or by a status request.
 
 use std::panic::catch_unwind;
 use std::path::PathBuf;

@@ -34,8 +34,9 @@ pub enum FaultKind {
     Lacks(LostObject),
     /// Advances the clock: `clock +10 minutes`, `server 1 clock +1 day`.
     ClockAhead(Duration),
-    /// Sets a condition, which lasts until another is set or `hsmd` is restarted: `server 1 is down`, `hangs`,
-    /// `is slow by 200 ms`, `is busy`. The condition `is busy for 3` ends after three cryptographic requests.
+    /// Sets a condition: `server 1 is down`, `hangs`, `is slow by 200 ms`, `is busy`. The condition lasts until another
+    /// is set, `is back` clears it, or `hsmd` is restarted. With `is busy for 3`, the HSM refuses only the next three
+    /// cryptographic requests.
     Condition(Condition),
 }
 
