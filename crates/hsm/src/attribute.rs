@@ -82,7 +82,7 @@ impl Decide for SetAttribute {
 }
 
 /// Returns the attributes after the change, or `None` if the value is invalid or would undo a one-way change. `Token`
-/// can never be set to false, and `WrapWithTrusted` cannot once it is true.
+/// can never be set to false, and `WrapWithTrusted` cannot be set to false once it is true.
 fn attributes_after(set: &SetAttribute, before: &Attributes) -> Option<Attributes> {
     let is_too_long = matches!(&set.value, Value::Text(text) if text.len() > MAX_TEXT);
     let is_one_way = set.attribute == Attribute::Token

@@ -1,8 +1,8 @@
 //! The rules for comparing the users and keys of HSMs without revealing their secrets.
 //!
-//! A *fingerprint*, or *print* for short, is a keyed hash. Equal values have equal fingerprints within a *clone
-//! family*, which is a cluster and the clusters that were made from its backups. [`PrintUsers`] and [`PrintKeys`]
-//! request fingerprints.
+//! A *fingerprint*, or *print* for short, is a hash that stands for a value. The fingerprint of a secret is keyed, so
+//! it can be compared only within a *clone family*, which is a cluster and the clusters that were made from its
+//! backups. [`PrintUsers`] and [`PrintKeys`] request fingerprints.
 
 use std::ops::Bound;
 use std::sync::{Arc, OnceLock};
@@ -63,8 +63,8 @@ impl Decide for PrintKeys {
     }
 }
 
-/// Returns a user's details. `method` is the fingerprint of the password hash's parameters, and `password` that of the
-/// whole hash.
+/// Returns a user's details. `method` is the fingerprint of the password hash's algorithm, cost and salt, and
+/// `password` is the fingerprint of the whole hash.
 fn details(user: &User, (method, password): (Fingerprint, Fingerprint)) -> UserDetails {
     UserDetails {
         method,

@@ -116,8 +116,8 @@ impl Context<'_> {
         self.with_audit_records(verdict, events, commands)
     }
 
-    /// Returns a decision with an audit record for each of `commands`. An unauthenticated command that changes nothing
-    /// stored gets no record and is only counted, because such a client can send without limit.
+    /// Returns a decision with an audit record for each of `commands`. If an unauthenticated client's command changes
+    /// nothing in the store, the command is only counted instead, because such a client can send without limit.
     fn with_audit_records(
         &self,
         verdict: Verdict,

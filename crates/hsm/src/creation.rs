@@ -53,7 +53,7 @@ impl Context<'_> {
     }
 
     /// Returns the event that creates a key which ends with the caller's session. A token key that is created in this
-    /// way is *provisional*: it lasts only if the client then commits it, by inserting it on every HSM.
+    /// way is *provisional*: it lasts only if the client then commits it, by inserting a copy of it on the HSMs.
     pub(super) fn created_in_session(&self, reference: KeyRef, key: Key) -> Event {
         Event::KeyCreated { handle: reference.handle, key, session: Some(self.caller) }
     }

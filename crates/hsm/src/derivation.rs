@@ -43,8 +43,8 @@ impl Decide for DeriveKey {
 
         let attributes = self.template.flags.apply_to(new.attributes.clone());
         let attributes = Attributes {
-            // If the base key is guarded, so is the derived key. Otherwise the owner could extract a secret that the
-            // base key shares with others, such as the result of ECDH.
+            // If a key derived from a guarded key were not guarded, its owner could extract a secret that the base key
+            // shares with others, such as the result of ECDH.
             wrap_with_trusted: attributes.wrap_with_trusted || is_guarded,
             always_sensitive: base.attributes.always_sensitive,
             never_extractable: base.attributes.never_extractable,

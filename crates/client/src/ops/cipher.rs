@@ -220,7 +220,7 @@ impl Client {
     ///
     /// See [`encrypt`](Self::encrypt) and [`decrypt`](Self::decrypt).
     pub fn finish_cipher(&self, cipher: Cipher, last: &[u8]) -> Result<CipherOutput, Error> {
-        // This rejects input of an invalid length before anything is sent.
+        // The length is not needed, but computing it rejects input of an invalid length before anything is sent.
         cipher.output_len(last.len())?;
         let Cipher { key, direction, mode } = cipher;
         let transform =

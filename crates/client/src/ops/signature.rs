@@ -153,7 +153,8 @@ impl Connection {
         let request = Sign { handle: key.handle, mechanism, hash };
         let order_len = signature_len / 2;
         // In FIPS mode, ECDSA must not use a hash that is weaker than the curve. That rule applies only if the caller
-        // has named a hash function. Raw data is padded to a longer hash, so that an HSM does not apply the rule.
+        // has named a hash function. HSMs of protocol version 9 check the rule themselves, so raw data is padded to a
+        // hash that they accept.
         let request = if is_raw {
             request.into_raw_ecdsa(order_len)
         } else {
