@@ -64,7 +64,8 @@ fn sibling(path: &Path, own: &HsmDirectory) -> Result<Option<Backup>, RejoinErro
     siblings.retain(|sibling| read_cluster_name(sibling).is_ok_and(|other| other == name));
     let donor = donor::any(&siblings)?;
     // The settings may list members whose directories are elsewhere. Those members may have users even if no member
-    // here has, so a zeroized HSM must not go on without a donor. `max(1)` counts this HSM if `siblings` is empty.
+    // here has, so a zeroized HSM must not go on without an activated donor. `max(1)` counts this HSM if `siblings` is
+    // empty.
     let has_unseen_members = own.settings.members.len() > siblings.len().max(1);
     let is_activated = donor.as_ref().is_some_and(|donor| donor.hsm.is_activated());
     if !is_activated && has_unseen_members && path.join(ZEROIZED).exists() {

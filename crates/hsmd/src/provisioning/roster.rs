@@ -214,7 +214,7 @@ impl Roster {
         template: &Settings,
     ) -> Result<(MemberEntry, SocketAddr), RosterError> {
         let count = u32::try_from(self.entries.len()).unwrap_or(u32::MAX);
-        // `directories` yields the names of the current members' directories, and then the names that are still unused.
+        // Skip the names of the current members' directories, and take the first unused name.
         let directory = self.removed.directories().nth(self.entries.len()).filter(|_| count < MAX_NODES);
         let directory = directory.ok_or(InitError::Nodes(count.saturating_add(1)))?;
         let current_and_removed = self.entries.iter().chain(&self.removed.0);

@@ -203,8 +203,8 @@ impl PeerGroup {
         self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes one response of a list of key fingerprints, and notes in it which of its keys replication cannot merge
-    /// with another member's key under the same handle.
+    /// Notes in one page of key fingerprints which of its keys replication cannot merge with another member's key under
+    /// the same handle.
     pub(crate) fn mark_unordered(&self, page: &mut KeyFingerprints) {
         let unordered = self.peers().unordered();
         if !unordered.is_empty() {

@@ -53,9 +53,9 @@ pub(super) struct PeerFailure {
 }
 
 impl Peer {
-    /// Records a failed exchange, and returns whether it deserves a warning. A failure that was already logged does
-    /// not. Neither does a member that is unreachable for the first time, because it is most likely being started or
-    /// restarted.
+    /// Records a failed exchange, and returns whether it deserves a warning. There is no warning if the same failure
+    /// was already logged. There is also none if the member is unreachable and the previous exchange did not fail,
+    /// because the member is then most likely being started or restarted.
     pub(super) fn fail(&mut self, reason: String, is_unreachable: bool) -> bool {
         let previous = self.failure.take();
         let is_transient = previous.is_none() && is_unreachable;

@@ -35,8 +35,8 @@ pub enum ControlRequest {
     Unlock(Unlock),
     /// Reads the audit records after a sequence number. The response is a `Result<AuditPart, String>`.
     AuditPart(u64),
-    /// Removes a segment that has been exported from the audit log, given the segment's start and end. The response is
-    /// a `Result<(), String>`.
+    /// Removes an exported segment from the audit log, given the segment's start and end. The response is a
+    /// `Result<(), String>`.
     Prune(AuditHead, AuditHead),
     /// Sets a lasting fault. `hsmd fault` of earlier releases sends this request. The response is `true`, once the
     /// fault is in effect.

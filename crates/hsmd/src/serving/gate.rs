@@ -56,7 +56,8 @@ struct State {
 #[derive(Default)]
 struct Watched {
     unfired: Vec<FaultId>,
-    /// This field and the next two are slots. Each has the ID of the watched fault of its kind that can still fire.
+    /// This field and the next two are slots. Each has the ID of the latest fault of its kind, if that fault is watched
+    /// and has not fired.
     connection_fault: Option<FaultId>,
     scheduled: Option<FaultId>,
     busy: Option<FaultId>,
