@@ -234,7 +234,8 @@ fn set_options(tcp: &TcpStream) -> io::Result<()> {
 }
 
 /// Gives the client time to read the TLS alert after a failed handshake. Closing a socket with unread input would send
-/// a TCP reset, which makes the client discard the alert, so this function reads until the client closes its side.
+/// a TCP reset, which makes the client discard the alert, so this function reads until the client closes its side,
+/// for at most [`LINGER`].
 async fn linger(mut tcp: TcpStream) {
     let drain = async {
         tcp.shutdown().await?;

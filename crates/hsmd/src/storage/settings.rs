@@ -9,8 +9,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use files::config::{self, Warning};
 use protocol::device::Member;
 
-/// The contents of `hsmd.json`. Unknown keys are errors, and so are missing keys. The exception is a key that the
-/// first release did not have: it gets a default, so that an old file stays valid.
+/// The contents of `hsmd.json`. Unknown keys are errors, and so are missing keys. The exceptions are `client_ca`,
+/// which defaults to `null`, and the keys that later releases added, which have defaults so that old files stay valid.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {

@@ -274,7 +274,8 @@ fn derived_key(family: &Family, purpose: &[u8]) -> hmac::Key {
     hmac::Key::new(hmac::HMAC_SHA256, hmac::sign(&masking, purpose).as_ref())
 }
 
-/// Encrypts with AES-256-GCM under a key that is not in a vault, such as the key of a backup.
+/// Encrypts with AES-256-GCM under a key that is not in a vault, such as the key of a backup. The key must be used for
+/// nothing else.
 ///
 /// # Errors
 ///

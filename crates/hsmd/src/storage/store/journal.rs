@@ -8,9 +8,10 @@
 //! hash covers the previous record's hash and the rows. For the first record, a *seed* from the `history` table takes
 //! the place of the previous hash.
 //!
-//! When the journal was full, a *checkpoint* wrote all its rows and a new seed to the tables, and the journal restarted
-//! at offset 0. The last record is therefore followed only by zeros, old rows that are already in the tables, and at
-//! most one *torn* record, whose write a crash has cut short. Anything else is corruption.
+//! When the journal was full or the store was closed, a *checkpoint* wrote all the journal's rows and a new seed to the
+//! tables, and the journal restarted at offset 0. The last record is therefore followed only by zeros, old rows that
+//! are already in the tables, and at most one *torn* record, whose write a crash has cut short. Anything else is
+//! corruption.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -90,8 +91,8 @@ impl Journal {
     pub(super) fn verify(&self, tables: &WriteTransaction, hsm: &Hsm) -> Result<(), StoreError> {
         let head = hsm.audit_head();
         // Zeros do not prove damage: if an HSM has been idle since it started, a copy of its sparse journal may be
-        // all zeros too. They are rejected only if the audit log has no record beyond its first, because the HSM would
-        // then be new again, and accept the default password.
+        // all zeros too. A journal of zeros is rejected only if the audit log has no record after record 0, because the
+        // HSM would then be new again, and accept the default password.
         if self.is_zeroed && head.sequence == 0 {
             return Err(StoreError::Journal("it is all zeros, and the HSM would be factory-new"));
         }

@@ -68,7 +68,6 @@ pub(super) fn insert<T: Serialize + ?Sized>(
     Ok(())
 }
 
-/// Encodes a value as the format byte followed by postcard.
 pub(super) fn encode<T: Serialize + ?Sized>(format: u8, value: &T) -> postcard::Result<Vec<u8>> {
     // Allocate the exact size. A vector that grows is copied, and its old buffer would then have to be wiped.
     let size = postcard::experimental::serialized_size(value)?;
