@@ -40,8 +40,8 @@ impl Control {
             };
             match socket {
                 Ok(socket) => socket.serve(handler, stop).await,
-                // The socket could not be created, for example because its path is limited to about 100 bytes. The API
-                // works without the socket, so the service goes on.
+                // The socket could not be created, for example because its path is too long on a system other than
+                // Linux. The API works without the socket, so the service goes on.
                 Err(error) => tracing::warn!(%error, "on-demand backups are unavailable"),
             }
         })

@@ -1,5 +1,5 @@
 //! Reads the files that AWS's CLI and SDKs share, `~/.aws/config` and `~/.aws/credentials`, and finds the region that
-//! they configure. Each `[section]` of such a file is a profile.
+//! they configure. A profile is a `[section]` of such a file.
 
 use std::collections::BTreeMap;
 use std::env;

@@ -133,8 +133,7 @@ pub enum Waiting {
     IsWell,
 }
 
-/// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy. `waiting` says how to
-/// treat an uninitialized HSM.
+/// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy.
 pub fn health_problems(samples: &[ProbeReport], waiting: Waiting) -> String {
     let lines = samples.iter().filter_map(|sample| {
         let write_state = sample.status.map(|status| status.changes);

@@ -3,6 +3,7 @@
 //! ```text
 //! account.json                                 the state file
 //! lock                                         keeps other processes out
+//! control.sock                                 the control socket, while the service runs
 //! clusters/CLUSTER/HSM/                        an HSM's directory
 //! clusters/CLUSTER/seed.backup                 the source of the next HSM, while the cluster has none
 //! clusters/CLUSTER/before-type-change.backup   what a rollback of the HSM type restores

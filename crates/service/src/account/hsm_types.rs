@@ -1,5 +1,6 @@
 //! HSM types, such as hsm1.medium, and the modes `FIPS` and `NON_FIPS`. This module checks which are valid for a new
-//! cluster, and implements `ModifyCluster`, which changes a cluster's type or rolls that change back.
+//! cluster, and implements `ModifyCluster`, which changes a cluster's type or rolls that change back, and sets the
+//! retention period of its backups.
 
 use std::sync::Arc;
 

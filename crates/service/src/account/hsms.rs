@@ -248,7 +248,8 @@ impl Core {
         Ok(DeleteHsmOutput { hsm_id })
     }
 
-    /// Backs up a stopped HSM, and commits its deletion together with that backup.
+    /// Commits the deletion of a stopped HSM. Unless the cluster is uninitialized, this first backs the HSM up, and
+    /// commits that backup together with the deletion.
     async fn delete_stopped(
         &self,
         (id, cluster): (&ClusterId, &Cluster),

@@ -1,7 +1,7 @@
 //! The work that an account does without a request: recovery when it is opened, and periodic maintenance. The
 //! maintenance restarts HSMs, takes daily backups, and removes expired resources.
 //!
-//! With `--pace`, a new HSM is *joining* for that period: it stays in `CREATE_IN_PROGRESS`, and does not run yet.
+//! A new HSM is *joining* for as long as `--pace` says: it stays in `CREATE_IN_PROGRESS`, and does not run yet.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -30,8 +30,8 @@ impl SortKey {
         Self(format!("n{:020}{id}", u64::MAX.saturating_sub(created)))
     }
 
-    /// Returns the key of the tag at this position in a resource's list of tags. Unlike the other keys, it changes when
-    /// an earlier tag is added or removed.
+    /// Returns the key of the tag at this position in a resource's list of tags. A tag's key thus changes when an
+    /// earlier tag is added or removed.
     pub(super) fn number(number: usize) -> Self {
         Self(format!("t{number:05}"))
     }

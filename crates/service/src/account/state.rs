@@ -38,7 +38,6 @@ impl State {
     }
 }
 
-/// The record of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Cluster {
     pub(super) region: Region,

@@ -66,8 +66,8 @@ impl Supervisor {
         result
     }
 
-    /// Makes an HSM start fetching the keys that it lacks from the other HSMs of its cluster. Those HSMs must already
-    /// list it as a member of the cluster.
+    /// Makes an HSM start fetching keys, and changes to keys, from the other HSMs of its cluster. Those HSMs must
+    /// already list it as a member of the cluster.
     pub(super) fn start_replication(&self, id: &HsmId) {
         if let Some(Instance::Running(running)) = self.instances().get(id) {
             running.start_replication();

@@ -34,7 +34,7 @@ impl Moment {
     /// The response to the request that starts a transition is described with `now` set to `began`. It thus shows the
     /// in-progress state even if `pace` is 0.
     pub(super) fn is_in_progress(self, began: u64) -> bool {
-        // The check of `pace` keeps a transition finished even if the clock goes back, as long as `--pace` is not used.
+        // The clock may go back to before `began`. Without `--pace`, the transition must still count as finished then.
         self.now == began || (self.pace > 0 && self.now < began.saturating_add(self.pace))
     }
 }
