@@ -326,8 +326,8 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
 
     if scratch::must_keep_old_file(&path, &staged, readers) {
         // The old file may hold a key. If it already has the new content, it needs no copy, but it must not be
-        // rewritten either. Only files with an old modification time are kept, so a rewrite would let a later write
-        // with other content destroy the key.
+        // rewritten either. The policy may keep only files with an old modification time, so a rewrite would let a
+        // later write with other content destroy the key.
         if staged.is_unchanged() {
             return Ok(staged.commit_mode()?);
         }

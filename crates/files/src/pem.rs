@@ -1,8 +1,8 @@
 //! The reader of all PEM files: certificates, private keys and public keys.
 //!
 //! The reader tolerates what concatenating, pasting and editing do to a file: missing line breaks, blank lines,
-//! indentation, other line endings, and text around the blocks. A damaged block of the wanted kind is reported, not
-//! skipped, unless it is commented out or is only mentioned in a sentence.
+//! indentation, other line endings, and text around the blocks. A damaged block of the wanted kind causes an error or a
+//! warning, unless it is commented out or is only mentioned in a sentence.
 
 use std::path::Path;
 

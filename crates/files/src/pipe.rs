@@ -16,7 +16,7 @@ use crate::{AccessError, is_standard_input};
 /// all threads, because a read on any thread would take data away from the script.
 static SCRIPTS: Mutex<Vec<(u64, u64)>> = Mutex::new(Vec::new());
 
-/// Notes that the program reads its commands from `path`. If the path is a pipe, this crate refuses to open that pipe
+/// Notes that the program reads its commands from `path`. If the path is a pipe, this crate refuses to read that pipe
 /// from now on. Otherwise a command that names the pipe as its input file would get the following commands, or nothing,
 /// as its data.
 pub fn reserve_for_script(path: impl AsRef<Path>) {

@@ -145,8 +145,9 @@ impl StagedFile {
         let old = File::open(&self.target)?;
         let metadata = old.metadata()?;
         let mut copy = write_beside(&self.target, &old, SECRET_MODE)?;
-        // A `Protection` keeps only key files with an old modification time. The copy needs the old time too, so that
-        // it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is ignored.
+        // A `Protection` may keep only key files with an old modification time. The copy needs the old time too, so
+        // that it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is
+        // ignored.
         let _ = metadata.modified().and_then(|time| copy.as_file().set_modified(time));
         // Only root can give a file to another owner. If that fails, the copy belongs to this user.
         let _ = copy_owner_and_mode(copy.as_file(), &metadata, Readers::Everybody);

@@ -43,8 +43,9 @@ enum Rule {
     None,
     /// Every file goes into this directory, whichever path it names.
     Scratch(PathBuf),
-    /// Like `Scratch`, but only for regular files that could also be written where they are named. Any other write goes
-    /// to its named path, so it fails, or reaches a pipe or a device, as usual.
+    /// Like `Scratch`, but only for regular files that could also be written where they are named, or whose missing
+    /// directory is excused by `assumes_directories`. Any other write goes to its named path, so it fails, or reaches a
+    /// pipe or a device, as usual.
     Overlay(PathBuf),
     /// Before a file that may hold a key is replaced, it is copied to another name. If a time is given, a file that was
     /// written after that time is not copied.
@@ -76,7 +77,7 @@ impl Protection {
     }
 
     /// Like [`keeping_keys`](Self::keeping_keys), but only for files that are at least as old as the modification time
-    /// of `directory`. Callers pass a directory that was created when a test cluster started, so the files that the
+    /// of `directory`. Callers pass a directory that was created at the start of a test run, so the files that the
     /// test itself has written are not copied.
     ///
     /// The time is taken from a directory because the file system's clock is coarser than the program's, so times of

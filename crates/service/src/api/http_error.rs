@@ -13,7 +13,8 @@ pub(super) enum HttpError {
     UnrecognizedClient,
     #[error("{0}")]
     InvalidSignature(String),
-    /// The `Host` header has a name other than `localhost`, which could be a DNS rebinding attack.
+    /// The `Host` header is not an IP address, `localhost` or a subdomain of `localhost`, so the request could be a DNS
+    /// rebinding attack.
     #[error("Without --credentials, this service is only called by an IP address or as localhost.")]
     OtherHost,
     #[error("{0}")]
