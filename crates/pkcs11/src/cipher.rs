@@ -38,7 +38,6 @@ impl CipherMode {
 }
 
 impl ActiveCipher {
-    /// Begins an encryption or decryption with a key.
     pub(crate) fn begin(mode: CipherMode, key: &LoadedKey, direction: Direction) -> Result<Self, Error> {
         if let (CipherMode::Gcm(parameters), Direction::Encrypt) = (&mode, direction) {
             parameters.check_for_encryption()?;

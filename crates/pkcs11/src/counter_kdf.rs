@@ -13,8 +13,8 @@ use crate::abi::KdfPart;
 use crate::error::Error;
 use crate::slot::Slot;
 
-// The types of `CK_PRF_DATA_PARAM`, as AWS's header numbers them. The header has two sets of names, `CK_SP800_108_*`
-// for 1 to 3 and `SP800_108_*` for 4 to 8, so several types here mean the same.
+// The types of `CK_PRF_DATA_PARAM`, as AWS's header numbers them. Our `cloudhsm_pkcs11_vendor_defs.h` has two sets of
+// names, `CK_SP800_108_*` for 1 to 3 and `SP800_108_*` for 4 to 8, so several types here mean the same.
 const ITERATION_VARIABLE: CK_ULONG = 1;
 const KEY_LENGTH: CK_ULONG = 2;
 const BYTES: CK_ULONG = 3;

@@ -98,7 +98,8 @@ pub(crate) fn reader(
     move |kind| match read(kind, &key) {
         content if !attributes::is_unreadable_at_aws(kind, &key) => content,
         // In the remaining cases, the key lacks the attribute at AWS. A cluster that imitates one of AWS's HSM types
-        // refuses the attribute. Any other cluster returns the result, and `enforce` reports the difference.
+        // refuses the attribute. Any other cluster returns the result, and `enforce` notes the difference if a report
+        // of such differences was requested.
         Ok(content) if is_probe && !slot.has_aws_type() => Ok(content),
         Ok(content) => slot.enforce(Rule::UnlistedAttribute, Error::AttributeTypeInvalid).map(|()| content),
         Err(_) if slot.has_aws_type() => Err(Error::AttributeTypeInvalid),

@@ -5,7 +5,6 @@ use serde_json::Value;
 
 use super::lenient::Lenient;
 
-/// A format of configuration file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Format {
     /// `cloudhsm_mgmt_util.cfg`

@@ -249,7 +249,8 @@ impl Pkcs11Cluster {
         self.options.enable_clear_key_extraction_in_software
     }
 
-    /// Returns whether the PKCS #11 token has the label and slot ID that it had in Client SDK 3: `cavium` and 1.
+    /// Returns whether the PKCS #11 token has the label and slot ID of Client SDK 3, whose label is `cavium` and whose
+    /// slot IDs begin at 1.
     #[must_use]
     pub fn has_sdk3_token(&self) -> bool {
         self.options.enable_sdk3_token
