@@ -1,4 +1,4 @@
-//! Errors, and the kinds by which Java chooses an exception.
+//! The errors of requests. Java gets an error's message and its [`JceErrorKind`], by which it chooses the exception.
 
 use std::io;
 
@@ -18,7 +18,8 @@ pub(crate) enum JceError {
     /// A login was refused, and the password is empty or has whitespace at an end. The text says which.
     #[error("{0}. {1}")]
     SuspectPassword(client::Error, String),
-    /// The client's error chooses the exception's class.
+    /// HSMs do not accept the value of a key to import. The first field has the reason for the message, and the second
+    /// determines the [`JceErrorKind`].
     #[error("the key cannot be imported: {0}")]
     KeyValue(KeyValueError, client::Error),
     #[error(transparent)]
@@ -31,7 +32,7 @@ pub(crate) enum JceError {
     NoSuchKey,
     #[error("a key of this class and type cannot have the usage {0:?}")]
     Usage(Usage),
-    /// The wording is that of AWS's provider.
+    /// An HSM is too busy. The message is that of AWS's provider.
     #[error("The HSM could not queue the request for processing.")]
     Throttled,
     #[error(
@@ -39,7 +40,8 @@ pub(crate) enum JceError {
          `configure-jce --disable-key-availability-check`"
     )]
     Unavailable,
-    /// An application's number is out of range, such as a port or a salt length.
+    /// The request cannot be decoded. That happens if the application has passed a number that is out of range, such as
+    /// a port or a salt length.
     #[error("invalid argument: {0}")]
     Request(#[from] ciborium::de::Error<io::Error>),
     #[error("the provider is closed")]
@@ -48,7 +50,8 @@ pub(crate) enum JceError {
     Panic,
 }
 
-/// The class of an error. `NativeLibrary` and `RejectedException` have these names.
+/// The kind of an error. The Java classes `NativeLibrary` and `RejectedException` match on the serialized names, such
+/// as `DATA_LENGTH`.
 #[derive(Clone, Copy, Serialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub(crate) enum JceErrorKind {
@@ -91,7 +94,8 @@ impl From<InputError> for JceError {
 }
 
 impl JceError {
-    /// Puts a likely cause into the exception, because few applications read the provider's log.
+    /// Converts the error of a login. If the login was refused, and the password is empty or has whitespace at an end,
+    /// the message says so. The note goes into the exception because few applications read the provider's log.
     pub(crate) fn of_login(error: client::Error, password: &str) -> Self {
         let notes = if password.is_empty() {
             vec!["The password is empty."]

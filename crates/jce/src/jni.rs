@@ -1,4 +1,5 @@
-//! The border to the JVM.
+//! The one function that the JVM calls through JNI. It takes a request and returns a response, each as a Java byte
+//! array.
 #![expect(unsafe_code, reason = "JNI passes raw pointers")]
 
 use std::panic::catch_unwind;
@@ -20,6 +21,8 @@ unsafe extern "system" fn call(env: *mut JNIEnv, _class: jclass, request: jbyteA
     // SAFETY: the JVM passes its environment, and the Java side never passes null.
     let request = unsafe { read(env, request) };
     let respond = || embedding::on_capable_thread(|| response::encode(registry::handle(&request)));
+    // `on_capable_thread` moves the call to a new thread if this one cannot run it, for example because its stack is
+    // too small. A panic is an `Err` of `catch_unwind` on this thread, and a `None` from the new thread.
     let response = catch_unwind(respond).ok().flatten();
     let response = response.unwrap_or_else(|| response::encode(Err(JceError::Panic)));
     // SAFETY: the environment is still that of this thread.

@@ -1,7 +1,11 @@
-//! The keys that Java refers to.
+//! The table of the keys that Java has found or created, and the search for keys.
 //!
-//! The table has one entry for each key, however many Java objects name it, so those need no cleanup. It is also the only
-//! record of the session keys, because an HSM lists them only to the connection that created them.
+//! Java names a key by a *reference*, a [`KeyRef`]. That is the key's handle together with its *identity*, a hash that
+//! tells apart keys that have had the same handle.
+//!
+//! The table has one entry for each key, however many Java objects refer to the key, so Java need not release anything
+//! when it drops an object. The table is also the only record of the session keys, because an HSM lists them only to
+//! the connection that created them.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,8 +22,10 @@ use protocol::search::{KeyRef, SearchKeys};
 
 #[derive(Default)]
 pub(crate) struct KeyTable {
+    /// The keys, by the reference that Java knows.
     entries: Mutex<BTreeMap<KeyRef, LoadedKey>>,
-    /// A session key gets a new identity when it becomes a token key. This maps that to the one that Java knows.
+    /// A session key gets a new identity when it becomes a token key, but Java keeps using the original reference. This
+    /// maps the new reference to the original one.
     original_references: Mutex<BTreeMap<KeyRef, KeyRef>>,
 }
 
@@ -42,7 +48,7 @@ impl KeyTable {
         Ok(loaded)
     }
 
-    /// Returns the name by which Java knows a key.
+    /// Returns the reference by which Java knows a key.
     pub(crate) fn reference(&self, key: &Key) -> KeyRef {
         lock(&self.original_references).get(&key.id()).copied().unwrap_or(key.id())
     }
@@ -51,11 +57,13 @@ impl KeyTable {
         self.entries().get(&reference).cloned().ok_or(JceError::NoSuchKey)
     }
 
-    /// Returns a key that has passed the availability check.
+    /// Returns a key that Java is about to use. Fails if it is a token key that fewer HSMs have than the configuration
+    /// demands, which is called the availability check.
     pub(crate) fn usable(&self, client: &Client, reference: KeyRef) -> Result<LoadedKey, JceError> {
         let mut loaded = self.get(reference)?;
         if !loaded.key.is_available(client.settings()) {
             client.check_availability(&mut loaded.key)?;
+            // The check has updated the list of HSMs that have the key. Storing that list saves the next check.
             self.entries().entry(reference).and_modify(|entry| entry.key = loaded.key.clone());
         }
         Ok(loaded)
@@ -79,6 +87,7 @@ impl KeyTable {
             return Ok(loaded);
         }
         client.set_attribute(&loaded.key, Attribute::Token, Value::Byte(1))?;
+        // The key has kept its handle, but has a new identity. Search for the key to learn that identity.
         let search = FindKeys { label: Some(loaded.attributes.label.clone()), ..FindKeys::default() };
         let found = client.find_keys(&SearchKeys::Held(search))?;
         let key = found.into_iter().find(|key| key.handle == loaded.key.handle).ok_or(JceError::NoSuchKey)?;
@@ -88,7 +97,8 @@ impl KeyTable {
 
     /// Returns the user's token keys and this login's session keys that match.
     ///
-    /// An empty result is reliable: if a matching key could be on an HSM that does not respond, the search fails.
+    /// If nothing is found, but a matching key could be on an HSM that does not respond, the search fails. So an empty
+    /// result means that there is no such key.
     pub(crate) fn find(
         &self,
         client: &Client,
@@ -96,7 +106,9 @@ impl KeyTable {
     ) -> Result<Vec<LoadedKey>, JceError> {
         let search = SearchKeys::Held(criteria.for_token_keys());
         let (token_keys, missed) = client.run(async |connection| connection.search(&search).await)?;
-        // A usable token key is on `copies` HSMs, so fewer than that cannot hide one.
+        // `missed` lists the HSMs on which the search has failed. A usable token key is on at least `copies` HSMs, so
+        // the search can have overlooked one only if it has missed that many. `outage` is the error to return if
+        // nothing is found.
         let mut outage =
             (missed.0.len() >= client.settings().copies).then_some(client::Error::Unreachable(missed));
 
@@ -111,7 +123,8 @@ impl KeyTable {
                 Ok(loaded) if loaded.attributes.key_type == KeyType::Dsa || !criteria.matches(&loaded) => {}
                 Ok(loaded) => drop(found.insert(reference, loaded)),
                 Err(error) if error.is_gone() => self.remove(reference),
-                // A session key ends with its connection, and must not fail every later listing.
+                // The only HSM that had this session key does not respond. A session key ends with its connection, so
+                // failing here could fail every later search that matches the key. Fail only if nothing else is found.
                 Err(error @ client::Error::Unreachable(_)) if lifetime == Lifetime::Session => {
                     outage = Some(error);
                 }
@@ -137,6 +150,7 @@ impl KeyTable {
 }
 
 impl SearchCriteria {
+    /// Returns the search to send to the HSMs. It has all criteria except the handle.
     fn for_token_keys(&self) -> FindKeys {
         FindKeys {
             label: self.label.clone(),
@@ -151,6 +165,7 @@ impl SearchCriteria {
         self.handle.is_none_or(|handle| handle == i64::from(key.handle.0))
     }
 
+    /// Returns whether a key meets all criteria except the handle, which `allows_handle` checks.
     fn matches(&self, LoadedKey { attributes, .. }: &LoadedKey) -> bool {
         self.label.as_ref().is_none_or(|label| *label == attributes.label)
             && self.id.as_ref().is_none_or(|id| *id == key_id::bytes(&attributes.id))

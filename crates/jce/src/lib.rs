@@ -1,7 +1,8 @@
 //! The native library of the JCE provider, whose Java classes are in `java/`.
 //!
-//! Java calls one function, with a request in CBOR, and gets a response in CBOR. Each request maps to a key operation
-//! of [`client::Client`] and is complete in itself, so the library keeps nothing for a `Cipher` or a `Signature`.
+//! Java calls one function, with a request in CBOR, and gets a response in CBOR. Each request translates to calls of
+//! [`client::Client`]. A request has all the input of its operation, so the library keeps no state for a Java `Cipher`
+//! or `Signature` between requests.
 //!
 //! | module | subject |
 //! | --- | --- |

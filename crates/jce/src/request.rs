@@ -1,4 +1,7 @@
-//! The requests of the Java side, which spells out the names of these variants and fields, and of the types in them.
+//! The requests that Java sends.
+//!
+//! The Java code builds them in CBOR, with the names of these variants and fields as strings. That includes the types
+//! from other crates that they contain. So a rename here or in those types needs the same change in Java.
 
 use std::path::PathBuf;
 
@@ -21,17 +24,20 @@ use protocol::wrapping::{Gcm, WrapMechanism};
 pub(crate) enum JceRequest {
     /// Connects to a cluster, and returns its number.
     Open(ConfigSource),
+    /// Runs an operation on the cluster with this number.
     Call(u64, Box<ClusterOperation>),
+    /// Closes the cluster with this number.
     Close(u64),
 }
 
+/// The configuration of a cluster to open: the path of a file, or the configuration itself.
 #[derive(Deserialize)]
 pub(crate) enum ConfigSource {
     File(PathBuf),
     Inline(Pkcs11Config),
 }
 
-/// A method of the Java class `Cluster`.
+/// An operation on an open cluster, which a method of the Java class `Cluster` requests.
 #[derive(Deserialize)]
 pub(crate) enum ClusterOperation {
     LogIn {
@@ -49,6 +55,7 @@ pub(crate) enum ClusterOperation {
     Use(KeyRef, KeyOperation),
 }
 
+/// A way to create a key. In `Unwrap`, `key` is the unwrapping key, and in `Derive` it is the base key.
 #[derive(Deserialize)]
 pub(crate) enum Creation {
     GenerateKey { spec: KeySpec, template: JceTemplate },
@@ -58,18 +65,22 @@ pub(crate) enum Creation {
     Derive { key: KeyRef, derivation: Derivation, length: u32, template: JceTemplate },
 }
 
+/// An operation with the key that [`ClusterOperation::Use`] names.
 #[derive(Deserialize)]
 pub(crate) enum KeyOperation {
+    /// Reads the key's current attributes.
     Describe,
     /// Makes a session key a token key.
     Persist,
     Delete,
+    /// Returns the key's value, or nothing if it may not leave the HSMs.
     Export,
     /// ECDH with the peer's point. Returns the shared secret of this length, or nothing if it may not leave the HSMs.
     Agree {
         public: Vec<u8>,
         length: u32,
     },
+    /// Wraps the key `target` with this key.
     Wrap {
         mechanism: WrapMechanism,
         target: KeyRef,
@@ -97,7 +108,8 @@ pub(crate) enum KeyOperation {
     },
 }
 
-/// The signature algorithms that Java uses. It hashes by itself.
+/// The variants of [`SignatureAlgorithm`] that Java uses, repeated here so that serde can deserialize that type.
+/// `Hashed` is missing because Java hashes the data itself.
 #[derive(Deserialize)]
 #[serde(remote = "SignatureAlgorithm")]
 enum SignatureAlgorithmDef {
@@ -106,7 +118,7 @@ enum SignatureAlgorithmDef {
     Mac(MacMechanism),
 }
 
-/// The ciphers that Java uses.
+/// The variants of [`CipherAlgorithm`] that Java uses, repeated here so that serde can deserialize that type.
 #[derive(Deserialize)]
 #[serde(remote = "CipherAlgorithm")]
 enum CipherAlgorithmDef {

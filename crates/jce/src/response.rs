@@ -1,4 +1,4 @@
-//! The responses to the Java side.
+//! The responses that Java gets for its requests, and their encoding in CBOR.
 
 use bytes::Bytes;
 use serde::Serialize;
@@ -26,6 +26,7 @@ pub(crate) enum JceResponse {
 /// The fields of the Java class `KeyInfo`.
 #[derive(Serialize)]
 pub(crate) struct KeyInfo {
+    /// The name by which Java's requests refer to the key.
     reference: KeyRef,
     class: KeyClass,
     key_type: KeyType,
@@ -35,13 +36,14 @@ pub(crate) struct KeyInfo {
     extractable: bool,
     local: bool,
     flags: Flags,
+    /// The key's size: `CKA_MODULUS_BITS` if the key has that attribute, and otherwise `CKA_VALUE_LEN` in bits.
     bits: u32,
     /// The modulus of an RSA key, or the point of an EC key.
     modulus: Option<Bytes>,
     public_exponent: Option<Bytes>,
     curve: Option<Curve>,
     parameter_set: Option<ParameterSet>,
-    /// The SubjectPublicKeyInfo of the key's pair.
+    /// The SubjectPublicKeyInfo of a public key, or of the public key that belongs to a private key.
     public_key: Option<Bytes>,
 }
 

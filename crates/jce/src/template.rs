@@ -1,4 +1,5 @@
-//! The attributes of new keys. Unlike PKCS #11, the JCE allows every use that an application does not deny.
+//! Turns the attributes that an application has chosen for a new key into a complete template. Unlike PKCS #11, the JCE
+//! provider allows by default every use that the key supports, except derivation.
 
 use serde::Deserialize;
 
@@ -50,6 +51,7 @@ impl JceTemplate {
         }))
     }
 
+    /// Returns whether a use is to be allowed or denied, or `None` if that depends on what the key supports.
     fn choice(&self, usage: Usage) -> Option<bool> {
         match usage {
             Usage::Encrypt => self.encrypt,

@@ -8,7 +8,7 @@ use protocol::key::KeyHandle;
 
 use crate::setup::SetupError;
 
-/// The reason why an operation with a reference failed.
+/// The reason why an operation with a key in the HSMs failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum OperationError {
     #[error(transparent)]
@@ -20,6 +20,7 @@ pub(crate) enum OperationError {
          user, or belongs to another cluster"
     )]
     KeyNotFound { user: String, handle: KeyHandle },
+    /// The key was not found, but the search has failed on these HSMs, which may have it.
     #[error("the key is on none of the HSMs that responded; the others: {0}")]
     IncompleteSearch(Missed),
     #[error(transparent)]
@@ -35,7 +36,7 @@ pub(crate) enum OperationError {
 /// OpenSSL's reason code for an error.
 #[derive(Clone, Copy)]
 pub(crate) enum Reason {
-    // Lower numbers are those of OpenSSL's common reasons.
+    // The codes start at 100, because OpenSSL uses lower numbers for the reasons that all its libraries share.
     NotConfigured = 100,
     LoginFailed,
     KeyNotFound,

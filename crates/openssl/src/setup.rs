@@ -1,8 +1,12 @@
-//! The configuration and the PIN.
+//! Reads the configuration, and the PIN, which is the `user:password` of a crypto user in an environment variable.
 //!
-//! They are read when OpenSSL loads the library, because a server's workers lose the environment and the right to read the
-//! files. An error is kept until a reference is used, and never fails the loading. Otherwise `openssl` would carry on
-//! without the engine, and sign with the placeholder in an EC reference; and programs with ordinary keys would fail.
+//! The configuration and the PIN are read as soon as OpenSSL loads the library, because the worker processes of a
+//! server program later lose the environment variables and the right to read the files.
+//!
+//! An error here never fails the loading. It is kept, and reported when the program uses a key in the HSMs. If the
+//! loading failed, programs that use only ordinary keys would fail too. And `openssl` would carry on without the
+//! engine: given a file that refers to an EC key in the HSMs, it would sign with the placeholder that the file has as
+//! its private number.
 
 use std::env;
 use std::path::PathBuf;
@@ -14,6 +18,7 @@ use zeroize::Zeroizing;
 use client::Settings;
 use embedding::config;
 
+/// The setup, or the reason why it could not be read. It is empty until OpenSSL has loaded the library.
 static CURRENT: ArcSwapOption<Result<Arc<Setup>, Arc<SetupError>>> = ArcSwapOption::const_empty();
 
 /// The interface through which OpenSSL has loaded the library.
@@ -44,8 +49,8 @@ pub(crate) enum SetupError {
 }
 
 impl Setup {
-    /// Reads the setup that new sessions use. A working one is not replaced by an error: a server that reloads its
-    /// configuration may have cleared its environment since.
+    /// Reads the setup that new sessions use. If that fails, an earlier setup that works is kept, because a server
+    /// program that reloads its configuration may have cleared its environment since it started.
     pub(crate) fn load(interface: Interface) {
         let setup = Self::read(interface).map(Arc::new).map_err(Arc::new);
         if setup.is_ok() || Self::current().is_err() {
@@ -77,9 +82,10 @@ impl Interface {
         }
     }
 
+    /// Returns the environment variables that may have the PIN, in order of precedence.
     fn pin_variables(self) -> &'static [&'static str] {
         match self {
-            // The second is Client SDK 3's.
+            // `n3fips_password` is the name that AWS's older engine, that of Client SDK 3, uses.
             Self::Engine => &["CLOUDHSM_PIN", "n3fips_password"],
             Self::Provider => &["CLOUDHSM_PIN"],
         }

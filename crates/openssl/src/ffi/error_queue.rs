@@ -1,4 +1,4 @@
-//! OpenSSL's error queue, from which programs print the reason for a failure.
+//! Adds this library's errors to OpenSSL's error queue, from which programs print the reason for a failure.
 
 use std::ffi::{CString, c_char, c_int, c_ulong};
 use std::ptr;
@@ -30,6 +30,7 @@ enum Functions {
 /// Adds entries under the library name `cloudhsm`.
 pub(super) struct ErrorQueue {
     functions: Functions,
+    /// The number that OpenSSL has assigned to this library. It is part of each error code.
     library: c_int,
 }
 
@@ -39,7 +40,7 @@ impl ErrorQueue {
         let functions = Current::load(object)
             .map(Functions::Current)
             .or_else(|_| Legacy::load(object).map(Functions::Legacy))?;
-        // The position of the library number in `ERR_PACK`.
+        // An error code has the library number in its high bits. This is their position, as in OpenSSL's `ERR_PACK`.
         let shift = match functions {
             Functions::Current(_) => 23,
             Functions::Legacy(_) => 24,
@@ -47,6 +48,7 @@ impl ErrorQueue {
         // SAFETY: it has no arguments.
         let library = unsafe { (libcrypto.ERR_get_next_error_library)() };
         let code = c_ulong::try_from(library).map_err(|_| LoadError::Call)? << shift;
+        // The first entry, whose code has no reason, gives the library its name.
         let mut strings = vec![ErrorString { code, text: c"cloudhsm".as_ptr() }];
         strings.extend(
             Reason::TEXTS.map(|(reason, text)| ErrorString { code: reason as c_ulong, text: text.as_ptr() }),

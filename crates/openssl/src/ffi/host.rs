@@ -1,4 +1,5 @@
-//! The OpenSSL that has loaded this library, and the guards around every call from it.
+//! The *host*, which is the OpenSSL that has loaded this library, and the wrappers that catch errors and panics in
+//! every call from it.
 
 use std::ffi::{c_int, c_void};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -20,17 +21,20 @@ pub(super) struct Host {
 }
 
 impl Host {
-    /// Attaches to the libcrypto that contains an address.
+    /// Returns the host whose libcrypto contains `address`. The first call loads the functions of that libcrypto. Later
+    /// calls fail if the address is in another libcrypto.
     pub(super) fn attach(address: *const c_void) -> Result<&'static Self, LoadError> {
         let object = SharedObject::containing(address)?;
         if let Some(host) = HOST.get() {
             return if host.object == object { Ok(host) } else { Err(LoadError::SecondLibrary) };
         }
         let libcrypto = Libcrypto::load(object)?;
-        // Keys keep pointers to our callbacks after OpenSSL has unloaded the engine or provider.
+        // Keys keep pointers to our callbacks after OpenSSL has unloaded the engine or provider. So this library must
+        // stay in memory, which `containing` ensures when it is given an address in this library.
         SharedObject::containing((&raw const HOST).cast())?;
         let errors = ErrorQueue::register(object, &libcrypto)?;
-        // Another thread may have been faster.
+        // Another thread may have set the host first. The second call returns whichever host is set, after checking
+        // that it has the same libcrypto.
         let _ = HOST.set(Self { object, libcrypto, errors });
         Self::attach(address)
     }
@@ -43,15 +47,16 @@ impl Host {
         let run = || operation(&*Session::current()?);
         // SAFETY: it has no arguments.
         let job = unsafe { (self.libcrypto.ASYNC_get_current_job)() };
-        // An asynchronous job runs on a stack of 32 KiB.
+        // An asynchronous job of OpenSSL runs on a stack of only 32 KiB, so it always needs a new thread. Any other
+        // call stays on its thread if it can run there.
         let result =
             if job.is_null() { embedding::on_capable_thread(run) } else { embedding::on_new_thread(run) };
         result.unwrap_or(Err(OperationError::Panic))
     }
 }
 
-/// Runs the body of an entry point, and returns 1 or 0. Errors go to standard error, because the functions of the error queue
-/// may be the ones that are missing.
+/// Runs the body of an entry point, and returns 1 for success and 0 for failure. An error goes to the log or to
+/// standard error, and not to OpenSSL's error queue, because the error may be that the queue's functions are missing.
 pub(super) fn entry_point(body: impl FnOnce() -> Result<(), LoadError>) -> c_int {
     let result = catch_unwind(AssertUnwindSafe(body));
     if let Ok(Err(error)) = &result {
@@ -67,7 +72,7 @@ pub(super) fn callback<T>(body: impl FnOnce(&Host) -> Result<T, OperationError>)
     result.map_err(|error| host.errors.push(&host.libcrypto, &error)).ok()
 }
 
-/// Returns a callback's input.
+/// Returns a callback's input as a slice, which is empty if `length` is zero or negative.
 ///
 /// # Safety
 ///

@@ -1,11 +1,15 @@
 //! The boundary to C, where its pointers become safe types.
 //!
-//! Only C can create the pointer types of this module. It guarantees what PKCS #11 demands: until the call returns,
-//! each pointer is null or points to as much memory as the arguments say. `functions!` joins each array with its length
-//! once. The results have the lifetime `'call`, so no session can keep them, and they check every write against the
-//! caller's length.
+//! The pointer types of this module, such as `In` and `OutArray`, are the argument types of the exported functions, so
+//! their values come only from the C caller. That caller guarantees what PKCS #11 demands: until the call returns, each
+//! pointer is null or points to as much memory as the arguments say.
 //!
-//! Input and output may be the same memory. So output is never a reference, and a function writes it last.
+//! C passes an array as a pointer and a length. `functions!` *joins* the two, once, into a slice or an output buffer.
+//! These have the lifetime `'call`, so no session can keep them after the call, and a buffer checks every write against
+//! the caller's length.
+//!
+//! The caller may pass the same memory as input and as output. So an output is never a Rust reference, and a function
+//! writes its output only when it has finished reading its input.
 #![expect(unsafe_code, reason = "C applications pass pointers")]
 
 mod attribute;
@@ -26,8 +30,12 @@ pub(crate) use embedding::on_capable_thread;
 pub use mechanism::RawMechanism;
 pub(crate) use mechanism::{EcdhParameters, IvBuffer, KdfPart};
 
-/// Makes each entry a function for C, a field of the list, and its value. `name[length]` is an array and the argument
-/// after it: the body gets the result of [`Array::join`] under that name.
+/// Defines the functions of PKCS #11 from entries of the form `C_Name(arguments) body;`. Each entry becomes an exported
+/// C function, a field of the struct `Functions`, and the value of that field in the static `FUNCTIONS`.
+///
+/// An argument that is written `data[length]: Type` stands for two C arguments: an array and its length. In the body,
+/// `data` is the result of [`Array::join`]. The body runs inside `guarded`, which the calling module must define, and
+/// which turns the body's result into a `CK_RV`.
 macro_rules! functions {
     ($($name:ident($($argument:tt $([$length:ident])?: $type:ty),*) $body:expr;)*) => {
         /// `CK_FUNCTION_LIST`
@@ -53,8 +61,8 @@ macro_rules! functions {
             }
         )*
 
-        /// The function list. Its entries are not the exported functions, because the loader may bind those names to
-        /// another PKCS #11 library.
+        /// The function list. Its entries are private copies of the exported functions, because the dynamic loader may
+        /// bind the exported names to another PKCS #11 library in the same process.
         #[expect(unsafe_code, reason = "arrays are joined with their lengths")]
         pub static FUNCTIONS: Functions = Functions {
             version: CK_VERSION { major: 2, minor: 40 },
@@ -89,15 +97,16 @@ pub struct Out<'call, T>(*mut T, PhantomData<&'call T>);
 #[repr(transparent)]
 pub struct InArray<'call, T>(In<'call, T>);
 
-/// An array that the library writes, of a given length.
+/// An array that the library writes. The next argument is its capacity.
 #[repr(transparent)]
 pub struct OutArray<'call, T>(Out<'call, T>);
 
-/// An array that the library writes, and whose length it reports.
+/// An array that the library writes. The next argument points to its capacity, which the library replaces with the
+/// length of the output.
 #[repr(transparent)]
 pub struct OutList<'call, T>(Out<'call, T>);
 
-/// A pointer that is of no use without its length.
+/// A pointer to an array, which can be used only after it has been joined with its length.
 pub trait Array {
     /// The type of the length, as C passes it.
     type Length;
@@ -125,7 +134,8 @@ pub struct OutBuffer<'call, T> {
     capacity: usize,
 }
 
-/// The output of a function. A null pointer requests its length, and a buffer that is too short gets only the length.
+/// The caller's buffer for the output of a function, and the place for the output's length. If the buffer is null or
+/// too short, the caller gets only the length.
 pub struct Output<'call, T> {
     buffer: OutBuffer<'call, T>,
     length: Out<'call, CK_ULONG>,
@@ -146,7 +156,8 @@ impl<'call, T> Array for OutArray<'call, T> {
     type Joined = OutBuffer<'call, T>;
 
     unsafe fn join(self, length: CK_ULONG) -> Result<Self::Joined, Error> {
-        // With a null pointer, the length may be anything.
+        // With a null pointer, the length may be anything, so it is not checked against the size limit. Only record
+        // whether it is zero, because `OutBuffer::capacity` refuses a null pointer with any other length.
         let capacity = if self.0.is_null() { usize::from(length > 0) } else { checked_len::<T>(length)? };
         Ok(OutBuffer { start: self.0, capacity })
     }
@@ -191,7 +202,8 @@ impl<T> Out<'_, T> {
         self.0.is_null()
     }
 
-    /// Refuses a null pointer early, before a key is created whose handle could not be returned.
+    /// Fails for a null pointer. A function that creates a key calls this first, so that it does not create a key whose
+    /// handle it cannot return.
     pub(crate) fn required(self) -> Result<Self, Error> {
         if self.is_null() { Err(Error::ArgumentsBad) } else { Ok(self) }
     }
@@ -227,7 +239,8 @@ impl<T: Copy> Output<'_, T> {
         if self.buffer.is_null() { Capacity::None } else { Capacity::Bytes(self.buffer.capacity) }
     }
 
-    /// Writes a result, or the length that it needs.
+    /// Writes a result and its length. If the result does not fit, this writes only the length that is needed. That is
+    /// a success if the caller has passed a null pointer to request the length, and an error otherwise.
     pub(crate) fn put(mut self, result: Result<Vec<T>, Error>) -> Result<(), Error> {
         let capacity = self.capacity();
         match result.and_then(|values| self.buffer.append(&values).map(|()| values.len())) {
@@ -244,6 +257,7 @@ impl<T: Copy> Output<'_, T> {
 /// The size limit of an array, in bytes. A greater length is a bug in the caller, such as a negative number.
 const MAX_ARRAY_BYTES: usize = 1 << 40;
 
+/// Converts the caller's number of elements to `usize`. Fails if the array would exceed [`MAX_ARRAY_BYTES`].
 fn checked_len<T>(length: CK_ULONG) -> Result<usize, Error> {
     let length = usize::try_from(length).ok();
     length
@@ -251,6 +265,8 @@ fn checked_len<T>(length: CK_ULONG) -> Result<usize, Error> {
         .ok_or(Error::ArgumentsBad)
 }
 
+/// Returns the caller's array as a slice. Unless the array is empty, a null or misaligned pointer is an error.
+///
 /// # Safety
 ///
 /// `start` is null, or points to `length` values that stay valid for `'call`.

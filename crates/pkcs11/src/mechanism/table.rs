@@ -27,7 +27,7 @@ use Parser::{Fixed, Reads};
 pub(super) struct Row {
     pub(super) kind: CK_MECHANISM_TYPE,
     pub(super) name: &'static str,
-    /// The smallest and largest key, in bits for RSA and EC and in bytes for others.
+    /// The smallest and largest key, in bits for RSA, EC and Ed25519, and in bytes for others.
     pub(super) sizes: (CK_ULONG, CK_ULONG),
     pub(super) operations: &'static [Operation],
 }
@@ -45,9 +45,9 @@ pub(super) enum Operation {
 
 /// The conversion from a mechanism's parameter to the algorithm of an operation.
 pub(super) enum Parser<T> {
-    /// The mechanism has no parameter, and refuses one.
+    /// The mechanism always means this algorithm. It has no parameter, and refuses one.
     Fixed(T),
-    /// The function uses or refuses every field.
+    /// This function parses the parameter. It must not ignore any field: it either uses the value or refuses it.
     Reads(fn(&Slot, &RawMechanism) -> Result<T, Error>),
 }
 
@@ -73,15 +73,19 @@ impl Row {
     }
 }
 
+// The values of `Row::sizes`.
 const RSA: (CK_ULONG, CK_ULONG) = (2048, 4096);
 const EC: (CK_ULONG, CK_ULONG) = (224, 521);
 const ED25519: (CK_ULONG, CK_ULONG) = (255, 255);
 const AES: (CK_ULONG, CK_ULONG) = (16, 32);
 const DES3: (CK_ULONG, CK_ULONG) = (24, 24);
+/// The sizes of a generic secret.
 pub(super) const SECRET: (CK_ULONG, CK_ULONG) = (1, 3584);
 const NO_KEY: (CK_ULONG, CK_ULONG) = (0, 0);
+/// The lengths of the public keys of ML-DSA-44 and ML-DSA-87.
 const ML_DSA: (CK_ULONG, CK_ULONG) = (1312, 2592);
 
+/// Builds the table from rows of the form `mechanism, key sizes, operations;`.
 macro_rules! rows {
     ($($kind:ident, $sizes:expr, $($operation:expr),+;)*) => {
         &[$(Row { kind: $kind, name: stringify!($kind), sizes: $sizes, operations: &[$($operation),+] },)*]
@@ -159,7 +163,8 @@ pub(super) const MECHANISMS: &[Row] = rows! {
     CKM_AES_KEY_WRAP_PAD, AES, Wrap(Reads(KeyWrap::mapped_with_padding));
 };
 
-/// Returns the MAC that a mechanism computes.
+/// Returns the MAC that a mechanism computes, or `None` if it is not a MAC mechanism. The parameter of the counter-mode
+/// KDF names its pseudorandom function by such a mechanism.
 fn mac(kind: CK_MECHANISM_TYPE) -> Option<MacMechanism> {
     if let [Sign(Fixed(Mac(mac)))] = Row::of(kind)?.operations { Some(*mac) } else { None }
 }
