@@ -1,4 +1,5 @@
-//! The operations on one cluster, each of which translates to a key operation of the client.
+//! Executes Java's requests for one cluster, such as a login, a search or a signature, by calling the cluster's
+//! [`Client`].
 
 use crate::error::JceError;
 use crate::key_table::KeyTable;
@@ -29,7 +30,8 @@ impl JceCluster {
     pub(crate) fn execute(&self, operation: ClusterOperation) -> Result<JceResponse, JceError> {
         match operation {
             ClusterOperation::LogIn { user, password } => {
-                // An HSM may have ended the previous login, and with it the session keys.
+                // An HSM may have ended the previous login, and with it the session keys, without a `LogOut` from Java.
+                // Logging out removes those keys from the table.
                 self.log_out();
                 let password = String::from_utf8_lossy(password.expose());
                 self.client.log_in(&user, &password).map_err(|error| JceError::of_login(error, &password))?;
@@ -40,6 +42,7 @@ impl JceCluster {
                 Ok(JceResponse::None)
             }
             ClusterOperation::IsLoggedIn => Ok(JceResponse::Bool(self.client.is_logged_in())),
+            // All operations below need a login.
             _ if !self.client.is_logged_in() => Err(JceError::NotLoggedIn),
             ClusterOperation::Random { length } => {
                 let mut random = vec![0; length as usize];
@@ -91,19 +94,22 @@ impl JceCluster {
         Ok(vec![self.load(key?)?])
     }
 
-    /// HSMs give both halves one lifetime. If the application wants two, the pair starts as session keys.
+    /// Generates a key pair. `halves` and the result have the public key first.
+    ///
+    /// HSMs generate either two token keys or two session keys. If the application wants one of each, both halves start
+    /// as session keys, and one is then made a token key.
     fn generate_key_pair(&self, spec: KeySpec, mut halves: [NewKey; 2]) -> Result<Vec<LoadedKey>, JceError> {
-        let lifetimes = halves.each_ref().map(|half| half.template.lifetime);
-        if lifetimes.contains(&Lifetime::Session) {
+        let wanted_lifetimes = halves.each_ref().map(|half| half.template.lifetime);
+        if wanted_lifetimes.contains(&Lifetime::Session) {
             halves.iter_mut().for_each(|half| half.template.lifetime = Lifetime::Session);
         }
         let [public, private] = halves;
         let pair = self.client.generate_key_pair(spec, public, private)?;
-        let complete = |(key, lifetime)| match lifetime {
+        let load_with_lifetime = |(key, lifetime)| match lifetime {
             Lifetime::Session => self.load(key),
             Lifetime::Token => self.keys.persist(&self.client, self.load(key)?),
         };
-        pair.into_iter().zip(lifetimes).map(complete).collect()
+        pair.into_iter().zip(wanted_lifetimes).map(load_with_lifetime).collect()
     }
 
     fn use_key(&self, key: KeyRef, operation: KeyOperation) -> Result<JceResponse, JceError> {
@@ -147,10 +153,13 @@ impl JceCluster {
         }
     }
 
+    /// Computes the shared secret of ECDH with the peer's point `public`. HSMs produce the secret only as a key, so
+    /// this derives a temporary key, exports it, and deletes it.
     fn agree(&self, private: &LoadedKey, public: &[u8], length: u32) -> Result<JceResponse, JceError> {
         let secret = self.derive_secret(private, public, length)?;
         match self.export_and_discard(&secret) {
-            // The secret was on one HSM only, which has failed since. Another one can derive it again.
+            // The temporary key was on one HSM only, and that HSM has failed before the export. Another HSM can derive
+            // the key again.
             Err(client::Error::Refused(Refusal::InvalidHandle) | client::Error::Unreachable(_))
                 if self.client.settings().retries =>
             {
@@ -183,7 +192,8 @@ impl JceCluster {
         exported
     }
 
-    /// Returns nothing if the key's current attributes or its owner forbid the export, as `getEncoded` does.
+    /// Returns the key's value, for Java's `getEncoded`. If the key's current attributes forbid the export, or the user
+    /// is denied access to the key, the response is `None` and not an error, because `getEncoded` then returns null.
     fn export(&self, key: &Key) -> Result<JceResponse, client::Error> {
         use Refusal::{KeyAccessDenied, KeyNotExtractable, TrustedKeyNeeded};
         match self.client.export_key(key) {
@@ -194,10 +204,11 @@ impl JceCluster {
         }
     }
 
+    /// Returns the response from which Java creates its objects for these keys.
     fn describe(&self, keys: &[LoadedKey]) -> Result<JceResponse, JceError> {
         let info = |loaded: &LoadedKey| {
             let public_key = match key_file::encoding::public_key_of(&loaded.attributes) {
-                // The attributes of an ML-DSA key do not contain it.
+                // The attributes of an ML-DSA key do not contain the public key, so it takes another request.
                 None if loaded.attributes.class == KeyClass::Public => {
                     Some(self.client.public_key(&loaded.key)?)
                 }

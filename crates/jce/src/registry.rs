@@ -1,4 +1,5 @@
-//! The open clusters, by the numbers that Java holds.
+//! Decodes each request from Java, and passes it to its cluster. When Java opens a cluster, it gets a number, by which
+//! its later requests name that cluster.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -29,6 +30,7 @@ pub(crate) fn handle(request: &[u8]) -> Result<JceResponse, JceError> {
     }
 }
 
+/// Connects to the first cluster of a configuration, and assigns it a number.
 fn open(source: ConfigSource) -> Result<JceResponse, JceError> {
     let config = match source {
         ConfigSource::File(path) => embedding::config::load(&path)?,
@@ -37,14 +39,14 @@ fn open(source: ConfigSource) -> Result<JceResponse, JceError> {
             config
         }
     };
-    let settings = config.clusters().next().ok_or(JceError::NoCluster)?;
-    let cluster = JceCluster::connect(settings)?;
+    let cluster_config = config.clusters().next().ok_or(JceError::NoCluster)?;
+    let cluster = JceCluster::connect(cluster_config)?;
     let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
     clusters().insert(number, Arc::new(cluster));
     Ok(JceResponse::Opened {
         cluster: number,
-        allows_clear_extraction: settings.allows_clear_key_extraction(),
-        allows_ecdh_without_kdf: settings.derives_bare(),
+        allows_clear_extraction: cluster_config.allows_clear_key_extraction(),
+        allows_ecdh_without_kdf: cluster_config.derives_bare(),
     })
 }
 

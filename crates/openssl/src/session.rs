@@ -1,4 +1,7 @@
-//! The login of one process, and the keys that it has found.
+//! The connection of one process to the HSMs: its login, the keys that it has found, and the operations with them.
+//!
+//! A program names a key by a [`Reference`], which is the content of the file that the program has read in place of a
+//! private key. A reference has the public key, and the handle that the private key had when the file was written.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,17 +21,22 @@ use crate::setup::Setup;
 /// The label of a generated private key. OpenSSL has no way to choose one.
 const PRIVATE_LABEL: &str = "openssl";
 
-/// Java's key store cannot return a key whose label another key has, too.
+/// The label of a generated public key. It differs from the private key's label, because Java's key store cannot return
+/// a key whose label another key has, too.
 const PUBLIC_LABEL: &str = "openssl.pub";
 
+/// The session of this process. A forked child does not use its parent's session, but creates its own.
 static SESSION: ProcessLocal<Session> = ProcessLocal::empty();
 
 /// A client that connects and logs in when it is first used.
 pub(crate) struct Session {
     setup: Arc<Setup>,
     client: Client,
-    /// Locked during a login. A rejected PIN is not sent again, or a busy server would lock the user out at once.
+    /// Whether the HSMs have rejected the user's name or password. A rejected PIN is not sent again, because a busy
+    /// server program would repeat it so often that the user is locked out at once. The mutex is held during a login,
+    /// so that only one thread logs in.
     is_pin_rejected: Mutex<bool>,
+    /// The keys that have signed before, so that the next signature needs no search.
     keys: Mutex<BTreeMap<Reference, LoadedKey>>,
 }
 
@@ -55,10 +63,10 @@ impl Session {
             let signer = key.signer(SignatureAlgorithm::Raw(scheme))?;
             self.client.sign(signer.with_ecdsa_format(EcdsaFormat::Der), data)
         };
-        self.logged_in(|| {
+        self.with_login(|| {
             let cached = lock(&self.keys).get(reference).cloned();
             match cached.as_ref().map(sign) {
-                // The key may have been imported again, with another handle.
+                // The cached key is gone, but may have been imported again with another handle. Search for it below.
                 Some(Err(error)) if error.is_gone() => drop(lock(&self.keys).remove(reference)),
                 Some(result) => return Ok(result?),
                 None => {}
@@ -86,16 +94,20 @@ impl Session {
         let private = template(PRIVATE_LABEL, Flags { sign: true, ..Flags::default() });
         let spec = KeySpec::RsaWithExponent { bits, exponent };
         self.log_in()?;
-        let [_, key] = self.client.generate_key_pair(spec, public.into(), private.into())?;
-        let attributes = self.client.attributes(&key)?;
-        Ok(Reference::of(key.handle, &attributes).ok_or(client::Error::BadResponse)?)
+        let [_, private_key] = self.client.generate_key_pair(spec, public.into(), private.into())?;
+        let attributes = self.client.attributes(&private_key)?;
+        Ok(Reference::of(private_key.handle, &attributes).ok_or(client::Error::BadResponse)?)
     }
 
-    /// Finds the private key by its public key, because every cluster assigns the same handles. Of several copies, one that
-    /// may sign is preferred, and then the one with the file's handle.
+    /// Finds the private key that a reference stands for.
+    ///
+    /// The reference's handle does not identify the key, because in another cluster the same handle belongs to another
+    /// key. So this searches by the public key. If several keys have that public key, one that may sign is preferred,
+    /// and among those the one with the reference's handle.
     fn find(&self, reference: &Reference) -> Result<LoadedKey, OperationError> {
         let search = SearchKeys::Usable(FindKeys {
             class: Some(KeyClass::Private),
+            // For an EC key, this attribute has the public point.
             modulus: Some(reference.public.clone()),
             ..FindKeys::default()
         });
@@ -109,6 +121,7 @@ impl Session {
         }
         match copies.into_iter().max_by_key(|(may_sign, key)| (*may_sign, key.handle == reference.handle)) {
             Some((_, key)) => Ok(self.client.load_key(key)?),
+            // The key is known not to exist only if the search has missed no HSM.
             None if missed.0.is_empty() => {
                 Err(OperationError::KeyNotFound { user: self.setup.user.clone(), handle: reference.handle })
             }
@@ -116,8 +129,9 @@ impl Session {
         }
     }
 
-    /// Runs an operation, and repeats it once if an HSM has ended the login: the program cannot log in again by itself.
-    fn logged_in<T>(&self, operation: impl Fn() -> Result<T, OperationError>) -> Result<T, OperationError> {
+    /// Logs in if necessary, and runs an operation. If an HSM has ended the login, this logs in again and repeats the
+    /// operation once, because the program has no way to log in by itself.
+    fn with_login<T>(&self, operation: impl Fn() -> Result<T, OperationError>) -> Result<T, OperationError> {
         self.log_in()?;
         match operation() {
             Err(OperationError::Client(client::Error::Refused(

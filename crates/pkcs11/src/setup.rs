@@ -1,7 +1,8 @@
-//! The configuration, and the certificates that it names.
+//! Reads the library's configuration file, and the certificates that the file names, for `C_Initialize`.
 //!
-//! A server reads the configuration as root, and initializes the library again in workers that have no environment and
-//! may not read the file. So the library keeps what it has read.
+//! A server program may initialize the library as root, and then again in worker processes that have lost the
+//! environment variables and are not allowed to read the file. So the library keeps what it has read, and falls back on
+//! that.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use crate::error::Error;
 /// The configuration that was read last.
 static LAST: ArcSwapOption<Setup> = ArcSwapOption::const_empty();
 
-const DEFAULT: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
+const DEFAULT_PATH: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
 
 /// A configuration, ready to connect.
 pub(crate) struct Setup {
@@ -35,27 +36,31 @@ pub(crate) struct ClusterSetup {
     pub(crate) stores_certificates: bool,
     /// Whether an ECDH shared secret may become a key without a key derivation function.
     pub(crate) allows_null_kdf: bool,
+    /// Whether the token has the label and slot ID that it had in AWS's older library, Client SDK 3.
     pub(crate) has_sdk3_token: bool,
+    /// The meaning of `CKM_AES_KEY_WRAP`.
     pub(crate) key_wrap_mapping: KeyWrapMapping,
 }
 
 impl Setup {
-    /// Reads the configuration that the environment names, or the one that was read before.
+    /// Reads the file that the environment names, or else the file that was read last, or else the default file. If the
+    /// file that was read last can no longer be loaded, this returns its earlier content.
     pub(crate) fn read() -> Result<Arc<Self>, Error> {
         let last = LAST.load_full();
         let path = config::path_from_environment()
             .or_else(|| last.as_ref().map(|last| last.path.clone()))
-            .unwrap_or_else(|| DEFAULT.into());
-        let read = match (Self::load(&path), last) {
+            .unwrap_or_else(|| DEFAULT_PATH.into());
+        let setup = match (Self::load(&path), last) {
             (Ok(setup), _) => Arc::new(setup),
             (Err(_), Some(last)) if last.path == path => last,
             (Err(reason), _) => {
+                // Loading a configuration starts the log. If it did not get that far, the error still needs a log.
                 log::start(&Log::default());
                 return Err(Error::NotConfigured(reason.to_string()));
             }
         };
-        LAST.store(Some(Arc::clone(&read)));
-        Ok(read)
+        LAST.store(Some(Arc::clone(&setup)));
+        Ok(setup)
     }
 
     fn load(path: &Path) -> Result<Self, SetupError> {

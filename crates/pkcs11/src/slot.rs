@@ -1,4 +1,5 @@
-//! A slot: one cluster, and the application's handles for its objects.
+//! A PKCS #11 slot. Each cluster in the configuration is one slot, which has the cluster's client, its login, and the
+//! handles by which the application refers to its keys and certificates.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -21,15 +22,27 @@ use crate::objects::{Object, Objects};
 use crate::setup::ClusterSetup;
 use crate::template::SearchCriteria;
 
+/// The ID of the first slot.
+const FIRST_SLOT_ID: CK_SLOT_ID = 0x2000_0000_0000_0001;
+
+/// The ID of the first slot in AWS's older library, Client SDK 3.
+const FIRST_SDK3_SLOT_ID: CK_SLOT_ID = 1;
+
+/// The number of bytes in a token's serial number, whose 16 characters are hex digits.
+const SERIAL_BYTES: usize = 8;
+
 /// The slot of one cluster.
 pub(crate) struct Slot {
     pub(crate) client: Client,
-    /// A hash of the cluster's key and ID, which does not depend on its current HSMs.
+    /// The token's serial number. It is a hash of the cluster's public key and ID, so it stays the same when HSMs are
+    /// added or removed.
     pub(crate) serial: String,
     /// Whether `CKD_NULL` is allowed.
     pub(crate) allows_null_kdf: bool,
     pub(crate) stores_certificates: bool,
+    /// Whether the token has the label and slot ID that it had in Client SDK 3.
     pub(crate) has_sdk3_token: bool,
+    /// The meaning of `CKM_AES_KEY_WRAP`.
     pub(crate) key_wrap_mapping: KeyWrapMapping,
     objects: Mutex<Objects>,
     /// A lock that serializes logins and logouts.
@@ -50,7 +63,7 @@ impl Slot {
         let client = Client::new(settings);
         client.connect()?;
         let hash = digest(&SHA256, &[client.cluster_key().unwrap_or_default(), id.into_bytes()].concat());
-        let serial = hash.as_ref().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
+        let serial = hash.as_ref().iter().take(SERIAL_BYTES).map(|byte| format!("{byte:02x}")).collect();
         Ok(Self {
             client,
             serial,
@@ -65,11 +78,12 @@ impl Slot {
 
     /// Returns the ID of the slot at this index of the configuration.
     pub(crate) fn id(&self, index: usize) -> CK_SLOT_ID {
-        let first: CK_SLOT_ID = if self.has_sdk3_token { 1 } else { 0x2000_0000_0000_0001 };
+        let first = if self.has_sdk3_token { FIRST_SDK3_SLOT_ID } else { FIRST_SLOT_ID };
         first.saturating_add(count(index))
     }
 
-    /// Returns whether the cluster has one of AWS's types.
+    /// Returns whether the cluster emulates one of AWS's cluster types, such as hsm1.medium, with that type's
+    /// restrictions.
     pub(crate) fn has_aws_type(&self) -> bool {
         self.client.cluster_type() != ClusterType::Unrestricted
     }
@@ -78,7 +92,8 @@ impl Slot {
         self.client.restrictions()
     }
 
-    /// Handles a call that violates a rule: it fails with `error` if the cluster's type has the rule.
+    /// Call this when the application has violated `rule`, which is one of AWS's restrictions. It fails with `error` if
+    /// the cluster's type has the rule, and otherwise lets the application go on.
     pub(crate) fn enforce(&self, rule: Rule, error: Error) -> Result<(), Error> {
         self.restrictions().enforce(rule).map_err(|_| error)
     }
@@ -87,7 +102,7 @@ impl Slot {
         self.client.is_logged_in()
     }
 
-    /// Logs a crypto user in, for all sessions.
+    /// Logs a crypto user in, for all sessions. The PIN has the form `user:password`.
     pub(crate) fn log_in(&self, pin: &[u8]) -> Result<(), Error> {
         let _guard = lock(&self.login_lock);
         if self.is_logged_in() {
@@ -95,7 +110,7 @@ impl Slot {
         }
         let pin = std::str::from_utf8(pin).map_err(|_| Error::PinIncorrect)?;
         let (name, password) = pin.split_once(':').ok_or(Error::PinIncorrect)?;
-        // An HSM may have ended the last login.
+        // If an HSM has ended the last login, `log_out` has not run, and the handles from that login are still here.
         self.objects().forget_keys();
         Ok(self.client.log_in(name, password)?)
     }
@@ -113,14 +128,20 @@ impl Slot {
     /// Returns the matching token keys, except other users' public keys, and the matching session keys of this process.
     pub(crate) fn find_keys(&self, criteria: &SearchCriteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut found = Vec::new();
-        let search = criteria.find().cloned().map(SearchKeys::Held);
-        let tokens = search.map(|search| self.client.find_keys(&search)).transpose()?;
-        for key in tokens.unwrap_or_default() {
+        let token_keys = match criteria.for_token_keys() {
+            Some(find) => self.client.find_keys(&SearchKeys::Held(find.clone()))?,
+            None => Vec::new(),
+        };
+        for key in token_keys {
             let handle = self.objects().add(key, None);
-            match (!criteria.is_compared_by_hsms()).then(|| self.attributes(handle)).transpose() {
-                Ok(key) => found.extend(key.is_none_or(|key| criteria.matches(&key)).then_some(handle)),
-                // The key was deleted after the search.
-                Err(Error::ObjectHandle) => {}
+            if criteria.is_compared_by_hsms() {
+                found.push(handle);
+                continue;
+            }
+            match self.attributes(handle) {
+                Ok(attributes) if criteria.matches(&attributes) => found.push(handle),
+                // The key does not match the rest of the template, or was deleted after the search.
+                Ok(_) | Err(Error::ObjectHandle) => {}
                 Err(error) => return Err(error),
             }
         }
@@ -128,8 +149,10 @@ impl Slot {
         Ok(found)
     }
 
-    /// Returns the matching session keys that are not known to be lost. Those of a silent HSM come last, behind any key that
-    /// has replaced them.
+    /// Returns the matching session keys that are not known to be lost.
+    ///
+    /// A session key is on one HSM only. If that HSM does not respond, it may still come back with the key, but the
+    /// application may have created a replacement in the meantime. So the keys of such an HSM come last.
     fn find_session_keys(&self, criteria: &SearchCriteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut found = Vec::new();
         let handles = self.objects().session_keys(|_| true);
@@ -137,21 +160,24 @@ impl Slot {
             if let Ok(LoadedKey { key, attributes }) = self.object(handle)
                 && criteria.matches(&attributes)
             {
-                found.push((self.client.run(async |cluster| Ok(cluster.presence(&key).await))?, handle));
+                let presence = self.client.run(async |cluster| Ok(cluster.presence(&key).await))?;
+                found.push((presence, handle));
             }
         }
         found.retain(|(presence, _)| *presence != Presence::Lost);
+        // `Presence::Present` sorts before `Presence::Unknown`.
         found.sort_unstable();
         Ok(found.into_iter().map(|(_, handle)| handle).collect())
     }
 
-    /// Returns a key with its cached attributes.
+    /// Returns a key with its cached attributes. If none are cached yet, they are read from an HSM.
     pub(crate) fn object(&self, handle: CK_OBJECT_HANDLE) -> Result<LoadedKey, Error> {
         let Object { key, attributes, .. } = self.lookup(handle)?;
         Ok(LoadedKey { key, attributes: attributes.map_or_else(|| self.attributes(handle), Ok)? })
     }
 
-    /// Returns a key that the application is about to use, after the availability check.
+    /// Returns a key that the application is about to use. Fails if it is a token key that fewer HSMs have than the
+    /// configuration demands, which is called the availability check.
     pub(crate) fn usable(&self, handle: CK_OBJECT_HANDLE) -> Result<LoadedKey, Error> {
         let mut loaded = self.object(handle).map_err(|error| match error {
             Error::ObjectHandle => Error::KeyHandle,
@@ -162,13 +188,14 @@ impl Slot {
                 client::Error::Unavailable => Error::Unavailable(format!("Key {}", loaded.key.handle)),
                 other => other.into(),
             })?;
+            // The check has updated the list of HSMs that have the key. Storing that list saves the next check.
             self.objects().keys.entry(handle).and_modify(|object| object.key = loaded.key.clone());
         }
         Ok(loaded)
     }
 
-    /// Begins an operation with a key. If the cached attributes forbid it, they are read again, because the owner may have
-    /// changed them.
+    /// Begins an operation by calling `begin` with a key. If the cached attributes forbid the operation, this reads the
+    /// attributes again and retries, because the key's owner may have changed them.
     pub(crate) fn begin<T>(
         &self,
         handle: CK_OBJECT_HANDLE,
@@ -205,7 +232,8 @@ impl Slot {
         let session = (lifetime == Lifetime::Session).then_some(session);
         let handle = self.objects().add(key, session);
         if session.is_some() {
-            // The attributes are cached now, so that no search waits for the only HSM that has the key.
+            // A search compares the attributes of every session key. Cache them now, so that the search need not wait
+            // for the only HSM that has this key. If that fails, they are read when they are needed.
             drop(self.object(handle));
         }
         handle
@@ -227,7 +255,7 @@ impl Slot {
 
     /// Deletes the keys that end with a session.
     pub(crate) fn end_session(&self, session: CK_SESSION_HANDLE) {
-        let ended = self.objects().session_keys(|of| of == session);
+        let ended = self.objects().session_keys(|key_session| key_session == session);
         for handle in ended {
             let discard = || {
                 let key = self.lookup(handle)?.key;
@@ -240,6 +268,7 @@ impl Slot {
                 destroyed => destroyed,
             };
             match destroyed {
+                // There is nothing to warn of if the session key no longer exists, or has ended with the login.
                 Ok(()) | Err(Error::ObjectHandle | Error::Refused(Refusal::NotLoggedIn)) => {}
                 Err(error) => tracing::warn!("a session key stays until the program ends: {error}"),
             }
@@ -256,7 +285,8 @@ impl Slot {
         lock(&self.objects)
     }
 
-    /// Makes a session key destroyable. Fails if it has become a token key, which outlives its session.
+    /// Makes a session key destroyable. If the key has become a token key, it must outlive its session, so this fails
+    /// with `ObjectHandle`, as if the key were gone.
     fn make_destroyable(&self, handle: CK_OBJECT_HANDLE) -> Result<(), Error> {
         if self.attributes(handle)?.token {
             return Err(Error::ObjectHandle);

@@ -1,4 +1,5 @@
-//! The templates that an application passes, to search for objects or to describe a new key.
+//! Interprets the templates (arrays of `CK_ATTRIBUTE`) that an application passes, to search for objects or to describe
+//! a new key. In this crate, the type of an attribute, such as `CKA_LABEL`, is called its `kind`.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +24,9 @@ use crate::{attributes, names};
 
 /// A template: attributes and their values.
 pub(crate) struct Template<'a> {
+    /// The attributes whose value is plain bytes.
     values: Values<'a>,
-    /// The attributes whose value is a template.
+    /// The attributes whose value is itself a template: `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
     nested: Vec<(CK_ATTRIBUTE_TYPE, Values<'a>)>,
 }
 
@@ -34,13 +36,13 @@ impl<'a> Template<'a> {
     pub(crate) fn read(attributes: &'a [Attribute]) -> Result<Self, Error> {
         let (nested, plain): (Vec<_>, Vec<_>) =
             attributes.iter().partition(|attribute| is_template(attribute.kind()));
-        let inner = |attribute: &'a Attribute| {
+        let nested_values = |attribute: &'a Attribute| {
             let inner = attribute.nested()?;
             Ok((attribute.kind(), inner.iter().map(plain_value).collect::<Result<_, _>>()?))
         };
         Ok(Self {
             values: plain.into_iter().map(plain_value).collect::<Result<_, _>>()?,
-            nested: nested.into_iter().map(inner).collect::<Result<_, Error>>()?,
+            nested: nested.into_iter().map(nested_values).collect::<Result<_, Error>>()?,
         })
     }
 
@@ -72,17 +74,17 @@ impl<'a> Template<'a> {
         for (kind, value) in more {
             match self.bytes(*kind) {
                 None => values.push((*kind, value)),
-                Some(given) => {
-                    ensure(given == value, Error::TemplateInconsistent).map_err(|error| error.at(*kind))?;
-                }
+                Some(given) if given == value => {}
+                Some(_) => return Err(Error::TemplateInconsistent.at(*kind)),
             }
         }
         Ok(Template { values, nested: self.nested.clone() })
     }
 
-    /// Returns whether an object has all values of the template. A nested template matches no object.
-    pub(crate) fn all(&self, own: impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error>) -> bool {
-        let has = |(kind, value): &(_, &[u8])| own(*kind).is_ok_and(|own| own == *value);
+    /// Returns whether an object has all values of the template. `value_of` returns the object's value of an attribute.
+    /// A template that contains a nested template matches no object.
+    pub(crate) fn all(&self, value_of: impl Fn(CK_ATTRIBUTE_TYPE) -> Result<Vec<u8>, Error>) -> bool {
+        let has = |(kind, value): &(_, &[u8])| value_of(*kind).is_ok_and(|actual| actual == *value);
         self.nested.is_empty() && self.values.iter().all(has)
     }
 
@@ -116,12 +118,13 @@ impl<'a> Template<'a> {
         self.parsed(CKA_KEY_TYPE, key_type)
     }
 
-    /// Returns the attributes of a new key of this class and type. `flags` are its default uses, and `consumed` are the
-    /// attributes that the caller has read already.
+    /// Returns the attributes of a new key of this class and type. `flags` are the uses that the key has unless the
+    /// template says otherwise. `consumed` are the attributes to skip because the caller has read them already, such as
+    /// `CKA_VALUE_LEN`.
     pub(crate) fn for_new(
         &self,
         restrictions: &Restrictions<'_>,
-        key: (KeyClass, KeyType),
+        (key_class, key_type): (KeyClass, KeyType),
         flags: Flags,
         consumed: &[CK_ATTRIBUTE_TYPE],
     ) -> Result<KeyTemplate, Error> {
@@ -131,13 +134,15 @@ impl<'a> Template<'a> {
         let flags = Flags { destroyable: true, ..flags };
         let mut new = KeyTemplate { label, id, flags, extractable: true, lifetime };
         for (kind, value) in self.values.iter().filter(|(kind, _)| !consumed.contains(kind)) {
-            apply(&mut new, key, *kind, value).map_err(|error| error.at(*kind))?;
+            apply(&mut new, (key_class, key_type), *kind, value).map_err(|error| error.at(*kind))?;
         }
-        let is_misplaced = |kind: &CK_ATTRIBUTE_TYPE| match *kind {
-            CKA_SENSITIVE | CKA_EXTRACTABLE => key.0 == KeyClass::Public,
-            kind => attributes::is_of_other_class(kind, key.0),
+        // `apply` tolerates some flags that only keys of another class have, such as a false `CKA_SIGN` for a public
+        // key. A cluster that emulates AWS's restrictions refuses them.
+        let is_of_other_class = |kind: &CK_ATTRIBUTE_TYPE| match *kind {
+            CKA_SENSITIVE | CKA_EXTRACTABLE => key_class == KeyClass::Public,
+            kind => attributes::is_of_other_class(kind, key_class),
         };
-        if let Some(kind) = self.kinds().find(is_misplaced) {
+        if let Some(kind) = self.kinds().find(is_of_other_class) {
             restrictions.enforce(Rule::FlagOfOtherClass).map_err(|_| Error::TemplateInconsistent.at(kind))?;
         }
         Ok(new)
@@ -147,15 +152,16 @@ impl<'a> Template<'a> {
     pub(crate) fn for_import(
         &self,
         restrictions: &Restrictions<'_>,
-        key: (KeyClass, KeyType),
+        (key_class, key_type): (KeyClass, KeyType),
         consumed: &[CK_ATTRIBUTE_TYPE],
     ) -> Result<KeyTemplate, Error> {
-        if key.1 == KeyType::Ec
+        // A cluster that emulates AWS's restrictions refuses an EC key that may encrypt, decrypt, wrap or unwrap.
+        if key_type == KeyType::Ec
             && let Err(error) = self.forbid_usage(Usage::needs_cipher)
         {
             restrictions.enforce(Rule::CipherUsageOfImportedEcKey).map_err(|_| error)?;
         }
-        self.for_new(restrictions, key, Flags::default(), consumed)
+        self.for_new(restrictions, (key_class, key_type), Flags::default(), consumed)
     }
 
     /// Refuses a template that permits one of the forbidden uses.
@@ -170,23 +176,24 @@ impl<'a> Template<'a> {
 /// Applies one attribute to a new key.
 fn apply(
     new: &mut KeyTemplate,
-    key: (KeyClass, KeyType),
+    (new_class, new_type): (KeyClass, KeyType),
     kind: CK_ATTRIBUTE_TYPE,
     value: &[u8],
 ) -> Result<(), Error> {
     let invalid = Error::AttributeValueInvalid;
     match kind {
-        CKA_CLASS => ensure(class(value).ok_or(invalid)? == key.0, Error::TemplateInconsistent)?,
-        CKA_KEY_TYPE => ensure(key_type(value).ok_or(invalid)? == key.1, Error::TemplateInconsistent)?,
+        CKA_CLASS => ensure(class(value).ok_or(invalid)? == new_class, Error::TemplateInconsistent)?,
+        CKA_KEY_TYPE => ensure(key_type(value).ok_or(invalid)? == new_type, Error::TemplateInconsistent)?,
         CKA_LABEL => new.label = text(value)?.to_owned(),
         CKA_ID => new.id = key_id::text(value),
         CKA_TOKEN => new.lifetime = if flag(value)? { Lifetime::Token } else { Lifetime::Session },
         CKA_PRIVATE => ensure(flag(value)?, Error::NotPrivate)?,
-        // `Template::properties` turns it into a property of the key.
+        // The value is only validated here. `Template::properties` turns it into a property of the key.
         CKA_MODIFIABLE => _ = flag(value)?,
         CKA_TRUSTED => ensure(!flag(value)?, Error::Trusted)?,
-        // A public key has no secret to protect, but programs pass these for both keys of a pair.
-        CKA_SENSITIVE | CKA_EXTRACTABLE if key.0 == KeyClass::Public => _ = flag(value)?,
+        // A public key has no secret to protect, but programs pass these attributes for both keys of a pair. So the
+        // value is validated, and then ignored.
+        CKA_SENSITIVE | CKA_EXTRACTABLE if new_class == KeyClass::Public => _ = flag(value)?,
         CKA_SENSITIVE => ensure(flag(value)?, Error::NotSensitive)?,
         CKA_EXTRACTABLE => new.extractable = flag(value)?,
         CKA_LOCAL
@@ -196,9 +203,10 @@ fn apply(
         | CKA_KEY_GEN_MECHANISM => {
             return Err(Error::AttributeReadOnly);
         }
-        _ => match (settable_flag(&mut new.flags, kind, key), kind) {
+        _ => match (settable_flag(&mut new.flags, kind, (new_class, new_type)), kind) {
             (Some(target), _) => *target = flag(value)?,
-            // Bindings send every usage flag, whatever the key.
+            // PKCS #11 bindings for other languages send every usage flag, whatever the key. So a flag that this key
+            // cannot have is accepted if it is false.
             (None, CKA_SIGN_RECOVER | CKA_VERIFY_RECOVER) if value == [0] => {}
             (None, _) if value == [0] && names::usage(kind).is_some() => {}
             (None, _) => return Err(Error::misplaced(kind)),
@@ -212,7 +220,7 @@ fn conflict<T: PartialEq>(values: &[(CK_ATTRIBUTE_TYPE, T)]) -> Option<CK_ATTRIB
     let mut seen = BTreeMap::new();
     values
         .iter()
-        .find(|(kind, value)| seen.insert(kind, value).is_some_and(|before| before != value))
+        .find(|(kind, value)| seen.insert(kind, value).is_some_and(|earlier| earlier != value))
         .map(|(kind, _)| *kind)
 }
 
@@ -237,10 +245,12 @@ fn settable_flag(
     }
 }
 
-/// The search of `C_FindObjects`.
+/// The criteria of `C_FindObjects`. HSMs can search by a few attributes only, such as the class and the label. The
+/// library compares any other attributes of the template itself.
 pub(crate) struct SearchCriteria<'a> {
-    /// The part that HSMs compare. It is `None` if no token key can match, as in a search for certificates.
-    find: Option<FindKeys>,
+    /// The part of the template that HSMs compare. It is `None` if no token key can match, as in a search for
+    /// certificates.
+    for_token_keys: Option<FindKeys>,
     /// Whether HSMs compare the whole template.
     is_compared_by_hsms: bool,
     template: Template<'a>,
@@ -249,15 +259,15 @@ pub(crate) struct SearchCriteria<'a> {
 impl<'a> SearchCriteria<'a> {
     pub(crate) fn new(template: Template<'a>) -> Self {
         let mut find = FindKeys { lifetime: Some(Lifetime::Token), ..FindKeys::default() };
-        let mut is_possible = template.nested.is_empty() && conflict(&template.values).is_none();
+        let mut can_match = template.nested.is_empty() && conflict(&template.values).is_none();
         let mut is_compared_by_hsms = true;
         for (kind, value) in &template.values {
-            is_possible &= match *kind {
-                CKA_CLASS => put(&mut find.class, class(value)),
-                CKA_KEY_TYPE => put(&mut find.key_type, key_type(value)),
-                CKA_LABEL => put(&mut find.label, text(value).ok().map(str::to_owned)),
-                CKA_ID => put(&mut find.id, Some(key_id::text(value))),
-                CKA_MODULUS => put(&mut find.modulus, Some(value.to_vec())),
+            can_match &= match *kind {
+                CKA_CLASS => set_criterion(&mut find.class, class(value)),
+                CKA_KEY_TYPE => set_criterion(&mut find.key_type, key_type(value)),
+                CKA_LABEL => set_criterion(&mut find.label, text(value).ok().map(str::to_owned)),
+                CKA_ID => set_criterion(&mut find.id, Some(key_id::text(value))),
+                CKA_MODULUS => set_criterion(&mut find.modulus, Some(value.to_vec())),
                 CKA_TOKEN => *value == [1],
                 _ => {
                     is_compared_by_hsms = false;
@@ -265,7 +275,7 @@ impl<'a> SearchCriteria<'a> {
                 }
             };
         }
-        Self { find: is_possible.then_some(find), is_compared_by_hsms, template }
+        Self { for_token_keys: can_match.then_some(find), is_compared_by_hsms, template }
     }
 
     /// Returns the application's template.
@@ -273,9 +283,9 @@ impl<'a> SearchCriteria<'a> {
         &self.template
     }
 
-    /// Returns the part that HSMs compare, for token keys.
-    pub(crate) fn find(&self) -> Option<&FindKeys> {
-        self.find.as_ref()
+    /// Returns the search to send to the HSMs, or `None` if no token key can match.
+    pub(crate) fn for_token_keys(&self) -> Option<&FindKeys> {
+        self.for_token_keys.as_ref()
     }
 
     /// Returns whether HSMs compare the whole template.
@@ -283,13 +293,15 @@ impl<'a> SearchCriteria<'a> {
         self.is_compared_by_hsms
     }
 
-    /// Returns whether a key has all values.
+    /// Returns whether a key has all values of the template.
     pub(crate) fn matches(&self, key: &Attributes) -> bool {
         self.template.all(|kind| attributes::value(key, kind))
     }
 }
 
-fn put<T>(target: &mut Option<T>, value: Option<T>) -> bool {
+/// Sets one criterion of a search. `value` is `None` if no key can have the application's value, and the result is then
+/// false.
+fn set_criterion<T>(target: &mut Option<T>, value: Option<T>) -> bool {
     *target = value;
     target.is_some()
 }
@@ -298,6 +310,7 @@ fn ensure(holds: bool, error: Error) -> Result<(), Error> {
     if holds { Ok(()) } else { Err(error) }
 }
 
+/// Parses a `CK_BBOOL`.
 pub(crate) fn flag(value: &[u8]) -> Result<bool, Error> {
     match value {
         [0] => Ok(false),
@@ -306,6 +319,7 @@ pub(crate) fn flag(value: &[u8]) -> Result<bool, Error> {
     }
 }
 
+/// Parses a `CK_ULONG` that fits in 32 bits.
 pub(crate) fn number(value: &[u8]) -> Result<u32, Error> {
     let number = <[u8; size_of::<CK_ULONG>()]>::try_from(value).map(CK_ULONG::from_ne_bytes);
     number.ok().and_then(|number| u32::try_from(number).ok()).ok_or(Error::AttributeValueInvalid)

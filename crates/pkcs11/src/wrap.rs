@@ -17,6 +17,12 @@ use crate::parameters::{GcmParameters, oaep};
 use crate::slot::Slot;
 use crate::template::Template;
 
+/// The default IV of AES key wrap.
+const RFC_3394_IV: [u8; 8] = [0xa6; 8];
+
+/// The default IV of AES key wrap with padding.
+const RFC_5649_IV: [u8; 4] = [0xa6, 0x59, 0x59, 0xa6];
+
 /// A wrapping mechanism with its parsed parameter.
 #[derive(Clone)]
 pub(crate) enum KeyWrap {
@@ -37,7 +43,7 @@ impl KeyWrap {
 
     /// Parses the optional IV of AES key wrap. HSMs use only the default one.
     pub(crate) fn rfc_3394(raw: &RawMechanism, mechanism: WrapMechanism) -> Result<Self, Error> {
-        if raw.has_parameter() && raw.parameter().ok() != Some([0xa6_u8; 8]) {
+        if raw.has_parameter() && raw.parameter().ok() != Some(RFC_3394_IV) {
             return Err(Error::parameter("the IV of AES key wrap must be NULL or A6A6A6A6A6A6A6A6"));
         }
         Ok(Self::Plain(mechanism))
@@ -47,32 +53,36 @@ impl KeyWrap {
     pub(crate) fn rfc_5649(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
         if raw.has_parameter() {
             let refusal = Error::parameter("the IV of AES key wrap with padding must be NULL");
-            if raw.parameter().ok() != Some([0xa6_u8, 0x59, 0x59, 0xa6]) {
+            if raw.parameter().ok() != Some(RFC_5649_IV) {
                 return Err(refusal);
             }
+            // A cluster that emulates AWS's restrictions refuses even the default IV.
             slot.enforce(Rule::RedundantParameter, refusal)?;
         }
         Ok(Self::Plain(WrapMechanism::AesWrapPad))
     }
 
-    /// Parses `CKM_AES_KEY_WRAP`, whose padding the configuration chooses.
+    /// Parses `CKM_AES_KEY_WRAP`. The configuration's key wrap mapping chooses the padding. Without a mapping, the
+    /// mechanism is refused.
     pub(crate) fn mapped(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
         match slot.key_wrap_mapping {
             KeyWrapMapping::NoPad => Self::rfc_3394(raw, WrapMechanism::AesWrap),
             KeyWrapMapping::Pkcs5Pad => Self::rfc_3394(raw, WrapMechanism::AesWrapPkcs5),
-            _ => Err(unmapped()),
+            _ => Err(no_mapping_error()),
         }
     }
 
-    /// Parses `CKM_AES_KEY_WRAP_PAD`, which any mapping enables.
+    /// Parses `CKM_AES_KEY_WRAP_PAD`. It is refused if the configuration has no key wrap mapping, and means RFC 5649
+    /// with any mapping.
     pub(crate) fn mapped_with_padding(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
         if slot.key_wrap_mapping == KeyWrapMapping::None {
-            Err(unmapped())
+            Err(no_mapping_error())
         } else {
             Self::rfc_5649(slot, raw)
         }
     }
 
+    /// Returns the mechanism for the HSM, and the caller's IV buffer. Only `CKM_AES_GCM` has such a buffer.
     fn into_parts(self) -> (WrapMechanism, Option<IvBuffer>) {
         match self {
             Self::Gcm(GcmParameters { gcm, iv: None }) => (WrapMechanism::CloudHsmAesGcm(gcm), None),
@@ -99,11 +109,14 @@ pub(crate) fn wrap_key(
         Ok(slot.client.wrap_key(&wrapping, mechanism, &key)?)
     };
     let wrapped = request().map_err(|error| {
-        // An HSM does not say which of the two keys it lacks.
-        let is_gone = error.is_missing_key() && matches!(slot.attributes(wrapping), Err(Error::ObjectHandle));
-        if is_gone { Error::WrappingKeyHandle } else { error }
+        // An HSM does not say which of the two keys it lacks, but PKCS #11 has a separate error for the wrapping key.
+        // So check whether the wrapping key still exists.
+        let is_wrapping_key_gone =
+            error.is_missing_key() && matches!(slot.attributes(wrapping), Err(Error::ObjectHandle));
+        if is_wrapping_key_gone { Error::WrappingKeyHandle } else { error }
     })?;
-    // A caller who only gets the length calls again, and its IV buffer must then still hold zeros.
+    // If the result does not fit, the caller gets only its length, and calls again with the same IV buffer. That call
+    // is refused unless the buffer still holds zeros. So check the length before writing the IV.
     capacity.check_fits(wrapped.bytes.len())?;
     if let Some(target) = iv {
         target.write(&wrapped.iv)?;
@@ -140,10 +153,12 @@ pub(crate) fn unwrap_key(
 
     match unwrap(template) {
         Err(Error::Refused(Refusal::TemplateExcludesKey)) => {
-            let mut wanted = to_pkcs11(&slot.client.key_templates(&unwrapping)?.unwrap);
-            // The length follows from the value, and no caller may specify it.
-            wanted.retain(|(kind, _)| *kind != CKA_VALUE_LEN);
-            unwrap(&template.with(&wanted)?).map_err(|error| match error {
+            // The new key would not match the unwrap template of the unwrapping key. Add the attributes of that
+            // template to the caller's, and try again.
+            let mut unwrap_template = to_pkcs11(&slot.client.key_templates(&unwrapping)?.unwrap);
+            // The key's length follows from the wrapped value, so a template for unwrapping may not specify it.
+            unwrap_template.retain(|(kind, _)| *kind != CKA_VALUE_LEN);
+            unwrap(&template.with(&unwrap_template)?).map_err(|error| match error {
                 Error::Refused(Refusal::TemplateExcludesKey) => {
                     Error::TemplateInconsistent.about("CKA_UNWRAP_TEMPLATE of the unwrapping key")
                 }
@@ -154,7 +169,7 @@ pub(crate) fn unwrap_key(
     }
 }
 
-/// Returns the error that PKCS #11 defines for `C_UnwrapKey`.
+/// Replaces a general error with the more specific one that PKCS #11 defines for `C_UnwrapKey`, if there is one.
 fn unwrap_error(error: Error) -> Error {
     match error {
         Error::Refused(Refusal::WrappedKeyInvalid) => Error::WrappedKey,
@@ -163,6 +178,6 @@ fn unwrap_error(error: Error) -> Error {
     }
 }
 
-fn unmapped() -> Error {
+fn no_mapping_error() -> Error {
     Error::MechanismInvalid.about("needs configure-pkcs11 --aes-key-wrap-mapping")
 }

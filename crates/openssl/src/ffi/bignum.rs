@@ -1,4 +1,4 @@
-//! Conversions between `BIGNUM` and big-endian bytes.
+//! Conversions between OpenSSL's `BIGNUM` and big-endian bytes.
 
 use std::ffi::c_int;
 use std::{mem, ptr};
@@ -9,7 +9,7 @@ use protocol::key::KeyHandle;
 use super::libcrypto::{BigNum, Libcrypto};
 use crate::error::OperationError;
 
-/// A `BIGNUM` that is freed unless libcrypto takes it.
+/// A `BIGNUM` that is freed when it is dropped, unless `into_raw` has passed it on to libcrypto.
 pub(super) struct OwnedBigNum<'a> {
     libcrypto: &'a Libcrypto,
     pointer: *mut BigNum,
@@ -36,12 +36,17 @@ impl Drop for OwnedBigNum<'_> {
     }
 }
 
-/// Returns the handle if a private number is a reference's placeholder. A real private number is never copied.
+/// A key that refers to a key in the HSMs has a placeholder as its private number: a marker and a handle. This returns
+/// that handle, or `None` if `number` is not a placeholder. The length is compared first, so that the secret number of
+/// an ordinary key is not copied.
 ///
 /// # Safety
 ///
 /// `number` is null or valid.
-pub(super) unsafe fn handle(libcrypto: &Libcrypto, number: *const BigNum) -> Option<KeyHandle> {
+pub(super) unsafe fn handle_in_placeholder(
+    libcrypto: &Libcrypto,
+    number: *const BigNum,
+) -> Option<KeyHandle> {
     // SAFETY: the caller's promise.
     unsafe {
         if length(libcrypto, number) != PLACEHOLDER_LEN {
@@ -51,7 +56,7 @@ pub(super) unsafe fn handle(libcrypto: &Libcrypto, number: *const BigNum) -> Opt
     }
 }
 
-/// Returns a number's bytes, which are none for null.
+/// Returns a number's big-endian bytes. The result is empty for a null pointer.
 ///
 /// # Safety
 ///
@@ -67,6 +72,7 @@ pub(super) unsafe fn to_bytes(libcrypto: &Libcrypto, number: *const BigNum) -> V
     }
 }
 
+/// Returns a number's length in bytes, or 0 for a null pointer.
 unsafe fn length(libcrypto: &Libcrypto, number: *const BigNum) -> usize {
     if number.is_null() {
         return 0;

@@ -1,4 +1,7 @@
-//! The `EC_KEY_METHOD`.
+//! The `EC_KEY_METHOD` through which OpenSSL signs with EC keys in the HSMs.
+//!
+//! A *reference* is a key that stands for a key in the HSMs. Its public numbers are real, but its private number is a
+//! placeholder that contains a handle. The callbacks here pass any other key on to OpenSSL's own functions.
 
 use std::ffi::{c_int, c_long, c_uint};
 use std::ptr;
@@ -14,7 +17,7 @@ use crate::error::OperationError;
 const POINT_CONVERSION_UNCOMPRESSED: c_uint = 4;
 
 /// The length of an uncompressed point on P-521, the largest curve of the HSMs.
-const MAX_POINT: usize = 133;
+const MAX_POINT_LEN: usize = 133;
 
 /// Returns a copy of OpenSSL's method that handles references. It is never freed, because keys point to it.
 pub(super) fn new_method(libcrypto: &Libcrypto) -> Result<*mut EcKeyMethod, LoadError> {
@@ -25,7 +28,8 @@ pub(super) fn new_method(libcrypto: &Libcrypto) -> Result<*mut EcKeyMethod, Load
         if method.is_null() {
             return Err(LoadError::Call);
         }
-        // OpenSSL's `sign` calls the method's `sign_sig`.
+        // A method has three functions for signing, which can only be set together. Keep `sign` and `sign_setup`, and
+        // replace only `sign_sig`. That is enough, because OpenSSL's `sign` calls the method's `sign_sig`.
         (libcrypto.EC_KEY_METHOD_get_sign)(
             method,
             &raw mut sign_to_der,
@@ -38,7 +42,7 @@ pub(super) fn new_method(libcrypto: &Libcrypto) -> Result<*mut EcKeyMethod, Load
     }
 }
 
-/// `sign_sig`: returns a new signature, or null.
+/// The method's `sign_sig`. Returns a new signature, or null after an error.
 unsafe extern "C" fn sign(
     digest: *const u8,
     length: c_int,
@@ -84,7 +88,8 @@ unsafe extern "C" fn sign(
     result.unwrap_or(ptr::null_mut())
 }
 
-/// `compute_key`: with a reference, OpenSSL would compute a wrong secret from the placeholder. Returns 1 or 0.
+/// The method's `compute_key`, which does ECDH. It refuses a reference, because OpenSSL would compute a wrong secret
+/// from the placeholder. Returns 1 for success and 0 for failure.
 unsafe extern "C" fn derive(
     secret: *mut *mut u8,
     length: *mut usize,
@@ -104,12 +109,13 @@ unsafe extern "C" fn derive(
     result.unwrap_or(0)
 }
 
-/// Returns `None` for an ordinary key.
+/// Returns the reference that an OpenSSL key contains, or `None` for an ordinary key.
 unsafe fn reference(libcrypto: &Libcrypto, key: *const EcKey) -> Result<Option<Reference>, OperationError> {
-    let mut buffer = [0; MAX_POINT];
+    let mut buffer = [0; MAX_POINT_LEN];
     // SAFETY: the caller passes a valid key, whose parts are valid or null. The length is that of the buffer.
     unsafe {
-        let Some(handle) = bignum::handle(libcrypto, (libcrypto.EC_KEY_get0_private_key)(key)) else {
+        let Some(handle) = bignum::handle_in_placeholder(libcrypto, (libcrypto.EC_KEY_get0_private_key)(key))
+        else {
             return Ok(None);
         };
         let group = (libcrypto.EC_KEY_get0_group)(key);
@@ -123,7 +129,7 @@ unsafe fn reference(libcrypto: &Libcrypto, key: *const EcKey) -> Result<Option<R
             point,
             form,
             buffer.as_mut_ptr(),
-            MAX_POINT,
+            MAX_POINT_LEN,
             ptr::null_mut(),
         );
         let point = buffer.get(..length).filter(|point| !point.is_empty());

@@ -1,4 +1,4 @@
-//! The entry points of a dynamic engine, for OpenSSL 1.1.1 and 3.
+//! The entry points that OpenSSL 1.1.1 and 3 call when they load this library as a dynamic engine.
 
 use std::ffi::{c_char, c_int, c_ulong, c_void};
 
@@ -7,7 +7,8 @@ use super::libcrypto::{EcKeyMethod, LoadError, RsaMethod, function_table};
 use super::{ec, rsa};
 use crate::setup::{Interface, Setup};
 
-/// `OSSL_DYNAMIC_VERSION` since OpenSSL 1.1.0. Earlier versions lack `RSA_meth_dup`.
+/// The version of the engine interface, `OSSL_DYNAMIC_VERSION`, since OpenSSL 1.1.0. Earlier releases of OpenSSL are
+/// refused, because they lack `RSA_meth_dup`.
 const INTERFACE_VERSION: c_ulong = 0x0003_0000;
 
 function_table! {
@@ -20,10 +21,10 @@ function_table! {
     }
 }
 
-/// The beginning of `dynamic_fns`.
+/// The first field of OpenSSL's `dynamic_fns`. The other fields are not needed.
 #[repr(C)]
 struct DynamicFunctions {
-    /// The address of a variable in libcrypto.
+    /// The address of a variable in libcrypto, which shows which libcrypto is loading this library.
     static_state: *const c_void,
 }
 
@@ -33,17 +34,18 @@ extern "C" fn v_check(version: c_ulong) -> c_ulong {
     if version >= INTERFACE_VERSION { INTERFACE_VERSION } else { 0 }
 }
 
-/// Makes `engine` the engine `cloudhsm`, under whichever name it was requested. Returns 1 or 0.
+/// Sets up `engine` with our RSA and EC methods. Its ID becomes `cloudhsm`, whichever ID the program has requested.
+/// Returns 1 for success and 0 for failure.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn bind_engine(
     engine: *mut c_void,
     _id: *const c_char,
-    functions: *const DynamicFunctions,
+    dynamic_fns: *const DynamicFunctions,
 ) -> c_int {
     entry_point(|| {
         // SAFETY: OpenSSL passes a valid structure.
-        let functions = unsafe { functions.as_ref() }.ok_or(LoadError::NoLibrary)?;
-        let Host { object, libcrypto, .. } = Host::attach(functions.static_state)?;
+        let dynamic_fns = unsafe { dynamic_fns.as_ref() }.ok_or(LoadError::NoLibrary)?;
+        let Host { object, libcrypto, .. } = Host::attach(dynamic_fns.static_state)?;
         let functions = EngineFunctions::load(*object)?;
         let rsa_method = rsa::new_method(libcrypto)?;
         let ec_method = ec::new_method(libcrypto)?;

@@ -1,7 +1,9 @@
 //! The functions of the libcrypto that has loaded this library.
 //!
-//! They are found through the library's own handle, because a program such as Python loads libcrypto locally, where a global
-//! lookup finds nothing. All of OpenSSL's types are opaque, and the signatures are the same from 1.1.1 to 4.0.
+//! This library is not linked to libcrypto, so it looks the functions up at run time. It does so through the `dlopen`
+//! handle of that libcrypto, because a program such as Python loads libcrypto with `RTLD_LOCAL`, and a global lookup
+//! then finds nothing. One set of declarations serves all versions: OpenSSL's types are opaque, and the signatures are
+//! the same from 1.1.1 to 4.0.
 
 use std::ffi::{CStr, c_char, c_int, c_long, c_uint, c_ulong, c_void};
 use std::mem::MaybeUninit;
@@ -20,7 +22,7 @@ pub(super) enum LoadError {
     Call,
 }
 
-/// A shared object, or the program, that stays loaded until the process ends.
+/// The `dlopen` handle of a shared object, or of the program itself. The object stays loaded until the process ends.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct SharedObject(NonNull<c_void>);
 
@@ -30,7 +32,7 @@ impl SharedObject {
         let flags = libc::RTLD_LAZY | libc::RTLD_NOLOAD | libc::RTLD_NODELETE;
         let mut info = MaybeUninit::<libc::Dl_info>::uninit();
         // SAFETY: `dladdr` does not dereference the address, and initializes `info` if it succeeds.
-        let named = unsafe {
+        let by_path = unsafe {
             if libc::dladdr(address, info.as_mut_ptr()) == 0 {
                 return Err(LoadError::NoLibrary);
             }
@@ -38,7 +40,7 @@ impl SharedObject {
         };
         // SAFETY: a null name is the program itself, which cannot be opened by its path.
         let program = || NonNull::new(unsafe { libc::dlopen(ptr::null(), libc::RTLD_LAZY) });
-        NonNull::new(named).or_else(program).map(Self).ok_or(LoadError::NoLibrary)
+        NonNull::new(by_path).or_else(program).map(Self).ok_or(LoadError::NoLibrary)
     }
 
     pub(super) fn symbol(self, name: &'static CStr) -> Result<NonNull<c_void>, LoadError> {
@@ -53,7 +55,8 @@ unsafe impl Send for SharedObject {}
 // SAFETY: as above.
 unsafe impl Sync for SharedObject {}
 
-/// Declares a table of libcrypto's functions, and `load`, which finds all of them or names a missing one.
+/// Declares a struct with a pointer to each of the listed functions of libcrypto. The struct's `load` looks all of them
+/// up, or fails with the name of one that is missing.
 macro_rules! function_table {
     ($(#[$doc:meta])* $table:ident { $(fn $name:ident($($argument:tt)*) $(-> $result:ty)?;)* }) => {
         $(#[$doc])*
@@ -83,6 +86,7 @@ macro_rules! function_table {
 }
 pub(super) use function_table;
 
+/// Converts a function's name, which must end with a NUL, to a C string.
 pub(super) const fn c_name(name: &'static str) -> &'static CStr {
     match CStr::from_bytes_with_nul(name.as_bytes()) {
         Ok(name) => name,
@@ -90,6 +94,7 @@ pub(super) const fn c_name(name: &'static str) -> &'static CStr {
     }
 }
 
+/// Declares types of OpenSSL that are used only behind pointers.
 macro_rules! opaque_types {
     ($($name:ident),*) => {
         $(#[repr(C)] pub(super) struct $name([u8; 0]);)*
@@ -98,7 +103,7 @@ macro_rules! opaque_types {
 
 opaque_types!(BigNum, Rsa, RsaMethod, EcKey, EcKeyMethod, EcGroup, EcPoint, EcdsaSig);
 
-/// `priv_enc` and `priv_dec` of an `RSA_METHOD`.
+/// The type of `priv_enc` and `priv_dec` in an `RSA_METHOD`.
 pub(super) type RsaPrivate = unsafe extern "C" fn(c_int, *const u8, *mut u8, *mut Rsa, c_int) -> c_int;
 pub(super) type RsaKeygen = unsafe extern "C" fn(*mut Rsa, c_int, *mut BigNum, *mut c_void) -> c_int;
 pub(super) type EcSignSig =
@@ -142,7 +147,7 @@ function_table! {
     }
 }
 
-/// `ERR_STRING_DATA`
+/// OpenSSL's `ERR_STRING_DATA`: the text for an error code.
 #[repr(C)]
 pub(super) struct ErrorString {
     pub(super) code: c_ulong,

@@ -1,4 +1,7 @@
-//! The `RSA_METHOD`.
+//! The `RSA_METHOD` through which OpenSSL signs with RSA keys in the HSMs, and generates such keys.
+//!
+//! A *reference* is a key that stands for a key in the HSMs. Its public numbers are real, but its private number is a
+//! placeholder that contains a handle. `sign` and `decrypt` pass any other key on to OpenSSL's own functions.
 
 use std::ffi::{c_int, c_void};
 use std::ptr;
@@ -12,7 +15,7 @@ use super::libcrypto::{BigNum, Libcrypto, LoadError, Rsa, RsaMethod};
 use crate::error::OperationError;
 
 const RSA_PKCS1_PADDING: c_int = 1;
-/// OpenSSL pads for PSS itself.
+/// A PSS signature also arrives with this mode, because OpenSSL has already added the padding.
 const RSA_NO_PADDING: c_int = 3;
 
 /// Returns a copy of OpenSSL's method that handles references. It is never freed, because keys point to it.
@@ -29,7 +32,8 @@ pub(super) fn new_method(libcrypto: &Libcrypto) -> Result<*mut RsaMethod, LoadEr
     }
 }
 
-/// `priv_enc`: `output` is as long as the modulus. Returns the signature's length, or -1.
+/// The method's `priv_enc`, which signs. `output` is as long as the modulus. Returns the signature's length, or -1
+/// after an error.
 unsafe extern "C" fn sign(
     length: c_int,
     input: *const u8,
@@ -58,9 +62,11 @@ unsafe extern "C" fn sign(
         let data = unsafe { input_slice(input, length) };
         let signature = host.with_session(|session| session.sign(&reference, scheme, data))?;
 
-        let written =
-            c_int::try_from(signature.len()).ok().filter(|_| signature.len() == reference.public.len());
-        let written = written.ok_or(client::Error::BadResponse)?;
+        let modulus_len = reference.public.len();
+        if signature.len() != modulus_len {
+            return Err(client::Error::BadResponse.into());
+        }
+        let written = c_int::try_from(signature.len()).map_err(|_| client::Error::BadResponse)?;
         // SAFETY: the signature is as long as the modulus.
         unsafe { output.copy_from_nonoverlapping(signature.as_ptr(), signature.len()) };
         Ok(written)
@@ -68,7 +74,8 @@ unsafe extern "C" fn sign(
     result.unwrap_or(-1)
 }
 
-/// `priv_dec`: with a reference, OpenSSL would compute a wrong plaintext from the placeholder.
+/// The method's `priv_dec`. It refuses a reference, because OpenSSL would compute a wrong plaintext from the
+/// placeholder. Returns the plaintext's length, or -1 after an error.
 unsafe extern "C" fn decrypt(
     length: c_int,
     input: *const u8,
@@ -88,7 +95,8 @@ unsafe extern "C" fn decrypt(
     result.unwrap_or(-1)
 }
 
-/// `keygen`: generates a key pair in the HSMs, and makes `rsa` a reference to it. Returns 1 or 0.
+/// The method's `keygen`, which only the engine installs. Generates a key pair in the HSMs, and makes `rsa` a reference
+/// to it. Returns 1 for success and 0 for failure.
 pub(super) unsafe extern "C" fn generate(
     rsa: *mut Rsa,
     bits: c_int,
@@ -99,6 +107,7 @@ pub(super) unsafe extern "C" fn generate(
         let libcrypto = &host.libcrypto;
         // SAFETY: OpenSSL passes a valid number.
         let exponent = unsafe { bignum::to_bytes(libcrypto, exponent) };
+        // Read the big-endian bytes as a `u32`.
         let exponent =
             exponent.iter().try_fold(0_u32, |high, low| Some(high.checked_mul(256)? | u32::from(*low)));
         let exponent = exponent.ok_or(OperationError::Unsupported("an exponent of more than 32 bits"))?;
@@ -110,7 +119,7 @@ pub(super) unsafe extern "C" fn generate(
         let n = number(&reference.public)?;
         let e = number(&exponent.to_be_bytes())?;
         let d = number(&placeholder(reference.handle))?;
-        // Zeros, as in a reference file.
+        // The other private numbers are zero, as in a reference that is read from a file.
         let [p, q, dp, dq, q_inverse] = [zero()?, zero()?, zero()?, zero()?, zero()?];
 
         // SAFETY: OpenSSL passes a valid key, which takes the numbers. The calls fail only for null numbers.
@@ -124,13 +133,13 @@ pub(super) unsafe extern "C" fn generate(
     c_int::from(result.is_some())
 }
 
-/// Returns `None` for an ordinary key.
+/// Returns the reference that an OpenSSL key contains, or `None` for an ordinary key.
 unsafe fn reference(libcrypto: &Libcrypto, rsa: *const Rsa) -> Option<Reference> {
     let [mut n, mut e, mut d] = [ptr::null(); 3];
     // SAFETY: the caller passes a valid key, whose numbers are valid or null.
     unsafe {
         (libcrypto.RSA_get0_key)(rsa, &raw mut n, &raw mut e, &raw mut d);
-        let handle = bignum::handle(libcrypto, d)?;
+        let handle = bignum::handle_in_placeholder(libcrypto, d)?;
         Some(Reference::rsa(handle, &bignum::to_bytes(libcrypto, n), &bignum::to_bytes(libcrypto, e)))
     }
 }

@@ -7,13 +7,16 @@ use cryptoki_sys::{CK_ATTRIBUTE, CK_ATTRIBUTE_TYPE, CK_ULONG, CKA_UNWRAP_TEMPLAT
 use super::{Out, OutBuffer, checked_len, slice_at};
 use crate::error::Error;
 
-/// An attribute in the caller's memory. It cannot be copied, so it stays behind a reference that ends with the call.
+/// An attribute in the caller's memory. The type is neither `Copy` nor `Clone`, so the library has only references to
+/// it, and cannot keep the pointer to the value after the call.
 #[repr(transparent)]
 pub struct Attribute(CK_ATTRIBUTE);
 
 /// An attribute whose value the caller requests.
 pub(crate) struct AttributeOut<'call> {
+    /// The caller's `CK_ATTRIBUTE`, to which [`report`](Self::report) writes.
     target: Out<'call, CK_ATTRIBUTE>,
+    /// A copy of that `CK_ATTRIBUTE` as the caller passed it, with the address and capacity of the value's buffer.
     given: CK_ATTRIBUTE,
 }
 
@@ -40,14 +43,15 @@ impl Attribute {
 }
 
 impl<'call> OutBuffer<'call, Attribute> {
+    /// Returns the elements of a template that the caller wants to have filled, as in `C_GetAttributeValue`.
     pub(crate) fn attributes(self) -> Result<Vec<AttributeOut<'call>>, Error> {
-        let at = |number| {
+        let element = |index| {
             let target =
-                Out(self.start.0.cast::<CK_ATTRIBUTE>().wrapping_add(number), PhantomData).required()?;
+                Out(self.start.0.cast::<CK_ATTRIBUTE>().wrapping_add(index), PhantomData).required()?;
             // SAFETY: the element is within the array, which is not null.
             Ok(AttributeOut { given: unsafe { target.0.read_unaligned() }, target })
         };
-        (0..self.capacity).map(at).collect()
+        (0..self.capacity).map(element).collect()
     }
 }
 
@@ -85,6 +89,7 @@ impl AttributeOut<'_> {
     }
 }
 
+/// Returns the number of attributes in a nested template, whose `ulValueLen` is in bytes.
 fn nested_count(attribute: &CK_ATTRIBUTE) -> Result<CK_ULONG, Error> {
     let size = size_of::<CK_ATTRIBUTE>() as CK_ULONG;
     let is_array = is_template(attribute.type_) && attribute.ulValueLen.is_multiple_of(size);

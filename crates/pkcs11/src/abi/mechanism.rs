@@ -1,4 +1,7 @@
-//! `CK_MECHANISM` and its parameters. A pointer in them is followed only for the mechanisms that have one there.
+//! Reads the caller's `CK_MECHANISM` and its parameter.
+//!
+//! Some parameters contain further pointers, such as `pAAD` in `CK_GCM_PARAMS`. Such a pointer is followed only after a
+//! check that the mechanism's type has this kind of parameter.
 
 use std::marker::PhantomData;
 use std::ptr::{NonNull, null_mut};
@@ -21,7 +24,8 @@ use crate::vendor::{CKM_CLOUDHSM_AES_GCM, CKM_CLOUDHSM_SP800_108_COUNTER_KDF};
 #[derive(Clone, Copy)]
 pub struct RawMechanism<'call>(CK_MECHANISM, PhantomData<&'call [u8]>);
 
-/// `CK_PRF_DATA_PARAM` has the same three fields.
+/// One part of the input of the counter-mode KDF: a `CK_PRF_DATA_PARAM`. That struct has the same layout as
+/// `CK_MECHANISM` (a type, a pointer and a length), so it is read as a [`RawMechanism`].
 pub(crate) struct KdfPart<'call>(RawMechanism<'call>);
 
 /// `CK_ECDH1_DERIVE_PARAMS`
@@ -31,8 +35,11 @@ pub(crate) struct EcdhParameters<'call> {
     pub(crate) public: &'call [u8],
 }
 
-/// The caller's IV, and the buffer for the IV that an HSM generates. This is the only pointer that outlives its call:
-/// as with AWS's library, `C_Encrypt` writes to the buffer that `C_EncryptInit` was given.
+/// The `pIv` of AES-GCM. For decryption it has the caller's IV, and for encryption it receives the IV that an HSM
+/// generates.
+///
+/// This is the only pointer that outlives its call: as with AWS's library, `C_Encrypt` writes to the buffer that
+/// `C_EncryptInit` was given.
 #[derive(Clone, Copy)]
 pub(crate) struct IvBuffer {
     target: NonNull<[u8; GCM_IV_LEN]>,
@@ -107,7 +114,8 @@ impl<'call> RawMechanism<'call> {
         Ok((unsafe { slice_at(gcm.pAAD, gcm.ulAADLen) }?, gcm.ulTagBits))
     }
 
-    /// Returns the IV of AES-GCM; `None` if its pointer is null. Either field may give its length.
+    /// Returns the IV of AES-GCM, or `None` if the caller has passed none. An IV must have 12 bytes. The caller may
+    /// state that in `ulIvLen`, or as 96 in `ulIvBits`, or in parameters.
     pub(crate) fn gcm_iv(&self) -> Result<Option<IvBuffer>, Error> {
         let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM, CKM_CLOUDHSM_AES_GCM])?;
         match (NonNull::<[u8; GCM_IV_LEN]>::new(gcm.pIv.cast()), gcm.ulIvLen, gcm.ulIvBits) {
@@ -116,7 +124,7 @@ impl<'call> RawMechanism<'call> {
             (Some(target), 12, 0 | 96) | (Some(target), 0, 96) => {
                 Ok(Some(IvBuffer { target, given: unsafe { target.read() } }))
             }
-            // Bindings pass an empty array this way.
+            // PKCS #11 bindings for other languages pass an empty array as a pointer that is not null.
             (Some(_), 0, 0) => Ok(None),
             _ => Err(Error::IvLength),
         }
@@ -124,10 +132,12 @@ impl<'call> RawMechanism<'call> {
 
     /// Returns the size of the AES key in bits, and the parameters with which RSA encrypts it.
     pub(crate) fn rsa_aes(&self) -> Result<(CK_ULONG, CK_RSA_PKCS_OAEP_PARAMS), Error> {
-        let both: CK_RSA_AES_KEY_WRAP_PARAMS = self.parameter_of(&[CKM_RSA_AES_KEY_WRAP])?;
+        let parameters: CK_RSA_AES_KEY_WRAP_PARAMS = self.parameter_of(&[CKM_RSA_AES_KEY_WRAP])?;
         Ok((
-            both.ulAESKeyBits,
-            In(both.pOAEPParams, PhantomData).read().map_err(|_| Error::parameter("pOAEPParams is NULL"))?,
+            parameters.ulAESKeyBits,
+            In(parameters.pOAEPParams, PhantomData)
+                .read()
+                .map_err(|_| Error::parameter("pOAEPParams is NULL"))?,
         ))
     }
 
@@ -151,6 +161,7 @@ impl<'call> RawMechanism<'call> {
         Ok((kdf.prf, parts.iter().map(|part| KdfPart(Self(*part, PhantomData))).collect()))
     }
 
+    /// Returns a copy of the parameter, if the mechanism is one of `kinds`.
     fn parameter_of<P: Plain>(&self, kinds: &[CK_MECHANISM_TYPE]) -> Result<P, Error> {
         if kinds.contains(&self.kind()) { self.parameter() } else { Err(Error::MechanismInvalid) }
     }

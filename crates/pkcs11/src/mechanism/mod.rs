@@ -1,8 +1,11 @@
-//! The mechanisms that the library offers. Listing and dispatch read the same [`table`], so they cannot disagree.
+//! The mechanisms that the library offers. `C_GetMechanismList`, `C_GetMechanismInfo` and the functions that use a
+//! mechanism all read the same [`table`], so they cannot disagree.
 
 mod table;
 
-use cryptoki_sys::{CK_MECHANISM_INFO, CK_MECHANISM_TYPE, CKF_HW, CKM_AES_KEY_WRAP, CKM_AES_KEY_WRAP_PAD};
+use cryptoki_sys::{
+    CK_MECHANISM_INFO, CK_MECHANISM_TYPE, CK_ULONG, CKF_HW, CKM_AES_KEY_WRAP, CKM_AES_KEY_WRAP_PAD,
+};
 
 use client::ops::SignatureAlgorithm;
 use files::config::KeyWrapMapping;
@@ -17,14 +20,19 @@ use crate::slot::Slot;
 use crate::wrap::KeyWrap;
 use table::{MECHANISMS, Operation, Parser, Row, SECRET};
 
-/// A caller's mechanism that has a row in the table. Each method fails unless the row has that operation.
+/// The smallest and largest generic secret at AWS, in bytes.
+const AWS_SECRET_SIZES: (CK_ULONG, CK_ULONG) = (1, 800);
+
+/// A caller's mechanism that has a row in the table. There is one method for each operation, such as `digest` or
+/// `signature`, which fails unless the row has that operation.
 pub(crate) struct Mechanism<'a> {
     row: &'static Row,
     slot: &'a Slot,
     raw: &'a RawMechanism<'a>,
 }
 
-/// Defines the method that finds an operation in the row and parses the caller's parameter for it.
+/// Defines one method of [`Mechanism`] for each line of the form `method: Operation -> Type;`. The method finds that
+/// operation in the row, and parses the caller's parameter into that type.
 macro_rules! operations {
     ($($method:ident: $operation:ident -> $parsed:ty;)*) => {
         impl Mechanism<'_> {
@@ -56,7 +64,7 @@ pub(crate) fn list(slot: &Slot) -> Vec<CK_MECHANISM_TYPE> {
 /// Returns the result of `C_GetMechanismInfo`.
 pub(crate) fn info(slot: &Slot, kind: CK_MECHANISM_TYPE) -> Result<CK_MECHANISM_INFO, Error> {
     let row = listed(slot).find(|row| row.kind == kind).ok_or_else(|| unknown(kind))?;
-    let (min, max) = if row.sizes == SECRET && slot.has_aws_type() { (1, 800) } else { row.sizes };
+    let (min, max) = if row.sizes == SECRET && slot.has_aws_type() { AWS_SECRET_SIZES } else { row.sizes };
     Ok(CK_MECHANISM_INFO { ulMinKeySize: min, ulMaxKeySize: max, flags: row.flags() | CKF_HW })
 }
 
@@ -71,11 +79,13 @@ pub(crate) fn with<T>(
 }
 
 impl Mechanism<'_> {
+    /// Parses the caller's parameter for one operation. `parser_of` returns the parser of that operation, and `None`
+    /// for all others.
     fn parse<T: Clone + 'static>(
         &self,
-        parser: fn(&'static Operation) -> Option<&'static Parser<T>>,
+        parser_of: fn(&'static Operation) -> Option<&'static Parser<T>>,
     ) -> Result<T, Error> {
-        match self.row.operations.iter().find_map(parser).ok_or(Error::MechanismInvalid)? {
+        match self.row.operations.iter().find_map(parser_of).ok_or(Error::MechanismInvalid)? {
             Parser::Fixed(_) if self.raw.has_parameter() => Err(Error::NoParameter),
             Parser::Fixed(parsed) => Ok(parsed.clone()),
             Parser::Reads(parse) => parse(self.slot, self.raw),
@@ -83,12 +93,16 @@ impl Mechanism<'_> {
     }
 }
 
-/// AWS's library lists the standard's key wraps even while it rejects them.
+/// Returns the rows that a slot lists.
+///
+/// `CKM_AES_KEY_WRAP` and `CKM_AES_KEY_WRAP_PAD` work only if the configuration has a key wrap mapping. AWS's library
+/// lists them even while it rejects them, and so does a slot whose cluster emulates one of AWS's types. Any other slot
+/// lists them only if they work.
 fn listed(slot: &Slot) -> impl Iterator<Item = &'static Row> + use<> {
-    let has_all = slot.has_aws_type() || slot.key_wrap_mapping != KeyWrapMapping::None;
+    let lists_all = slot.has_aws_type() || slot.key_wrap_mapping != KeyWrapMapping::None;
     MECHANISMS
         .iter()
-        .filter(move |row| has_all || !matches!(row.kind, CKM_AES_KEY_WRAP | CKM_AES_KEY_WRAP_PAD))
+        .filter(move |row| lists_all || !matches!(row.kind, CKM_AES_KEY_WRAP | CKM_AES_KEY_WRAP_PAD))
 }
 
 fn unknown(kind: CK_MECHANISM_TYPE) -> Error {
