@@ -1,9 +1,9 @@
-//! The process list shows the commands of `-c`, but not their passwords.
+//! The process list shows the commands of `-c` and `singlecmd`, but not their passwords.
 
 use std::fs;
 
 use testutils::environment::clean_command;
-use testutils::process::{Process, console, utf8};
+use testutils::process::{Process, console, kmu, utf8};
 
 /// Arguments, and what the process list shows of them. `|` separates them.
 const ARGUMENTS: [(&str, &str); 15] = [
@@ -58,4 +58,30 @@ fn only_passwords_are_hidden_and_they_still_reach_their_commands() {
     fs::write(&pipe, "password1\n").unwrap();
     let output = program.wait().stdout;
     assert!(output.contains("Creating User bob(CU)") && output.contains("\"role\": \"admin\""), "{output}");
+}
+
+#[test]
+fn a_single_command_hides_its_passwords_even_if_it_is_mistyped() {
+    for command in [
+        "loginHSM -u CU -s alice -p PASSWORD listUsers",
+        "loginhsm -u CU -s alice -p PASSWORD listUsers",
+        "loginHSM -u CU -s alice -P PASSWORD listUsers",
+        "loginHSM -u CU -s alice -password PASSWORD listUsers",
+        "loginHSM -u CU -s alice --password=PASSWORD listUsers",
+        "loginHSM -u CU -s alice -pPASSWORD listUsers",
+        "loginHSM -u CU -s alice -p PASSWORD genPBEKey -l derived -p PASSWORD",
+    ] {
+        let home = tempfile::tempdir().unwrap();
+        let pipe = home.path().join("pipe");
+        assert!(clean_command("mkfifo").arg(&pipe).status().unwrap().success());
+        let given = command.replace("PASSWORD", "dummy123");
+        let program =
+            Process::start(kmu(&["--dev", "1", "--setup", utf8(&pipe), "singlecmd"]).args(given.split(' ')));
+        // The pipe opens when the program begins to read its setup. The program then waits until the pipe is closed.
+        let _writer = fs::OpenOptions::new().write(true).open(&pipe).unwrap();
+        let listed =
+            fs::read_to_string(format!("/proc/{}/cmdline", program.id())).unwrap().replace('\0', " ");
+        let shown = listed.split_once(" singlecmd ").map(|(_, words)| words.trim_end());
+        assert_eq!(shown, Some(command.replace("PASSWORD", "********").as_str()));
+    }
 }

@@ -74,7 +74,7 @@ impl Arguments {
     /// clap puts the first positional argument and everything after it into `words`, even options. This function finds
     /// the program's own options among those words.
     fn read() -> Self {
-        let mut line = with_bare_dev(arguments(login_password));
+        let mut line = with_bare_dev(arguments(password_in));
         let mut arguments = Self::parse_line(&line);
         // From here on, `line` has only the arguments that precede `words`.
         line.truncate(line.len().saturating_sub(arguments.words.len()));
@@ -118,18 +118,23 @@ fn is_config(word: &str) -> bool {
     ![SINGLECMD, SCRIPTFILE].contains(&word)
 }
 
-/// Returns `word` if it is the password in `singlecmd loginHSM … -p PASSWORD`, so that it can be hidden from the
-/// process list. `before` has the arguments that precede `word`.
-fn login_password(before: &[String], word: &str) -> Option<String> {
-    let login = before.iter().skip_while(|word| *word != SINGLECMD).skip(1).take(LOGIN_WORDS);
-    let login: Vec<&str> = login.map(String::as_str).collect();
-    let follows_password_flag = login.first() == Some(&"loginHSM") && login.last() == Some(&"-p");
-    let is_within_login = login.len() < LOGIN_WORDS;
-    (follows_password_flag && is_within_login).then(|| word.to_owned())
+/// Returns the password in the argument `word`, so that it can be hidden from the process list. `before` has the
+/// arguments that precede `word`.
+///
+/// The command's name may be misspelt, so only the flag shows where a password is. The flag may be mistyped too: the
+/// password is also found in `-P secret`, `--password=secret` and `-psecret`.
+fn password_in(before: &[String], word: &str) -> Option<String> {
+    let is_flag = |text: &str| console::is_password_flag(&text.to_lowercase());
+    if before.last().is_some_and(|previous| is_flag(previous)) {
+        return Some(word.to_owned());
+    }
+    let attached = match word.split_once('=') {
+        Some((flag, value)) if is_flag(flag) => Some(value),
+        _ if is_flag(word) => None,
+        _ => word.strip_prefix("-p"),
+    };
+    attached.map(str::to_owned)
 }
-
-/// The number of words in `loginHSM -u CU -s NAME -p PASSWORD`. Later words belong to the command after the login.
-const LOGIN_WORDS: usize = 7;
 
 /// The word before a single command.
 const SINGLECMD: &str = "singlecmd";
