@@ -309,7 +309,7 @@ fn signature(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let (kind, hash) = match mechanism {
         0..5 => ("rsa-pkcs", rsa_hashes.get(mechanism)),
         5..10 => ("rsa-pkcs-pss", rsa_hashes.get(mechanism.saturating_sub(5))),
-        _ => ("ecdsa", ecdsa_hashes.get(mechanism.saturating_sub(15))),
+        _ => ("ecdsa", mechanism.checked_sub(15).and_then(|index| ecdsa_hashes.get(index))),
     };
     let Some((hash, salt_length)) = hash else { return state.record_gap(no_translation_reason(name)) };
     let line = state.with_key(Line::new("crypto").and([name, kind]), "--key-filter", words.text("-k"));

@@ -5,7 +5,7 @@ use testutils::environment::clean_command;
 use super::Case;
 
 /// In a script, `@CMU` and `@KMU` are calls with a login, whose password is `hunter2secret`.
-const MARKED: [(&str, usize, &str); 41] = [
+const MARKED: [(&str, usize, &str); 43] = [
     ("set -e\n@KMU findSingleKey -k $NEW\n@KMU deleteKey -k $OLD", 2, "it fails if the key is missing"),
     ("@CMU\nshareKey 6 bob 1\ny\nEOF", 3, ""),
     ("$ sudo configure -a 10.0.0.1\naws-cloudhsm>listUsers", 1, "may change which cluster"),
@@ -35,6 +35,8 @@ const MARKED: [(&str, usize, &str); 41] = [
     ("@KMU genSymKey -t 31 -s 16 -l a -id $ID", 1, "-id is a variable"),
     ("@KMU genSymKey -t 31 -s 16 -l a -min_srv 2", 1, "-min_srv has no equivalent"),
     ("@KMU importPubKey -l a -f public.pem -sess", 1, "-sess has no equivalent"),
+    ("@KMU sign -f data -k 7 -m 10 -out signature", 1, "translate it by hand"),
+    ("@KMU verify -f data -s signature -k 6 -m 14", 1, "translate it by hand"),
     ("@KMU \"$@\"", 1, "an expansion"),
     ("date\nH=$(@KMU findKey)\n@KMU listUsers", 2, "reads this output"),
     ("find() {\n@KMU findKey\n}\nfind | tee log | wc -l\n@KMU listUsers", 2, "reads this output"),
