@@ -192,8 +192,8 @@ impl JceCluster {
         exported
     }
 
-    /// Returns the key's value, for Java's `getEncoded`. If the key's current attributes forbid the export, or the user
-    /// is denied access to the key, the response is `None` and not an error, because `getEncoded` then returns null.
+    /// Returns the key's value. If the key's current attributes forbid the export, or the user is denied access to the
+    /// key, the response is `None` and not an error, because Java's `getEncoded` then returns null.
     fn export(&self, key: &Key) -> Result<JceResponse, client::Error> {
         use Refusal::{KeyAccessDenied, KeyNotExtractable, TrustedKeyNeeded};
         match self.client.export_key(key) {

@@ -22,7 +22,8 @@ unsafe extern "system" fn call(env: *mut JNIEnv, _class: jclass, request: jbyteA
     let request = unsafe { read(env, request) };
     let respond = || embedding::on_capable_thread(|| response::encode(registry::handle(&request)));
     // `on_capable_thread` moves the call to a new thread if this one cannot run it, for example because its stack is
-    // too small. A panic is an `Err` of `catch_unwind` on this thread, and a `None` from the new thread.
+    // too small. It returns `None` if the call panics on that thread, or if there is no memory for a stack. A panic on
+    // this thread is an `Err` of `catch_unwind`.
     let response = catch_unwind(respond).ok().flatten();
     let response = response.unwrap_or_else(|| response::encode(Err(JceError::Panic)));
     // SAFETY: the environment is still that of this thread.

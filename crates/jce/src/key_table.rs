@@ -57,13 +57,13 @@ impl KeyTable {
         self.entries().get(&reference).cloned().ok_or(JceError::NoSuchKey)
     }
 
-    /// Returns a key that Java is about to use. Fails if it is a token key that fewer HSMs have than the configuration
-    /// demands, which is called the availability check.
+    /// Returns a key that Java is about to use, after the *availability check*. That check fails if a token key is on
+    /// fewer HSMs than the configuration demands.
     pub(crate) fn usable(&self, client: &Client, reference: KeyRef) -> Result<LoadedKey, JceError> {
         let mut loaded = self.get(reference)?;
         if !loaded.key.is_available(client.settings()) {
             client.check_availability(&mut loaded.key)?;
-            // The check has updated the list of HSMs that have the key. Storing that list saves the next check.
+            // The check has updated the list of HSMs that have the key. Store it, so that the next use needs no check.
             self.entries().entry(reference).and_modify(|entry| entry.key = loaded.key.clone());
         }
         Ok(loaded)
@@ -97,8 +97,8 @@ impl KeyTable {
 
     /// Returns the user's token keys and this login's session keys that match.
     ///
-    /// If nothing is found, but a matching key could be on an HSM that does not respond, the search fails. So an empty
-    /// result means that there is no such key.
+    /// If nothing is found, but a usable key that matches could be on an HSM that does not respond, the search fails.
+    /// So an empty result means that no usable key matches.
     pub(crate) fn find(
         &self,
         client: &Client,
@@ -123,8 +123,9 @@ impl KeyTable {
                 Ok(loaded) if loaded.attributes.key_type == KeyType::Dsa || !criteria.matches(&loaded) => {}
                 Ok(loaded) => drop(found.insert(reference, loaded)),
                 Err(error) if error.is_gone() => self.remove(reference),
-                // The only HSM that had this session key does not respond. A session key ends with its connection, so
-                // failing here could fail every later search that matches the key. Fail only if nothing else is found.
+                // The only HSM that had this session key does not respond. The key ends with its connection, but stays
+                // in the table, so failing here could fail every later search that matches the key. Fail only if
+                // nothing else is found.
                 Err(error @ client::Error::Unreachable(_)) if lifetime == Lifetime::Session => {
                     outage = Some(error);
                 }

@@ -44,7 +44,7 @@ pub(crate) struct ClusterSetup {
 
 impl Setup {
     /// Reads the file that the environment names, or else the file that was read last, or else the default file. If the
-    /// file that was read last can no longer be loaded, this returns its earlier content.
+    /// chosen file is the one that was read last, but can no longer be loaded, this returns its earlier content.
     pub(crate) fn read() -> Result<Arc<Self>, Error> {
         let last = LAST.load_full();
         let path = config::path_from_environment()
@@ -54,7 +54,7 @@ impl Setup {
             (Ok(setup), _) => Arc::new(setup),
             (Err(_), Some(last)) if last.path == path => last,
             (Err(reason), _) => {
-                // Loading a configuration starts the log. If it did not get that far, the error still needs a log.
+                // The log starts when a configuration has been parsed. If none has, use the default log for the error.
                 log::start(&Log::default());
                 return Err(Error::NotConfigured(reason.to_string()));
             }

@@ -22,7 +22,6 @@ use crate::objects::{Object, Objects};
 use crate::setup::ClusterSetup;
 use crate::template::SearchCriteria;
 
-/// The ID of the first slot.
 const FIRST_SLOT_ID: CK_SLOT_ID = 0x2000_0000_0000_0001;
 
 /// The ID of the first slot in AWS's older library, Client SDK 3.
@@ -151,8 +150,9 @@ impl Slot {
 
     /// Returns the matching session keys that are not known to be lost.
     ///
-    /// A session key is on one HSM only. If that HSM does not respond, it may still come back with the key, but the
-    /// application may have created a replacement in the meantime. So the keys of such an HSM come last.
+    /// A session key is on one HSM only. If that HSM does not respond in time, but is not known to be down, it may
+    /// still come back with the key. The application may have created a replacement in the meantime, so the keys of
+    /// that HSM come last.
     fn find_session_keys(&self, criteria: &SearchCriteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut found = Vec::new();
         let handles = self.objects().session_keys(|_| true);
@@ -176,8 +176,8 @@ impl Slot {
         Ok(LoadedKey { key, attributes: attributes.map_or_else(|| self.attributes(handle), Ok)? })
     }
 
-    /// Returns a key that the application is about to use. Fails if it is a token key that fewer HSMs have than the
-    /// configuration demands, which is called the availability check.
+    /// Returns a key that the application is about to use, after the *availability check*. That check fails if a token
+    /// key is on fewer HSMs than the configuration demands.
     pub(crate) fn usable(&self, handle: CK_OBJECT_HANDLE) -> Result<LoadedKey, Error> {
         let mut loaded = self.object(handle).map_err(|error| match error {
             Error::ObjectHandle => Error::KeyHandle,
@@ -188,7 +188,7 @@ impl Slot {
                 client::Error::Unavailable => Error::Unavailable(format!("Key {}", loaded.key.handle)),
                 other => other.into(),
             })?;
-            // The check has updated the list of HSMs that have the key. Storing that list saves the next check.
+            // The check has updated the list of HSMs that have the key. Store it, so that the next use needs no check.
             self.objects().keys.entry(handle).and_modify(|object| object.key = loaded.key.clone());
         }
         Ok(loaded)

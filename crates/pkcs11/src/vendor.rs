@@ -1,5 +1,5 @@
 //! The mechanisms and the attribute that AWS adds to PKCS #11, as in `include/cloudhsm_pkcs11_vendor_defs.h`. PKCS #11
-//! leaves the numbers from 0x80000000 up to vendors.
+//! reserves 0x80000000 and all higher numbers for vendors.
 
 use cryptoki_sys::{CK_ATTRIBUTE_TYPE, CK_MECHANISM_TYPE};
 

@@ -28,8 +28,9 @@ pub(super) fn new_method(libcrypto: &Libcrypto) -> Result<*mut EcKeyMethod, Load
         if method.is_null() {
             return Err(LoadError::Call);
         }
-        // A method has three functions for signing, which can only be set together. Keep `sign` and `sign_setup`, and
-        // replace only `sign_sig`. That is enough, because OpenSSL's `sign` calls the method's `sign_sig`.
+        // A method has three functions for signing, which can only be set together. Keep OpenSSL's `sign` and
+        // `sign_setup`, and replace only `sign_sig`. That is enough, because OpenSSL's `sign` calls the method's
+        // `sign_sig`.
         (libcrypto.EC_KEY_METHOD_get_sign)(
             method,
             &raw mut sign_to_der,

@@ -33,8 +33,8 @@ impl Host {
         // stay in memory, which `containing` ensures when it is given an address in this library.
         SharedObject::containing((&raw const HOST).cast())?;
         let errors = ErrorQueue::register(object, &libcrypto)?;
-        // Another thread may have set the host first. The second call returns whichever host is set, after checking
-        // that it has the same libcrypto.
+        // Another thread may have set the host first. The recursive call returns whichever host is set, after
+        // checking that it has the same libcrypto.
         let _ = HOST.set(Self { object, libcrypto, errors });
         Self::attach(address)
     }

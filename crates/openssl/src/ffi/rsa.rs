@@ -15,7 +15,7 @@ use super::libcrypto::{BigNum, Libcrypto, LoadError, Rsa, RsaMethod};
 use crate::error::OperationError;
 
 const RSA_PKCS1_PADDING: c_int = 1;
-/// A PSS signature also arrives with this mode, because OpenSSL has already added the padding.
+/// OpenSSL also uses this mode to sign with PSS, because it adds that padding itself.
 const RSA_NO_PADDING: c_int = 3;
 
 /// Returns a copy of OpenSSL's method that handles references. It is never freed, because keys point to it.

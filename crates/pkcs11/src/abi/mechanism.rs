@@ -115,7 +115,7 @@ impl<'call> RawMechanism<'call> {
     }
 
     /// Returns the IV of AES-GCM, or `None` if the caller has passed none. An IV must have 12 bytes. The caller may
-    /// state that in `ulIvLen`, or as 96 in `ulIvBits`, or in parameters.
+    /// state that as 12 in `ulIvLen`, as 96 in `ulIvBits`, or in both fields.
     pub(crate) fn gcm_iv(&self) -> Result<Option<IvBuffer>, Error> {
         let gcm: CK_GCM_PARAMS = self.parameter_of(&[CKM_AES_GCM, CKM_CLOUDHSM_AES_GCM])?;
         match (NonNull::<[u8; GCM_IV_LEN]>::new(gcm.pIv.cast()), gcm.ulIvLen, gcm.ulIvBits) {

@@ -1,8 +1,9 @@
 //! The boundary to C, where its pointers become safe types.
 //!
-//! The pointer types of this module, such as `In` and `OutArray`, are the argument types of the exported functions, so
-//! their values come only from the C caller. That caller guarantees what PKCS #11 demands: until the call returns, each
-//! pointer is null or points to as much memory as the arguments say.
+//! The pointer types of this module, such as `In` and `OutArray`, are the argument types of the exported functions.
+//! Other modules cannot create values of these types, so every pointer comes from the C caller. That caller guarantees
+//! what PKCS #11 demands: until the call returns, each pointer is null or points to as much memory as the arguments
+//! say.
 //!
 //! C passes an array as a pointer and a length. `functions!` *joins* the two, once, into a slice or an output buffer.
 //! These have the lifetime `'call`, so no session can keep them after the call, and a buffer checks every write against
