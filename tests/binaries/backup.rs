@@ -162,6 +162,29 @@ fn a_clone_keeps_the_settings_and_starts_at_the_given_node_id() {
 }
 
 #[test]
+fn clones_and_new_members_get_a_client_ca_from_another_directory() {
+    for name in ["certs/ca.crt", "../ca.crt", "../certs/ca.crt", "../customerCA.crt", "./customerCA.crt"] {
+        let cluster = Cluster::activated(1);
+        let original = cluster.path("");
+        let ca = fs::read(original.join("hsm0/customerCA.crt")).unwrap();
+        let ca_file = original.join("hsm0").join(name);
+        fs::create_dir_all(ca_file.parent().unwrap()).unwrap();
+        fs::write(&ca_file, &ca).unwrap();
+        cluster.set(0, |settings| settings["client_ca"] = name.into());
+        let file = sibling_path(&cluster, "backup");
+        back_up(&cluster, &file);
+
+        let clone = sibling_path(&cluster, "clone");
+        let init = ["cluster", "init", "--from-backup", utf8(&file), "--nodes", "2", "--dir", utf8(&clone)];
+        run(&mut hsmd(&init), "").with_code(0);
+        run(&mut hsmd(&["cluster", "add-member", "--dir", utf8(&original)]), "").with_code(0);
+        for hsm in [clone.join("hsm0"), clone.join("hsm1"), original.join("hsm1")] {
+            assert_eq!(fs::read(hsm.join(name)).unwrap(), ca, "{name}");
+        }
+    }
+}
+
+#[test]
 fn two_regions_in_one_configuration_are_synchronised_as_the_guide_says() {
     needs!("jq");
     let cluster = Cluster::activated(1);

@@ -3,7 +3,9 @@
 //! The new cluster is a *clone* of the source cluster. A cluster and its clones form a *clone family*, within which
 //! users and keys can be copied.
 
-use std::path::Path;
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Component, Path};
 
 use super::backup::Backup;
 use super::client_files::write_configs;
@@ -120,7 +122,7 @@ fn create_clone(
         }
 
         let ca = backup.files.get(CA).map(|ca| ca.as_slice());
-        write(&staging.join(CA), ca.unwrap_or_default())?;
+        write_unless_present(&staging.join(CA), ca.unwrap_or_default())?;
         Ok(write_configs(staging, &members, destination)?)
     })
 }
@@ -157,9 +159,34 @@ fn write_files(
     write_json(&directory.join(SETTINGS), settings)?;
     write_certificates(directory, manufacturer, hardware)?;
     for (name, bytes) in &backup.files {
-        write(&directory.join(name), bytes)?;
+        create_parents(directory, Path::new(name))?;
+        write_unless_present(&directory.join(name), bytes)?;
     }
     Ok(())
+}
+
+/// Creates the directories that a backup's file needs. The file's `name` starts at the HSM's `directory`, and the
+/// setting `client_ca` can make it a path, such as `certs/ca.crt` or `../certs/ca.crt`.
+///
+/// A name with more than one `..` may lead out of the cluster's directory, so no directory is created for that name.
+fn create_parents(directory: &Path, name: &Path) -> Result<(), WriteError> {
+    let steps_up = name.components().filter(|step| *step == Component::ParentDir).count();
+    let path = directory.join(name);
+    match path.parent() {
+        Some(parent) if steps_up <= 1 => {
+            let created = DirBuilder::new().recursive(true).mode(0o700).create(parent);
+            created.map_err(|error| WriteError::Unwritable(parent.to_owned(), error))
+        }
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Writes a new file, unless the file exists with exactly these bytes. Fails if the file has other contents.
+///
+/// If `client_ca` is a path such as `../ca.crt`, all HSMs of a cluster share that file, and only the first writes it.
+fn write_unless_present(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
+    let existing = files::read_regular(path, files::limit::CONFIG);
+    if existing.is_ok_and(|existing| existing == bytes) { Ok(()) } else { write(path, bytes) }
 }
 
 /// Writes a new master key, and a store with the keys encrypted under it. `copy` makes the new HSM from the backup's.
