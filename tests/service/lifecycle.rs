@@ -196,6 +196,36 @@ async fn an_hsm_that_exits_is_degraded_and_then_restarted() {
 
 /// Every later release must open this file too.
 #[tokio::test(flavor = "multi_thread")]
+async fn untagging_between_pages_skips_no_tag() {
+    let fixture = Fixture::open().await;
+    let id = fixture.new_cluster().await;
+    // The last two keys are too long for a token, and differ only at their end.
+    let long = "鍵".repeat(127);
+    let keys = ["a".to_owned(), "b".to_owned(), "c".to_owned(), format!("{long}1"), format!("{long}2")];
+    let tags: Vec<_> = keys.iter().map(|key| json!({"Key": key, "Value": ""})).collect();
+    fixture.call(Operation::TagResource, json!({"ResourceId": id, "TagList": tags})).await;
+
+    // An earlier release returned this token after the first tag.
+    let earlier = json!({"ResourceId": id, "NextToken": "dDAwMDAw"});
+    let rest = fixture.call(Operation::ListTags, earlier).await;
+    assert_eq!(rest["TagList"][0]["Key"], "b");
+
+    let mut input = json!({"ResourceId": id, "MaxResults": 1});
+    let mut listed = Vec::new();
+    for _ in &keys {
+        let page = fixture.call(Operation::ListTags, input.clone()).await;
+        let key = page["TagList"][0]["Key"].as_str().unwrap().to_owned();
+        fixture.call(Operation::UntagResource, json!({"ResourceId": id, "TagKeyList": [key]})).await;
+        listed.push(key);
+        input["NextToken"] = page["NextToken"].clone();
+    }
+    assert!(input["NextToken"].is_null(), "{input}");
+    listed[3..].sort();
+    assert_eq!(listed, keys);
+    fixture.account.unwrap().close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_account_of_the_first_version_opens() {
     let mut fixture = Fixture::open().await;
     fixture.account.take().unwrap().close().await;

@@ -5,14 +5,19 @@
 
 use std::fmt::Display;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::BASE64URL_NOPAD;
 
 use crate::error::ApiError;
-use crate::model::names::NextToken;
+use crate::model::names::{NextToken, TagKey};
+
+/// A sort key holds the characters of a tag's key that begin within this many bytes.
+const TAG_KEY_BYTES: usize = 128;
 
 /// An item's sort key. Keys are compared as text, so the numbers in them are padded with zeros.
 ///
-/// The first letter identifies the sort order: `o` for oldest first, `n` for newest first, and `t` for tags.
+/// The first letter identifies the sort order: `o` for oldest first, `n` for newest first, `k` for tags by key, and
+/// `t` for tags by position.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SortKey(String);
 
@@ -30,8 +35,23 @@ impl SortKey {
         Self(format!("n{:020}{id}", u64::MAX.saturating_sub(created)))
     }
 
+    /// Returns the sort key of a tag, which does not depend on the resource's other tags.
+    ///
+    /// A tag's key may have 128 characters of up to four bytes each, which would not fit in the 256 characters of a
+    /// `NextToken`. So a long key is cut short, and its hash tells it from other keys that begin alike.
+    pub(super) fn tag(key: &TagKey) -> Self {
+        let key = key.as_str();
+        let kept = key.char_indices().take_while(|(offset, _)| *offset < TAG_KEY_BYTES);
+        let start: String = kept.map(|(_, character)| character).collect();
+        if start == key {
+            return Self(format!("k{key}"));
+        }
+        let hash = BASE64URL_NOPAD.encode(digest(&SHA256, key.as_bytes()).as_ref());
+        Self(format!("k{start}{hash}"))
+    }
+
     /// Returns the key of the tag at this position in a resource's list of tags. A tag's key thus changes when an
-    /// earlier tag is added or removed.
+    /// earlier tag is added or removed, so use this only to continue from a token for which [`holds_position`] is true.
     pub(super) fn number(number: usize) -> Self {
         Self(format!("t{number:05}"))
     }
@@ -65,9 +85,14 @@ pub(super) fn page<T>(
     Ok((all.into_iter().take(max).map(|(_, item)| item).collect(), next_token))
 }
 
+/// Returns whether `token` holds the position of a tag, as the tokens of earlier releases do.
+pub(super) fn holds_position(token: &NextToken) -> bool {
+    decode_token(token).is_some_and(|sort_key| sort_key.0.starts_with('t'))
+}
+
 fn decode_token(token: &NextToken) -> Option<SortKey> {
     let bytes = BASE64URL_NOPAD.decode(token.as_str().as_bytes()).ok()?;
-    String::from_utf8(bytes).ok().filter(|sort_key| sort_key.starts_with(['o', 'n', 't'])).map(SortKey)
+    String::from_utf8(bytes).ok().filter(|sort_key| sort_key.starts_with(['o', 'n', 'k', 't'])).map(SortKey)
 }
 
 #[cfg(test)]
