@@ -72,6 +72,24 @@ fn half_of_the_tokens_are_kept_for_officers() {
     assert!(sim.send(OFFICER, GetToken { service, name, key: KeyHandle(0) }).is_ok());
 }
 
+#[test]
+fn an_officers_expired_token_makes_no_room_in_the_half_for_keys() {
+    let (mut sim, key, _) = with_two_keys();
+    let service = Service::UserManagement;
+    sim.world.apply(vec![Event::MValueSet { service, m: 2 }]);
+    sim.send(OFFICER, GetToken { service, name: "officer".to_owned(), key: KeyHandle(0) }).unwrap();
+    sim.world.wait(11);
+    for _ in 0..MAX_TOKENS / 2 {
+        get(&mut sim, "alice", key).unwrap();
+    }
+    assert_eq!(get(&mut sim, "alice", key), Err(Refusal::TooManyTokens));
+    // Once the tokens for the key have expired too, one of those is evicted.
+    sim.world.wait(11);
+    get(&mut sim, "alice", key).unwrap();
+    let rows = sim.send(ALICE, ListTokens).unwrap();
+    assert_eq!(rows.iter().filter(|row| row.about.key == key).count(), MAX_TOKENS / 2);
+}
+
 fn get(sim: &mut Simulation, name: &str, key: KeyHandle) -> Result<Vec<u8>, Refusal> {
     let session = if name == "bob" { BOB } else { ALICE };
     let get = GetToken { service: Service::UseKey, name: name.to_owned(), key };

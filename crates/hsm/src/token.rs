@@ -196,18 +196,19 @@ impl Context<'_> {
     }
 
     /// Returns the ID of an expired token to evict if there is no room for the requested token, or `None` if there is
-    /// room. Fails if there is no room and no token has expired.
+    /// room. Fails if there is no room, and no expired token would make room.
     fn token_to_evict(&self, op: &GetToken) -> Result<Option<u32>, Refusal> {
         let held = &self.hsm.tokens.held;
         let is_for_key = |held: &&HeldToken| held.token.about.key != NO_KEY;
         // Tokens for keys get only half of the capacity. The other half is reserved for crypto officers, because any
         // crypto user can create a key that needs approvals, and request tokens for it.
-        let is_full = held.len() >= MAX_TOKENS
-            || (op.key != NO_KEY && held.values().filter(is_for_key).count() >= MAX_TOKENS / 2);
-        if !is_full {
+        let exceeds_half = op.key != NO_KEY && held.values().filter(is_for_key).count() >= MAX_TOKENS / 2;
+        if !exceeds_half && held.len() < MAX_TOKENS {
             return Ok(None);
         }
-        let expired = held.iter().find(|(_, held)| held.is_expired(self.env.now));
+        // If the half for keys is full, evicting a crypto officer's token would make no room in that half.
+        let makes_room = |held: &HeldToken| !exceeds_half || is_for_key(&held);
+        let expired = held.iter().find(|(_, held)| held.is_expired(self.env.now) && makes_room(held));
         expired.map(|(id, _)| Some(*id)).ok_or(Refusal::TooManyTokens)
     }
 
