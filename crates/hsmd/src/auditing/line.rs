@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use hsm::audit::{AuditRecord, KeyField, Opcode};
 use hsm::{CommandCount, SessionId};
-use protocol::Refusal;
-use protocol::key::KeyHandle;
+use protocol::key::{KeyHandle, ShareKey};
 use protocol::user::UserType;
+use protocol::{Operation, Refusal};
 
 /// The fields of a line. `time`, `command` and `result` repeat `usecs`, `opcode` and `response` as text, for people.
 #[derive(Serialize, Deserialize)]
@@ -102,6 +102,11 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         (0, _) => KeyField::Public,
         (private, _) => KeyField::PublicOf(KeyHandle(private)),
     });
+    // The hash of a record about sharing covers only `key`, so the chain would not reveal a second handle that was
+    // added to the line. An HSM never writes two handles there, because sharing creates no pair.
+    if Some(line.opcode) == ShareKey::OPCODE && matches!(field, Some(KeyField::PublicOf(_))) {
+        return None;
+    }
 
     let record = AuditRecord {
         sequence: line.sequence,
@@ -180,5 +185,16 @@ mod tests {
         {
             assert_eq!(read(&line.replacen(from, to, 1)), None, "{from}");
         }
+    }
+
+    #[test]
+    fn a_line_about_sharing_cannot_name_a_pair() {
+        let sharing = |field| AuditRecord { opcode: Opcode(0x12), user: None, field, ..record() };
+        for field in [None, Some(KeyField::Private), Some(KeyField::Public)] {
+            assert_eq!(read(&write(&sharing(field))), Some(sharing(field)));
+        }
+        let line = write(&sharing(Some(KeyField::Private)));
+        let altered = line.replace(r#""private_key":6,"public_key":0"#, r#""private_key":99,"public_key":6"#);
+        assert_eq!(read(&altered), None, "{altered}");
     }
 }
