@@ -105,6 +105,7 @@ use round::{DryRun, Execute, RoundKind};
 pub struct Cluster {
     pub(crate) servers: Vec<Server>,
     limits: Limits,
+    /// The flag that Ctrl-C or a signal raises to end the wait for the servers.
     interrupt: Interrupt,
     /// After an interrupt, a request is abandoned only once it has been waiting for this long.
     grace: Duration,
@@ -112,15 +113,18 @@ pub struct Cluster {
     kept_logins: BTreeMap<usize, KeptLogin>,
     /// The servers whose responses are outstanding.
     pending: PendingServers,
+    /// How long a request waits for a slow server before the caller proceeds without that server.
     pub(crate) wait_policy: WaitPolicy,
     /// The timer of the wait policy. It is reused between calls, because resetting a timer is cheaper than registering
     /// one.
     timer: Option<Pin<Box<Sleep>>>,
     /// Whether an HSM has ended a login on a connection that is still open.
     pub(crate) was_logged_out: bool,
-    /// The contents of the quorum token files whose approvals were submitted, and whose tokens may still be unused.
+    /// The contents of the quorum token files whose approvals were submitted, and whose tokens may still be unused. A
+    /// file has a token for each HSM. When one HSM has used its token, the client deletes the file's other tokens, so
+    /// that they cannot approve the operation again.
     pub(crate) approved: Vec<Vec<u8>>,
-    /// If this is set, a new connection fails if it leads to any other cluster.
+    /// The only cluster that new connections may lead to, or `None` if there is no such restriction.
     pub(crate) pinned: Option<ClusterIdentity>,
     /// Whether a new connection fails if it leads to the HSM or the cluster of another server: see
     /// [`pin_servers`](Self::pin_servers).

@@ -19,7 +19,8 @@ pub struct Config {
     #[serde(default)]
     scard: Scard,
     servers: Vec<ServerConfig>,
-    /// The directory in which the file was generated. See the module `relocation`.
+    /// The directory in which the file was generated. If the file has moved since, the module `relocation` uses this
+    /// directory to find a CA certificate that has moved along with the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     created_in: Option<PathBuf>,
     #[serde(skip)]
@@ -117,7 +118,7 @@ impl Config {
             .require_address(path)
     }
 
-    /// Rejects a file that still contains the placeholder address.
+    /// Rejects a packaged file that has not been configured yet: a host name is still `%%HSM_IP_ADDRESS%%`.
     pub(super) fn require_address(self, path: &Path) -> Result<Self, ConfigError> {
         let hostnames = self.servers().map(|server| server.hostname.as_str());
         placeholder::refuse(path, hostnames, "`configure --cmu IP`")?;
@@ -131,6 +132,7 @@ impl Config {
     ///
     /// Fails unless the text is a valid configuration with an enabled server.
     pub fn from_text(path: &Path, text: &str) -> Result<Self, ConfigError> {
+        // `Lenient` tolerates some text that is not JSON, such as comments and trailing commas, and warns about it.
         let mut lenient = Lenient::read(text);
         let mut config = Self::parse(&mut lenient).map_err(|message| {
             ConfigError::Invalid(path.to_owned(), explain(text, &[Format::Console], message))
@@ -242,7 +244,8 @@ impl ServerConfig {
         self.name.as_deref().unwrap_or(&self.hostname)
     }
 
-    /// Returns the path of the cluster's CA certificate.
+    /// Returns the path of the cluster's CA certificate: the path in `e2e_encryption`, or else the entry's own
+    /// `owner_cert_path`, or else AWS's default.
     #[must_use]
     pub fn owner_cert_path(&self) -> &Path {
         let nested = self.e2e_encryption.as_ref().map(|e2e| &e2e.owner_cert_path);
