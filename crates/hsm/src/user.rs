@@ -3,6 +3,9 @@
 //!
 //! The user types are AWS's: the crypto officer (CO) manages users, the crypto user (CU) owns keys, the PRECO is a
 //! preliminary CO, and the appliance user (AU) comes with the HSM.
+//!
+//! Each rule implements `Decide`: it works out a request's reply and its *events*, without changing the HSM. Applying
+//! the events later makes the change. The caller's permissions have been checked before a rule runs.
 
 use serde::{Deserialize, Serialize};
 
@@ -141,9 +144,11 @@ impl Decide for CreateUser {
 fn already_exists_error(create: &CreateUser, context: &Context<'_>, user: &User) -> RuleError {
     let caller = context.user().ok().map(|(id, _)| id);
     let earlier_creation = context.hsm.committed.last(&create.clone().into_request());
-    let credentials = earlier_creation.and_then(|created| created.gave.as_ref());
-    let caller_set_password =
-        credentials.is_some_and(|given| Some(given.by) == caller && given.are_those_of(user));
+    let given_credentials = earlier_creation.and_then(|created| created.gave.as_ref());
+    let caller_set_password = given_credentials.is_some_and(|credentials| {
+        let given_by_caller = Some(credentials.by) == caller;
+        given_by_caller && credentials.are_those_of(user)
+    });
     if !caller_set_password || create.second_factor.is_some() {
         return Refusal::UserExists.into();
     }
@@ -152,6 +157,7 @@ fn already_exists_error(create: &CreateUser, context: &Context<'_>, user: &User)
         Ok(true) if user.has_second_factor() => Refusal::CreatedWithSecondFactor.into(),
         Ok(true) => Refusal::CreatedAlready.into(),
         Ok(false) => Refusal::UserExists.into(),
+        // Comparing is slow, so the error requests that work, and the request is then decided again.
         Err(work) => work.into(),
     }
 }
@@ -168,6 +174,7 @@ impl Decide for DeleteUser {
         if context.hsm.keys.owns_any(id) {
             return Err(Refusal::UserOwnsKeys.into());
         }
+        // Enough COs must remain to reach every quorum.
         context.hsm.check_dispensable(user)?;
 
         Ok(Accepted::with_event(Event::UserDeleted(id)))
@@ -254,12 +261,13 @@ impl Hsm {
         self.users.insert(id, user);
     }
 
-    /// Deletes a user. Each key that was shared with the user loses that share, and so gets a new version.
+    /// Deletes a user. Each key that was shared with the user loses that share, and so gets a new version for
+    /// replication.
     pub(super) fn remove_user(&mut self, id: UserId) {
         self.track_changes(&self.keys.shared_with(id), |hsm| hsm.erase_user(id));
-        // A key's history normally records the operation that changed the key, so that an HSM that receives the change
-        // by replication can answer a retry as done. That would be wrong here, because that HSM has not deleted the
-        // user yet.
+        // A key's history normally records the operation that changed the key. Another HSM that receives the key
+        // by replication can then answer a retry of that operation as done. That would be wrong here, because the other
+        // HSM has not deleted the user yet. `clear_touched` keeps the operation out of these keys' histories.
         self.histories.clear_touched();
     }
 

@@ -2,6 +2,9 @@
 //!
 //! Opening a link has three phases: the TCP connection, the TLS handshake, and the hello, in which the two sides agree
 //! on a protocol version. The link then carries one call at a time.
+//!
+//! The protocol versions are named [`FIRST`], [`SECOND`] and so on, and [`VERSION`] is the newest. Later versions
+//! append values to some messages, in the same frame. The appended values are called the *trailer*.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
@@ -147,8 +150,9 @@ impl Link {
 
     /// Connects to an HSM of an earlier release.
     ///
-    /// An HSM that announces version 1 may really have version 2. To find out, this function sends `DescribePartition`,
-    /// which version 2 added. An HSM of version 1 closes the connection at that, so the link is then opened again.
+    /// An HSM that announces version 1 may really have version 2. To find out, this function sends a dry run of
+    /// `DescribePartition`, which version 2 added. An HSM of version 1 closes the connection when it gets that request,
+    /// so the link is then opened again.
     async fn open_older(
         version: u16,
         address: &Address,
@@ -225,7 +229,8 @@ impl Link {
         self.version
     }
 
-    /// Returns what the HSM has reported with its last response, or `None` if it is too old to report anything.
+    /// Returns the notice of the HSM's last response, which says whether the cluster's list of HSMs has changed.
+    /// Returns `None` if the link's protocol version is older than 12, which added notices.
     #[must_use]
     pub fn notice(&self) -> Option<Notice> {
         (self.version >= TWELFTH).then_some(self.notice)
@@ -335,8 +340,8 @@ async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     let name = (host.to_owned(), port);
     let look_up = move || name.to_socket_addrs().map(Vec::from_iter);
     let (sender, receiver) = oneshot::channel();
-    let on_thread = look_up.clone();
-    match thread::Builder::new().spawn(move || drop(sender.send(on_thread()))) {
+    let look_up_on_thread = look_up.clone();
+    match thread::Builder::new().spawn(move || drop(sender.send(look_up_on_thread()))) {
         Ok(_) => receiver.await.map_err(io::Error::other)?,
         Err(_) => look_up(),
     }
@@ -375,6 +380,7 @@ async fn exchange_hello(
     Ok((welcome.hsm_id, cluster_type, cluster_id))
 }
 
+/// Sends one encoded call, and reads its response and the notice in the response's trailer.
 async fn exchange<T: DeserializeOwned>(
     frames: &mut Frames<TlsStream<NoSigpipeStream>>,
     call: Bytes,

@@ -2,7 +2,7 @@
 //!
 //! A change has two rounds. In the *dry run*, each server checks the request and *reserves* what it affects, such as
 //! one key, so that no other client's change comes in between. The *commit* then makes the change. No server commits
-//! before all have passed the dry run, or were left out.
+//! before all have passed the dry run, or the caller's [`Supervisor`] has left out those that failed.
 
 use std::mem::replace;
 use std::time::Instant;
@@ -133,6 +133,9 @@ impl Cluster {
         self.prepare_reserving(scope, request, supervisor, Reservation::Take).await
     }
 
+    /// Runs the dry run, and lets the supervisor decide about each server that fails. `reservation` is `Take` at first,
+    /// and `Retake` when the dry run is repeated. The only difference is that a test's injected fault, which is due
+    /// after a number of requests, does not count `Retake`.
     async fn prepare_reserving<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -231,7 +234,7 @@ impl Cluster {
         request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
     ) -> Result<K::Reply, (ServerError, Choice)> {
-        let mut in_doubt = None;
+        let mut no_answer_error = None;
         loop {
             let error = match result {
                 Ok(reply) => return Ok(reply),
@@ -248,10 +251,10 @@ impl Cluster {
                 // The server may have made the change, and only a later success settles that. A later refusal does not,
                 // because the lost call may still be under way and succeed afterwards. So this error is returned in
                 // place of later ones.
-                in_doubt = Some(error.clone());
+                no_answer_error = Some(error.clone());
             }
             if choice != Choice::Retry {
-                return Err((in_doubt.unwrap_or(error), choice));
+                return Err((no_answer_error.unwrap_or(error), choice));
             }
 
             result = self.retry::<O, K>(number, request, supervisor).await;
@@ -270,12 +273,13 @@ impl Cluster {
         let mut reconnected = self.reconnect(&[number]).await.pop().map(|(_, outcome)| outcome);
         let result = self.call_one::<O, K>(number, request).await;
 
+        // `resume_login` repeats the login from `keep_login`. `Ok(None)` means that no login was repeated.
         let resumed = match result {
             Err(ServerError::Refused(Refusal::NotLoggedIn)) => self.resume_login(number).await,
             _ => Ok(None),
         };
 
-        // `was` names a user who has to log in again, which is no longer true if the login was resumed.
+        // The outcome's `was` tells the supervisor who has to log in again. After a resumed login, nobody has to.
         if let (Ok(Some(_)), Some(ReconnectOutcome::Trusted { was })) = (&resumed, &mut reconnected) {
             *was = None;
         }

@@ -1,5 +1,8 @@
-//! The core has the HSM and its store, and is used by one owner at a time. It decides a request, commits the events to
-//! the store, applies them to the HSM, and responds, always in that order.
+//! The core has one HSM's state and its store, and is used by one caller or task at a time.
+//!
+//! The core first *decides* a request: it works out the response and the *events* that make the change, without
+//! changing the HSM. It then commits the events to the store, applies them to the HSM, and responds, always in that
+//! order.
 //!
 //! Requests that are served together form a batch. They are decided on a copy of the HSM, and share one commit, so that
 //! one fsync serves all of them. If the store fails, the copy is dropped. The HSM in memory is then as it was, and
@@ -37,12 +40,13 @@ const MAX_BATCH: usize = 256;
 /// An HSM and its store.
 pub(super) struct Core {
     hsm: Hsm,
-    /// The state that readers see.
+    /// The copy of the state that reads use, so that they need not go through the core.
     published: Arc<PublishedState>,
     /// Whether the published state is current.
     is_published: bool,
     store: SharedStore,
-    /// The decisions that a temporary HSM has acknowledged, but not written yet.
+    /// The decisions that a temporary HSM has acknowledged, but not written yet. The store of a temporary HSM is
+    /// deleted when the process exits, so bookkeeping such as audit records can wait for a later commit.
     deferred: Deferred,
     /// The store's file; `None` for a store in memory.
     path: Option<PathBuf>,
@@ -182,8 +186,9 @@ impl Core {
         if self.recovery.is_none() {
             self.published.renumber(hsm, &attempt, &env, &mut decision);
         }
-        let timestamps = hsm.timestamps(&attempt.request, &decision, env.now);
-        decision.events.extend(timestamps);
+        let key_timestamps = hsm.timestamps(&attempt.request, &decision, env.now);
+        decision.events.extend(key_timestamps);
+        // A violation is a request that this HSM executes although a cluster at AWS would reject it.
         self.published.count_violations(hsm, &attempt, &decision);
 
         let Decision { verdict, mut events, by_stranger: unauthenticated_command } = decision;
@@ -192,6 +197,7 @@ impl Core {
         {
             self.unauthenticated.count(command, *address);
         }
+        // A decision that only issues or uses up a second-factor challenge is applied at once, without a commit.
         batch.apply_challenges(&mut self.hsm, &mut events);
 
         // If the store has failed, the dry run of a change must wait for the store too. If this HSM passed the dry run,
@@ -200,6 +206,7 @@ impl Core {
             && attempt.request.effect() == Effect::Change
             && !matches!(verdict, Verdict::Refused(_));
         match &mut self.recovery {
+            // A lasting event is one that outlives a restart, and so must be stored.
             Some(recovery) if passes_dry_run || events.iter().any(Event::is_lasting) => {
                 recovery.wait_for_store((attempt, sender));
             }
@@ -207,6 +214,8 @@ impl Core {
         }
     }
 
+    /// Decides a change that no client has requested, as for replication, and adds it to the batch. `rule` returns the
+    /// events of the change. If the store has failed, the change is refused instead of waiting.
     fn transact(&self, rule: Transaction, sender: oneshot::Sender<Result<(), Refusal>>, batch: &mut Batch) {
         let hsm = batch.next.as_ref().unwrap_or(&self.hsm);
         let decided = match &self.recovery {
@@ -243,7 +252,8 @@ impl Core {
         }
     }
 
-    /// Commits a batch, publishes the new state, and sends the responses.
+    /// Commits a batch, publishes the new state, and sends the responses. `next` is the copy of the HSM that has the
+    /// batch's changes, or `None` if the batch changes nothing.
     fn finish(&mut self, Batch { mut decided, next }: Batch) {
         let stored = decided.iter_mut().map(|decision| mem::take(&mut decision.stored));
         let is_durable = match next {

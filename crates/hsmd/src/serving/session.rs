@@ -88,7 +88,8 @@ const MAX_ATTEMPTS: usize = 8;
 
 /// Serves a connection until either side closes it or the HSM stops. A request in progress gets its response.
 ///
-/// `hang_up` is cancelled when an injected fault closes the connection.
+/// `hang_up` is cancelled when an injected fault closes the connection. `tracked` records the connection's progress
+/// toward a login. If too many connections have no login, the HSM *evicts* one of them, that is, closes it.
 pub(super) async fn serve(
     stream: TlsStream<TcpStream>,
     client_address: IpAddr,
@@ -175,6 +176,7 @@ async fn exchange_hello(
     let hello: Hello = frame::decode(&hello.ok_or(SessionError::HungUp)??)?;
 
     let version = match hello.version {
+        // `PEER` is version 1 with the bit that marks a member. The welcome has the version without that bit.
         replication::PEER => FIRST,
         version @ FIRST..VERSION => version,
         _ => VERSION,
@@ -205,9 +207,11 @@ async fn serve_calls(
     Client { session, version, has_certificate }: Client,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
-    // This connection's recent password hashes. The more it has had, the longer it waits in the queue for hashing.
+    // The more passwords the HSM has recently hashed for this connection, the longer the connection waits in the queue
+    // for hashing.
     let mut hashes = RecentHashes::default();
     let mut reservation = None;
+    // The list of members that this client last got. Once that list is out of date, each response has a notice.
     let mut listed_members = ListedMembers::default();
 
     loop {
@@ -216,9 +220,10 @@ async fn serve_calls(
             () = stop.cancelled() => return Ok(()),
         };
         let Some(frame) = frame else { return Ok(()) };
+        // The terms are the call's preconditions: which keys its handles must refer to, and what to reserve or release.
         let (call, terms) = frame::decode_call(&frame)?;
         let fault = trigger_fault(frames, &terms, shared).await?;
-        let may_close = damage::may_close_after(&call.request, &terms);
+        let fault_may_close = damage::may_close_after(&call.request, &terms);
 
         // A login raises the size limit of frames, but only `InsertKeys` may use the extra room.
         if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
@@ -250,10 +255,11 @@ async fn serve_calls(
         let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
 
+        // `as_known_to` replaces or leaves out what a client of this version could not read.
         let response = listed_members.encode(&as_known_to(version, response), version, &shared.engine)?;
         // The fault `ClosesBefore` closes the connection before the next request, that is, right after this response.
         // Ask the gate before responding, because the client may react to the response by injecting the next fault.
-        let closes_after = fault.is_none() && may_close && shared.gate.closes_after_response();
+        let closes_after = fault.is_none() && fault_may_close && shared.gate.closes_after_response();
         let fault = if closes_after { Some(Fault::ClosesBefore) } else { fault };
         let sent = timeout(shared.limits.call, respond(frames, response, fault)).await;
         sent.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
@@ -279,8 +285,8 @@ fn track_login(
     }
 }
 
-/// Counts a request toward an injected fault that is due after a number of requests. If the fault is now due, this
-/// function fails if the fault drops the request, and otherwise returns the fault, for [`respond`] to apply.
+/// Counts a request toward an injected fault that is due after a number of requests. Returns `None` if no fault is due.
+/// A fault that drops the request makes this function fail. Any other fault is returned, for [`respond`] to apply.
 async fn trigger_fault(
     frames: &mut Frames<TlsStream<TcpStream>>,
     terms: &Terms,
@@ -388,6 +394,7 @@ async fn execute_with_reservation<'a>(
     } else {
         terms.reservation = None;
     }
+    // A test may have made the HSM busy, so that it refuses cryptographic requests.
     shared.gate.throttle(&call.request)?;
 
     // Only a commit of the reserved resource can use the previous reservation. Any other call drops and so releases it.
