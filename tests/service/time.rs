@@ -72,7 +72,7 @@ async fn backups_are_created_daily_and_all_but_the_last_expire() {
     let mut fixture = Fixture::open().await;
     let id = fixture.active_cluster().await;
     let week = json!({"ClusterId": id, "BackupRetentionPolicy": {"Type": "DAYS", "Value": "7"}});
-    fixture.call(Operation::ModifyCluster, week).await;
+    assert_eq!(fixture.call(Operation::ModifyCluster, week).await["Cluster"]["State"], "ACTIVE");
     let first = wait_for_another(&fixture, &[]).await;
     let second = wait_for_another(&fixture, std::slice::from_ref(&first)).await;
     fixture.call(Operation::ModifyBackupAttributes, json!({"BackupId": first, "NeverExpires": true})).await;

@@ -143,7 +143,7 @@ impl Core {
         Ok(InitialState { phase, certificate, family: family.clone() })
     }
 
-    /// Describes a cluster for the response to an operation that has changed it.
+    /// Describes a cluster for the response to an operation that has begun a transition, such as its creation.
     pub(super) fn cluster_output(&self, state: &State, id: &ClusterId) -> Result<ClusterOutput, ApiError> {
         let cluster = state.clusters.get(id).ok_or_else(|| ApiError::internal("the cluster is gone"))?;
         let mut moment = self.moment();

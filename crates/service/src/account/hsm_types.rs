@@ -67,7 +67,10 @@ impl Core {
                     cluster.retention_days = retention_days;
                 }
             });
-            return self.cluster_output(&*changed.await?, &id);
+            // No transition begins, so the response shows the cluster's present state.
+            let state = changed.await?;
+            let cluster = self.describe_cluster(&id, state.cluster(&region, &id)?, self.moment())?;
+            return Ok(ClusterOutput { cluster });
         };
 
         let step = type_change_step(&id, cluster, &wanted, self.now())?;
