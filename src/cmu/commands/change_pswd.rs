@@ -37,8 +37,9 @@ impl Action for ChangePswd {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
-        // Check first, so that the operator does not type a password for a command that cannot succeed. For a program
-        // that expects the prompts of AWS's CMU, the `check_` functions leave invalid input for the HSMs to reject.
+        // Check first, so that the operator does not type a password for a command that cannot succeed. But a program
+        // that was written for AWS's CMU waits for the prompts, and expects the error only afterwards. If such a
+        // program may be typing, the `check_` functions accept any input, and the HSMs reject what is invalid.
         check_type(session.console, user_type)?;
         if let Some(file) = &second_factor {
             file.must_be_free()?;
@@ -64,8 +65,9 @@ impl Action for ChangePswd {
             },
             ..Change::new(COMMAND.name, repeat_line, "listUsers")
         };
-        // If the outcome on a server is unknown, the operator is told how to find it out. `listUsers` shows whether a
-        // PRECO has become a CO. Any other new password shows only in a CO's `compareHSM`, which fails in server mode.
+        // If the outcome on a server is unknown, `change.verification` tells the operator how to find it out. A PRECO
+        // becomes a CO, which `listUsers` shows. For any other user, only `compareHSM` shows that a password differs.
+        // Only a CO can compare users, and only outside server mode.
         if user_type != UserType::PreCo {
             let is_officer = logged_in.as_ref().is_some_and(|user| user.user_type == UserType::Co);
             let line = match session.pinned {
@@ -85,7 +87,8 @@ impl Action for ChangePswd {
             }
         };
 
-        // Update what the session remembers for repeating a login, and for advice on logins.
+        // The console keeps the login's password in order to log in again later. It also records which servers refuse
+        // that password, in order to give advice. Update both for each server that has made the change.
         for number in session.scope() {
             if matches!(session.tally.row(number), Some(Row::Done(_))) {
                 session.cluster.password_changed(number, &operation);

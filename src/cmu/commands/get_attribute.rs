@@ -38,8 +38,8 @@ struct GetAttribute {
 
 impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        // Some printed values, such as the key check value, depend on the key and may differ from run to run. Record
-        // this key and, below, those values, because transcripts must allow for them.
+        // Some printed values, such as the key check value, depend on the key and may differ from run to run. A saved
+        // session (a transcript) needs wildcards in their place, so record the key here, and those values below.
         session.result.follows_from(Origin::Key(self.handle));
         let Self { handle, wanted, file } = *self;
         let report = Report { name: COMMAND.name, separator: "\n", file };

@@ -46,6 +46,7 @@ struct GetCert {
 
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        // A saved session (a transcript) is compared with later runs. Record that the result depends on the cluster.
         session.result.follows_from(Origin::Cluster);
         if session.pinned.is_none() {
             return Err(Stop::not_in_server_mode());
@@ -54,6 +55,7 @@ impl Action for GetCert {
         for (number, response) in send_to_all(session, GetCertificate { kind: self.kind })? {
             match response {
                 Ok(certificate) => {
+                    // A server that is not authenticated can send anything, so save only a well-formed certificate.
                     let certificate =
                         certificate.checked().map_err(|error| Stop::failed(error.to_string()))?;
                     self.file.write(&certificate.pem())?

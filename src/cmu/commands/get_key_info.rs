@@ -61,7 +61,8 @@ fn format_key_info(server: &Server, key: &KeyDescription) -> String {
 }
 
 /// Returns the line that says how many users must approve the key's use (M), or nothing if M is at most 1. If the key
-/// has been unshared since its creation, its remaining users (N) may be fewer than M.
+/// has been unshared since its creation, its remaining users (N) may be fewer than M. The line then says that the key
+/// is unusable.
 fn approvals_line(key: &KeyDescription) -> String {
     let needed = usize::from(key.m_value);
     // The owner can approve, too.

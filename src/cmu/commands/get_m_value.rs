@@ -1,4 +1,5 @@
-//! The `getMValue` command.
+//! The `getMValue` command. A *service* is a class of operations, such as user management, and its *M value* is the
+//! number of approvals that each of those operations needs.
 
 use crate::cmu::arguments::{SERVICE, parse_service};
 use crate::cmu::fan_out::read::read_and_print;

@@ -18,7 +18,7 @@ the user who is logged in there from this console.",
     example: "info server 0",
     permission: None,
     build: |args| match args.surplus() {
-        // The number must follow the word `server`, so `info 0` is an error.
+        // The number must follow the word `server`. In `info 0`, the `0` is a surplus word, which is an error.
         Some(word) if !args.has(&NUMBER) => Err(args.invalid(&NUMBER, word, "the word server")),
         Some(_) | None => Ok(Box::new(Info { number: args.optional_value(&NUMBER, ParsedArgs::number)? })),
     },
@@ -55,6 +55,7 @@ impl Action for Info {
             }
         }
         session.console.print(&text);
+        // If the servers form several clusters, say which servers belong together.
         session.hint_at_clusters();
         result
     }

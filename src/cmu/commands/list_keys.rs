@@ -88,7 +88,8 @@ struct KeyTable {
 /// A key as one server has it. Users are given by name, because their IDs differ between servers.
 #[derive(PartialEq)]
 struct KeyVersion {
-    /// Tells two different keys with the same handle apart from two versions of the same key.
+    /// A hash of the key's immutable properties. If two servers have different hashes for a handle, they have two
+    /// different keys, and not two versions of one key.
     identity: [u8; 16],
     class: KeyClass,
     key_type: KeyType,
@@ -129,7 +130,8 @@ impl KeyTable {
         }
     }
 
-    /// Returns the rows of the keys whose labels contain a word, ignoring letter case.
+    /// Returns the rows of the keys whose labels contain a word, ignoring letter case. If one version of a handle
+    /// matches, all of its versions get a row.
     fn rows(&self, word: &str) -> Vec<KeyRow<'_>> {
         let word = word.to_lowercase();
         let mut rows = Vec::new();
@@ -210,6 +212,7 @@ fn format_table(servers: &[usize], rows: &[KeyRow<'_>]) -> String {
             text.push_str(&format!("{cell:width$}  "));
         }
         if label.is_empty() {
+            // Without a label, the line would end in padding.
             text.truncate(text.trim_end().len());
         }
         text.push_str(label);

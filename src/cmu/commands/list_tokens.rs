@@ -25,7 +25,8 @@ struct ListTokens;
 
 impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        // Record for transcripts that the number after this label differs from run to run.
+        // The number after this label differs from run to run. Record that, so that a saved session (a transcript) can
+        // have a wildcard in its place.
         session.result.measured("Token Validity");
         let mut result = Ok(());
         for (number, response) in send_to_all(session, quorum::ListTokens)? {

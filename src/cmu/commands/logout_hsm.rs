@@ -20,6 +20,7 @@ struct LogoutHsm;
 
 impl Action for LogoutHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        // Wipe the credentials that the console has kept, so that it cannot log in again by itself.
         for number in session.scope() {
             session.cluster.forget_login(number);
         }

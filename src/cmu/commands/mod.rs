@@ -1,6 +1,21 @@
 //! The console's commands, each in its own file, and the table that lists them.
 //!
-//! Each file declares a `COMMAND`, whose `build` parses the arguments into an [`Action`].
+//! Each file declares a `COMMAND`, whose `build` parses the arguments into an [`Action`]. The action's `run` does the
+//! work. Its `check` is for `--syntax-check`, which checks a script without contacting an HSM.
+//!
+//! These names recur in the commands:
+//!
+//! | Name | Meaning |
+//! | --- | --- |
+//! | AWS's CMU | AWS's own `cloudhsm_mgmt_util`, whose prompts and output the console reproduces |
+//! | `session.pinned` | the one server that commands go to in *server mode*, or `None` in *global mode* |
+//! | `session.scope()` | the numbers of the servers that the command goes to |
+//! | `session.tally` | the command's result on each server, for the exit code and `--output json` |
+//! | `session.result` | what the command has changed, and which printed values may differ in the next run |
+//! | `Change` | a change that gets a dry run on every server in scope, and is then committed |
+//! | `repeat_line` | the command line that the operator is told to run on a server that has missed a change |
+//! | `verify_command` | the command that the operator is told to run if the outcome of a change is unknown |
+//! | transcript | a saved session that later runs are compared with |
 
 mod approve_token;
 mod change_pswd;

@@ -57,7 +57,7 @@ impl Action for SyncUser {
 struct UserCopy {
     /// The user's ID on the source.
     id: UserId,
-    /// The type that `name` has put into a message for the operator, or `None` until then.
+    /// The user's type, as the method `name` has shown it to the operator. This is `None` until then.
     shown_type: Cell<Option<UserType>>,
 }
 
@@ -89,7 +89,7 @@ impl SyncCommand for UserCopy {
         format!("User {}({})", shown(&user.name), user.user_type)
     }
 
-    /// Fails if the ID has come to mean another user while the operator was being prompted.
+    /// Fails if the ID has come to mean another user while the operator was being asked to confirm a replacement.
     ///
     /// An HSM never reuses an ID, so this can only happen to a PRECO. A new password makes the PRECO a CO, whom the
     /// destination regards as a different user. If the source does not list its users, the user counts as unchanged.
@@ -108,8 +108,8 @@ impl SyncCommand for UserCopy {
         Ok(())
     }
 
-    /// Prints the result code of the extraction or the insertion, as AWS's CMU does. If no HSM has responded, there is
-    /// no code, and nothing is printed.
+    /// A copy extracts the user from the source, and then inserts the user at the destination. This prints the result
+    /// code of one of those phases, as AWS's CMU does. If no HSM has responded, there is no code to print.
     fn print_phase(&self, session: &mut Session<'_>, phase: CopyPhase, failure: Option<&ServerError>) {
         let code = match failure {
             None => 0,
