@@ -1,4 +1,4 @@
-//! The `approveToken` command.
+//! The `approveToken` command, which submits the approvers' signatures of a quorum token from `getToken`.
 
 use crate::cmu::fan_out::read::success_formatter;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -43,10 +43,8 @@ impl Action for ApproveToken {
 
         // A server that fails on one approval is not sent the later approvals. So a server that has accepted the last
         // approval has accepted them all.
-        let done: Vec<_> = commits
-            .last()
-            .into_iter()
-            .flatten()
+        let responses_to_last_approval = commits.last().into_iter().flatten();
+        let done: Vec<_> = responses_to_last_approval
             .filter(|(_, response)| response.is_ok())
             .map(|(number, _)| *number)
             .collect();

@@ -36,7 +36,8 @@ impl Action for CloseSessions {
         let Self { type_word, name } = *self;
         let repeat_line = format!("closeSessions {type_word} {name}");
         let operation = EndSessions { user_type: UserType::parse(&type_word), name };
-        Change::new(COMMAND.name, repeat_line, "listUsers").run(session, operation)
+        let verify_command = "listUsers";
+        Change::new(COMMAND.name, repeat_line, verify_command).run(session, operation)
     }
 
     fn check(&self, _: &mut SyntaxCheck) -> Result<(), Stop> {

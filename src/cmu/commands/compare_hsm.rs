@@ -2,6 +2,9 @@
 //!
 //! The command fetches each server's *inventory*, which lists its users and keys, and prints the differences. Given a
 //! source server, it also prints a *plan*: the commands that would make the other servers match the source.
+//!
+//! The command also compares *settings*: stored certificates, mutual TLS, and the numbers of approvals that operations
+//! need (M values). A plan does not cover settings.
 
 use serde_json::{Value, json};
 
@@ -61,14 +64,14 @@ The exit code is 4 if anything other than a user ID differs.",
 
 const FULL: Argument = Argument::switch("full");
 
-/// The hint for M values that differ. The hint suggests no `setMValue` command, because a value that is set too early
-/// makes the remaining repairs need approvals.
+/// The hint for M values that differ. Once an M value is set on a server, further repairs there may need approvals. So
+/// the hint gives the order of the repairs, and suggests no `setMValue` command.
 const QUORUM_ORDER: &str = "A quorum cannot be turned off. Repair in the order of the manual's quorum.md: users and \
     their registered keys first, service 4 last.";
 
 const IN_SERVER_MODE: &str = "in server mode there is only one server; use exit first";
 
-/// The rows of the screen that the differences leave free for the other messages, if no plan follows.
+/// If no plan is printed, the differences may fill the screen except for this many rows, which are for other messages.
 const ROWS_FOR_MESSAGES: usize = 8;
 
 struct CompareHsm {
@@ -106,9 +109,9 @@ impl Action for CompareHsm {
         let labels =
             Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
         print_differences(session, &differences, &labels, screen);
-        let result = print_conclusion(session, &inventories, &differences, &settings);
+        let users_and_keys_result = print_conclusion(session, &inventories, &differences, &settings);
 
-        // A person has seen the keys' labels among the differences. For other readers, a hint lists the labels.
+        // Only a person at a terminal has seen the keys' labels among the differences. Otherwise a hint lists them.
         let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
 
         if let Some(source) = source {
@@ -135,17 +138,19 @@ impl Action for CompareHsm {
                 is_plan_condensed,
             };
             hints.extend(comparison.advice(session));
-        } else if matches!(result, Err(Stop::Different)) {
+        } else if matches!(users_and_keys_result, Err(Stop::Different)) {
             hints.push(NO_SOURCE.to_owned());
         }
 
         if !differences.is_empty() || !settings.certificates.is_empty() {
+            // If the servers form several clusters, say which servers belong together.
             session.hint_at_clusters();
         }
         hints.iter().for_each(|hint| session.console.hint(hint));
         warn_of_unlisted(session, "Not compared");
 
-        result.and(conclude_settings(session, &settings))
+        // The closing lines about settings are printed even if the command has failed already.
+        users_and_keys_result.and(conclude_settings(session, &settings))
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
@@ -153,7 +158,7 @@ impl Action for CompareHsm {
     }
 }
 
-/// Prints a closing line for each kind of setting that differs.
+/// Prints a closing line for each kind of setting that differs, and fails if any setting differs.
 fn conclude_settings(session: &mut Session<'_>, settings: &SettingDifferences) -> Result<(), Stop> {
     let SettingDifferences { certificates, quorums } = settings;
     if !certificates.is_empty() {
@@ -174,7 +179,7 @@ fn print_differences(
     labels: &Labels,
     screen: Option<Screen>,
 ) {
-    // Only a person sees the keys' labels here, because scripts and transcripts rely on lines without labels.
+    // Scripts and saved sessions rely on lines without the keys' labels, so only a person at a terminal gets labels.
     let labels = if session.console.has_person() { labels } else { &Labels::default() };
     let text = match screen {
         None => format_differences(differences, labels),
@@ -191,16 +196,20 @@ fn print_conclusion(
     differences: &[Difference],
     settings: &SettingDifferences,
 ) -> Result<(), Stop> {
-    let ids = others::user_ids(inventories);
-    let others: Vec<_> = settings.certificates.iter().chain(&settings.quorums).chain(&ids).collect();
-    if !others.is_empty() {
-        session.console.list(&others.iter().map(|other| other.line()).collect::<String>());
-        session.tally.report("other_differences", || others.iter().map(|other| other.row()).collect());
+    let id_differences = others::user_ids(inventories);
+    let other_differences: Vec<_> =
+        settings.certificates.iter().chain(&settings.quorums).chain(&id_differences).collect();
+    if !other_differences.is_empty() {
+        session.console.list(&other_differences.iter().map(|other| other.line()).collect::<String>());
+        session
+            .tally
+            .report("other_differences", || other_differences.iter().map(|other| other.row()).collect());
     }
 
     for (number, failure) in &inventories.missing {
         let location = session.server(*number).map(ToString::to_string).unwrap_or_default();
         let reason = match failure {
+            // A clone family is a cluster and its clones. Only servers of the same family can be compared.
             ServerError::Refused(Refusal::MaskedObjectForeign) => {
                 "it belongs to another clone family".to_owned()
             }
@@ -273,8 +282,8 @@ fn plan_copies_from(
     let Some(from) = inventories.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
     };
-    let others = inventories.compared.iter().filter(|inventory| inventory.number != source);
-    let planned = others.map(|inventory| {
+    let destinations = inventories.compared.iter().filter(|inventory| inventory.number != source);
+    let planned = destinations.map(|inventory| {
         let login = session.server(inventory.number).and_then(|server| server.login());
         let login = login.map(|who| Name::new(who.user_type, &who.name));
         plan_copies(from, inventory, &Selection::Everything, login.as_ref())
@@ -282,7 +291,8 @@ fn plan_copies_from(
     Ok(planned.collect())
 }
 
-/// Like [`plan_text`], but with `syncHSM all` in place of the copies, for a screen that is too small for them.
+/// Like [`plan_text`], but for a screen that is too small for the plan. One `syncHSM all` replaces the commands that
+/// copy single users and keys.
 fn condensed_plan(source: usize, plans: &[CopyPlan]) -> String {
     let skipped = skipped_lines(plans, "", Items::brief);
     format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{skipped}")

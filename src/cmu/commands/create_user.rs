@@ -37,8 +37,9 @@ impl Action for CreateUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
-        // Check first, so that the operator does not type a password for a command that cannot succeed. For a program
-        // that expects the prompts of AWS's CMU, the `check_` functions leave invalid input for the HSMs to reject.
+        // Check first, so that the operator does not type a password for a command that cannot succeed. But a program
+        // that was written for AWS's CMU waits for the prompts, and expects the error only afterwards. If such a
+        // program may be typing, the `check_` functions accept any input, and the HSMs reject what is invalid.
         check_type(session.console, user_type)?;
         check_name(session.console, &name)?;
         if let Some(file) = &second_factor {
@@ -53,6 +54,7 @@ impl Action for CreateUser {
         let second_factor_suffix = second_factor.as_ref().map(AuthFile::words).unwrap_or_default();
         let operation = user::CreateUser { user_type, name: name.clone(), password, second_factor: None };
         let repeat_line = format!("createUser {type_word} {name} -hpswd{second_factor_suffix}");
+        let verify_command = "listUsers";
 
         let change = Change {
             heading: Some(format!("Creating User {name}({type_word})")),
@@ -65,7 +67,7 @@ impl Action for CreateUser {
                     Some(_) => Refusal::CreatedWithSecondFactor,
                 },
             }),
-            ..Change::new(COMMAND.name, repeat_line, "listUsers")
+            ..Change::new(COMMAND.name, repeat_line, verify_command)
         };
 
         let digest_request = GetDigest { purpose: Purpose::CreateUser, user_type, name };

@@ -37,6 +37,7 @@ impl Action for DeleteUser {
         let user_type = UserType::parse(&type_word);
         check_type(session.console, user_type)?;
         let repeat_line = format!("deleteUser {type_word} {name}");
+        let verify_command = "listUsers";
         let operation = user::DeleteUser { user_type, name: name.clone() };
         // According to AWS's guide, deleteUser has no confirmation banner, and uses a different prompt after a failure.
         Change {
@@ -46,7 +47,7 @@ impl Action for DeleteUser {
                 by_other_command: Refusal::NoSuchUser,
                 by_same_command: Refusal::DeletedAlready,
             }),
-            ..Change::new(COMMAND.name, repeat_line, "listUsers")
+            ..Change::new(COMMAND.name, repeat_line, verify_command)
         }
         .run(session, operation)
     }

@@ -1,7 +1,8 @@
-//! The `enable_e2e` command, and the messages about authenticating a server, which startup and reconnections share.
+//! The `enable_e2e` command, and its messages about authenticating a server. The console also prints those messages at
+//! startup and after reconnecting.
 //!
-//! A server is *trusted* once it has proved that it belongs to the cluster. A server that is connected without that
-//! proof is in *limited commands mode*.
+//! A server is *trusted* once it has proved that it belongs to the cluster. The messages call this "E2E enabled", for
+//! end-to-end encryption. A server that is connected without that proof is in *limited commands mode*.
 
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::console::Console;
@@ -30,9 +31,8 @@ impl Action for EnableE2e {
         let scope = session.scope();
         session.reconnect(&scope);
 
-        let mut text = String::new();
         let untrusted: Vec<usize> =
-            scope.iter().copied().filter(|number| !is_trusted(session, *number)).collect();
+            scope.iter().copied().filter(|number| !is_connected_and_trusted(session, *number)).collect();
         // Open new connections only to the untrusted servers, because a new connection ends the login.
         let mut failures = session.watched(async |cluster| {
             let mut failures = Vec::new();
@@ -46,6 +46,7 @@ impl Action for EnableE2e {
             failures
         });
 
+        let mut text = String::new();
         for number in scope {
             match failures.iter().position(|(failed, _)| *failed == number) {
                 Some(index) => {
@@ -60,7 +61,7 @@ impl Action for EnableE2e {
             warn_of_new_cluster(session.core.console, server);
         }
 
-        let are_all_trusted = untrusted.iter().all(|number| is_trusted(session, *number));
+        let are_all_trusted = untrusted.iter().all(|number| is_connected_and_trusted(session, *number));
         if are_all_trusted { Ok(()) } else { Err(Stop::Servers) }
     }
 }
@@ -87,8 +88,8 @@ pub fn limited_lines(server: &Server, limitation: &Limitation) -> String {
     )
 }
 
-/// Warns if a server's new connection leads to another cluster than its previous connection did, unless that is the
-/// cluster of its first connection.
+/// Warns if a server's address now leads to another cluster than it did before. A return to the first cluster is no
+/// reason to warn: if the address leads to cluster A, then to B, and then to A again, only B causes a warning.
 pub(in crate::cmu) fn warn_of_new_cluster(console: &mut dyn Console, server: &Server) {
     if let Some(change) = server.cluster_change() {
         console.warn(&format!(
@@ -97,7 +98,7 @@ pub(in crate::cmu) fn warn_of_new_cluster(console: &mut dyn Console, server: &Se
     }
 }
 
-/// Returns the server's number and the lines to print, unless the new connection is trusted.
+/// If the new connection has failed or is not trusted, returns the server's number and the lines that say why.
 fn connection_failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, String)> {
     let text = match opened {
         OpenOutcome::Trusted(_) => return None,
@@ -107,6 +108,7 @@ fn connection_failure(server: &Server, opened: &OpenOutcome) -> Option<(usize, S
     Some((server.number(), text))
 }
 
+/// Returns the last part of [`limited_lines`], which gives the reason again and says that enabling E2E has failed.
 fn setup_failure_lines(limitation: &Limitation) -> String {
     let reason = match limitation {
         Limitation::NoAnchor(AnchorError::Missing(_)) => {
@@ -119,6 +121,6 @@ fn setup_failure_lines(limitation: &Limitation) -> String {
     format!("{reason}\nE2E Session failed: E2E setup failed\nEnabling E2E failed\n")
 }
 
-fn is_trusted(session: &Session<'_>, number: usize) -> bool {
+fn is_connected_and_trusted(session: &Session<'_>, number: usize) -> bool {
     session.server(number).is_some_and(|server| server.is_trusted() && server.is_connected())
 }

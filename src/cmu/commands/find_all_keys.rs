@@ -33,7 +33,8 @@ file, replacing its contents.",
     example: "findAllKeys 3 1",
     permission: Some(Permission::of::<ListKeys>()),
     build: |args| {
-        let user = Some(UserRef::parse(args, &USER_ID)?).filter(|user| *user != ALL_USERS);
+        let user = UserRef::parse(args, &USER_ID)?;
+        let user = if user == ALL_USERS { None } else { Some(user) };
         let hash = args.boolean(&HASH)?;
         let handle_filter = args.optional_value(&HANDLES, parse_handles)?;
         Ok(Box::new(FindAllKeys { user, hash, handle_filter, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
@@ -47,7 +48,7 @@ const HASH: Argument = Argument { what: "key-hash", ..Argument::word("key-hash (
 
 const HANDLES: Argument = Argument::option("-k", "key-handles", Kind::Handle, "key-handles");
 
-/// Parses a comma-separated list of handles and handle ranges.
+/// Parses a comma-separated list of handles and handle ranges, such as `6-9,131078`.
 fn parse_handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {
     let word = args.word(argument)?;
     let range = |part: &str| {
@@ -85,18 +86,19 @@ impl Action for FindAllKeys {
         let scope = session.scope();
         session.reconnect(&scope);
         // Each server has its own ID for a user, so a name must be looked up in every server's list of users.
-        let mut lists = UserLists(Vec::new());
+        let mut user_lists = UserLists(Vec::new());
         if let Some(name @ UserRef::Name(..)) = &user {
-            lists = UserLists::read(session, &scope);
-            lists.check(session, name)?;
+            user_lists = UserLists::read(session, &scope);
+            user_lists.check(session, name)?;
         }
 
-        let request =
-            lists.request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
+        let request = user_lists
+            .request(|users| ListKeys { user: user.as_ref().map(|user| user.id_in(users)), hash })?;
         let responses = scope.iter().copied().zip(session.execute(&scope, &request)).collect();
         let responses = filter_responses::<ListKeys>(session, responses, filter_handles);
 
-        // Record that the hashes depend on the keys and may differ from run to run, which transcripts must allow for.
+        // The hashes depend on the keys, and so may differ from run to run. Record that, so that a saved session (a
+        // transcript) can have wildcards in their place.
         session.result.follows_from(Origin::AllKeys);
         for hash in responses.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
             session.result.random("hash", &HEXLOWER.encode(&hash));

@@ -1,4 +1,4 @@
-//! The `getToken` command.
+//! The `getToken` command, which gets a quorum token: the data that other users sign to approve one operation.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, parse_service};
 use crate::cmu::failure::print_failure;
@@ -58,21 +58,21 @@ impl Action for GetToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { operation, file } = *self;
         let cannot_write = |reason: WriteTokensError| Stop::failed(format!("cannot write {file}: {reason}"));
-        // Check first, so that the servers do not issue tokens that cannot be saved.
+        // Check the file first, so that the servers do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.scope().len()).map_err(cannot_write)?;
 
         let success = success_formatter(session, COMMAND.name);
         let scope = session.scope();
         session.reconnect(&scope);
-        let issued = session.watched(async |cluster| get_tokens(cluster, &scope, &operation).await)?;
+        let responses = session.watched(async |cluster| get_tokens(cluster, &scope, &operation).await)?;
 
         let mut tokens = Vec::new();
         let mut result = Ok(());
-        for (number, issued) in issued {
+        for (number, issued) in responses {
             match &issued {
                 Ok(token) => session.tally.done::<quorum::GetToken>(number, token),
                 Err(TokenError::Failed(failure)) => session.tally.failed(number, failure),
-                // The server has issued a token for something other than was requested, which counts as no answer.
+                // The server has issued a token, but not for what was requested. That counts as no answer.
                 Err(reason @ TokenError::Foreign) => {
                     session.tally.failed(number, &ServerError::NoAnswer(reason.to_string()));
                 }

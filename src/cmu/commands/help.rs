@@ -54,7 +54,10 @@ impl Action for Help {
 /// Fails if the word is not a command, and no command mentions it.
 pub fn help(word: Option<&str>) -> Result<String, LookupError> {
     let Some(word) = word else { return Ok(format_command_list()) };
-    COMMANDS.find(word).map(page).or_else(|error| search_commands(word).ok_or(error))
+    match COMMANDS.find(word) {
+        Ok(command) => Ok(page(command)),
+        Err(error) => search_commands(word).ok_or(error),
+    }
 }
 
 fn format_command_list() -> String {
@@ -74,7 +77,8 @@ fn format_row(command: &Command) -> String {
 }
 
 /// Lists the commands for a word, such as `users`. The group with that heading comes first, then the commands that have
-/// the word in their name or summary, and then the commands that have the word in their description.
+/// the word in their name or summary, and then the commands that have the word in their description. Returns `None` if
+/// no command matches.
 fn search_commands(word: &str) -> Option<String> {
     let word = word.to_lowercase();
     let has_word = |text: &str| text.to_lowercase().contains(&word);
@@ -114,8 +118,8 @@ pub fn page(command: &Command) -> String {
             "enable_e2e" | "info" | "server" => "Who: anyone, even in limited commands mode\n".to_owned(),
             _ => permission_lines(command.permission),
         },
-        // In the table of successors, `exit` is the command of key_mgmt_util. The console's `exit` only leaves server
-        // mode, so it gets the line of `server`.
+        // The table of equivalents in `cloudhsm-cli` also serves key_mgmt_util, whose `exit` ends the program. The
+        // console's `exit` only leaves server mode, so its page shows the entry for `server`.
         successor_line = successor_line(if command.name == "exit" { "server" } else { command.name }),
     );
     fold(&page, COLUMNS, CONTINUATION_INDENT)

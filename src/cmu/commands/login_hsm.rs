@@ -58,8 +58,9 @@ impl Action for LoginHsm {
         let success = success_formatter(session, COMMAND.name);
         let responses = send_to_all(session, login.clone())?;
 
+        // If the login was refused and the password begins or ends with whitespace, warn of that whitespace.
         client::login::warn_if_refused(&login.password, &responses);
-        note_credentials(session, &login, &responses);
+        keep_credentials(session, &login, &responses);
 
         // Later advice needs to know which servers have refused the password, and whether the user needs `-2fa`.
         let user = LoggedInUser { user_type, name: login.name };
@@ -76,13 +77,16 @@ impl Action for LoginHsm {
     }
 }
 
-/// Keeps the credentials, so that the console can log in again if the operator answers Retry after a later failure.
-/// They are kept for the servers that have accepted them and, if any has, for the servers that have not responded.
-fn note_credentials(session: &mut Session<'_>, login: &Login, responses: &Responses<()>) {
+/// Keeps the credentials, so that the console can log in again after a server has lost its connection, for example when
+/// the operator answers Retry.
+///
+/// If any server has accepted the credentials, they are also kept for the servers that have not responded. If no server
+/// has accepted them, the servers that have not responded are left without any credentials.
+fn keep_credentials(session: &mut Session<'_>, login: &Login, responses: &Responses<()>) {
     let has_any_accepted = responses.iter().any(|(_, response)| response.is_ok());
     for (number, response) in responses {
         match response {
-            // The earlier login is still in effect on this server.
+            // This server has refused the login, or was not sent it. Any earlier login is still in effect there.
             Err(ServerError::Refused(_) | ServerError::Limited) => {}
             _ if has_any_accepted => session.cluster.keep_login(*number, login),
             _ => session.cluster.forget_login(*number),
@@ -90,8 +94,8 @@ fn note_credentials(session: &mut Session<'_>, login: &Login, responses: &Respon
     }
 }
 
-/// Writes each server's digest to the `-2fa` file, and waits for the operator to sign the digests. A user without a
-/// second factor can leave them unsigned, because the HSM ignores them.
+/// Fetches a digest from each server, writes the digests to the `-2fa` file, and waits for the operator to sign them. A
+/// user without a second factor can leave the digests unsigned, because the HSM ignores that user's signatures.
 fn sign_digests(
     session: &mut Session<'_>,
     file: &AuthFile,

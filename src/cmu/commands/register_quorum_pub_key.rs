@@ -50,11 +50,12 @@ struct RegisterQuorumPubKey {
 
 impl Action for RegisterQuorumPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let operation = self.read().map_err(Stop::failed)?;
+        let operation = self.read_files().map_err(Stop::failed)?;
         confirm_with_banner(session)?;
         let Self { type_word, name, token, signature, public_key } = *self;
         let repeat_line = format!("{} {type_word} {name} {token} {signature} {public_key}", COMMAND.name);
-        Change::new(COMMAND.name, repeat_line, "listUsers").run(session, operation)
+        let verify_command = "listUsers";
+        Change::new(COMMAND.name, repeat_line, verify_command).run(session, operation)
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
@@ -65,7 +66,7 @@ impl Action for RegisterQuorumPubKey {
 
 impl RegisterQuorumPubKey {
     /// Reads the three files. The error names the file that cannot be used.
-    fn read(&self) -> Result<RegisterQuorumKey, String> {
+    fn read_files(&self) -> Result<RegisterQuorumKey, String> {
         Ok(RegisterQuorumKey {
             user_type: UserType::parse(&self.type_word),
             name: self.name.clone(),
@@ -78,7 +79,8 @@ impl RegisterQuorumPubKey {
     }
 }
 
-/// Reads a registration token. A token from `getToken` is rejected, because its signature would also be an approval.
+/// Reads a registration token, which is a small file that the user has signed to prove that they have the private key.
+/// A token from `getToken` is rejected, because a signature of that token would also approve an operation.
 fn registration_token(path: &str) -> Result<Vec<u8>, RegistrationTokenError> {
     let limit = u64::try_from(MAX_REGISTRATION_TOKEN).unwrap_or(u64::MAX);
     match read(path, limit)? {

@@ -44,11 +44,13 @@ impl Action for SetAttribute {
         let Self { operation } = *self;
         confirm_with_banner(session)?;
         if let Value::Text(text) = &operation.value {
-            // If the text is too long, the HSMs only say that the input is invalid. The remark explains that failure.
+            // If the text is too long, the HSMs only say that the input is invalid. The remark gives the limit, and is
+            // shown if the command fails.
             session.remark = length_advice(text);
         }
         let repeat_line = repeat_line(&operation);
-        Change::of_key(COMMAND.name, repeat_line, "getAttribute").run(session, operation)
+        let verify_command = "getAttribute";
+        Change::of_key(COMMAND.name, repeat_line, verify_command).run(session, operation)
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
@@ -62,6 +64,7 @@ fn repeat_line(operation: &attribute::SetAttribute) -> String {
         Value::Text(text) => text.clone(),
         Value::Byte(byte) => byte.to_string(),
         Value::Number(number) => number.to_string(),
+        // The command line cannot give such a value.
         Value::Bytes(_) => String::new(),
     };
     format!("{} {} {} {value}", COMMAND.name, operation.handle, operation.attribute.number())

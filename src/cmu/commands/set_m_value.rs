@@ -1,4 +1,5 @@
-//! The `setMValue` command.
+//! The `setMValue` command. A *service* is a class of operations, such as user management, and its *M value* is the
+//! number of approvals that each of those operations needs.
 
 use crate::cmu::arguments::{SERVICE, parse_service};
 use crate::cmu::caution::confirm_with_banner;
@@ -39,9 +40,10 @@ impl Action for SetMValue {
         let quorum::SetMValue { service, m } = self.0;
         let number = service.number();
         let repeat_line = format!("{} {number} {m}", COMMAND.name);
+        let verify_command = "getMValue";
         Change {
             heading: Some(format!("Setting M Value({m}) for {number}")),
-            ..Change::new(COMMAND.name, repeat_line, "getMValue")
+            ..Change::new(COMMAND.name, repeat_line, verify_command)
         }
         .run(session, self.0)
     }

@@ -38,18 +38,21 @@ const SHARING: Argument =
 impl Action for Share {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.reconnect(&session.scope());
-        // This is the inherent `Share::check`, which checks the users on the servers, and not `Action::check` below.
+        // Each server assigns its own user IDs, so make sure that an ID means the same user on all of them. This calls
+        // the inherent `Share::check`, and not `Action::check` below.
         let share = Some(self.check(session)?);
-        let change = Change { share, ..Change::of_key(COMMAND.name, self.command_line(), "getKeyInfo") };
+        let verify_command = "getKeyInfo";
+        let change = Change { share, ..Change::of_key(COMMAND.name, self.command_line(), verify_command) };
         confirm_with_banner(session)?;
         let has_only_ids = self.users.iter().all(|user| matches!(user, UserRef::Id(_)));
         if has_only_ids {
             // No name has to be looked up, so the operation needs no list of users.
             return change.run(session, self.operation(&[]));
         }
-        // Each server has its own ID for a name. If a server is down and the operator answers Retry, that server may
-        // come back with IDs that are not known yet. So a dry run first settles which servers take part, and the names
-        // are looked up afterwards. That dry run uses `ListTokens`, but any request that needs a login would do.
+        // Each name must be looked up on each server. But a server that is down cannot list its users yet, and may
+        // still take part if the operator answers Retry. So a first dry run, the probe, settles which servers take
+        // part, and the names are looked up afterwards. The probe uses `ListTokens`, but any request that needs a login
+        // would do.
         change.run_after_probe(session, ListTokens, |session, servers| {
             UserLists::read(session, servers).request(|users| self.operation(users))
         })

@@ -85,10 +85,11 @@ impl Action for SyncHsm {
         };
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
+        // `selection` and `covered_users` depend on the inventories, and get their real values below.
         let mut sync =
             SyncRun { session, source, scope, selection: Selection::Everything, covered_users: Vec::new() };
 
-        let inventories = sync.gather()?;
+        let inventories = sync.compare_servers()?;
         sync.selection = self.selection(sync.session, &inventories, source)?;
         sync.covered_users = sync.selected_users(&inventories);
 
@@ -99,6 +100,7 @@ impl Action for SyncHsm {
 
         print_plans(sync.session, &plans);
         sync.show_preview(&inventories, &plans);
+        // The copies need only the plans, and the final comparison fetches new inventories.
         drop(inventories);
 
         if plans.is_empty() {
@@ -113,7 +115,7 @@ impl Action for SyncHsm {
 
         confirm_with_banner(sync.session)?;
         let results = sync.copy(&plans)?;
-        let remaining_plans = sync.verify(&results);
+        let remaining_plans = sync.report_and_plan_again(&results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
     }
 
@@ -183,7 +185,7 @@ struct SyncRun<'a, 'b> {
 impl SyncRun<'_, '_> {
     /// Fetches the inventories, and reports the servers that cannot be compared. Fails unless the source and at least
     /// one destination can be compared.
-    fn gather(&mut self) -> Result<Inventories, Stop> {
+    fn compare_servers(&mut self) -> Result<Inventories, Stop> {
         let inventories = fetch_inventories(self.session, &self.scope, Some(self.source))?;
         for (number, failure) in &inventories.missing {
             let server = self.session.server(*number);
@@ -210,8 +212,8 @@ impl SyncRun<'_, '_> {
     /// Returns a plan for each destination that has been compared.
     fn plans(&self, inventories: &Inventories) -> Vec<CopyPlan> {
         let Some(from) = inventories.of(self.source) else { return Vec::new() };
-        let others = inventories.compared.iter().filter(|inventory| inventory.number != self.source);
-        others
+        let destinations = inventories.compared.iter().filter(|inventory| inventory.number != self.source);
+        destinations
             .map(|inventory| {
                 let login = self.session.server(inventory.number).and_then(|server| server.login());
                 let login = login.map(|who| Name::new(who.user_type, &who.name));
@@ -230,10 +232,10 @@ impl SyncRun<'_, '_> {
     /// Returns whether the plan's destination accepts a dry run, and prints the first failure if not. The dry run is
     /// only a sample: an empty request to insert keys if the plan has keys, and one user if the plan has users.
     fn passes_dry_run(&mut self, plan: &mut CopyPlan) -> Result<bool, Stop> {
-        let to = [plan.destination];
+        let scope = [plan.destination];
         let mut responses = match plan.keys.is_empty() {
             true => Vec::new(),
-            false => self.session.dry_run(&to, &PreparedRequest::new(InsertKeys { copies: Vec::new() })?),
+            false => self.session.dry_run(&scope, &PreparedRequest::new(InsertKeys { copies: Vec::new() })?),
         };
         responses.extend(self.dry_run_user(plan)?);
 
@@ -269,8 +271,8 @@ impl SyncRun<'_, '_> {
         Ok(Vec::new())
     }
 
-    /// Shows what the plans add and replace. Unless a person is typing, this preview is printed as a warning, so it
-    /// goes to standard error even if hints are off.
+    /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. For a script
+    /// it is printed as a warning, which goes to standard error and cannot be turned off.
     fn show_preview(&mut self, inventories: &Inventories, plans: &[CopyPlan]) {
         if !self.session.wants_diagnostics() || plans.iter().all(CopyPlan::is_empty) {
             return;
@@ -285,6 +287,7 @@ impl SyncRun<'_, '_> {
             self.session.console.warn(text.trim_end());
         }
         for plan in plans {
+            // Warn if a key is copied, but one of its users has other credentials on the destination and is not copied.
             if let Some((from, to)) = inventories.of(self.source).zip(inventories.of(plan.destination)) {
                 warn_before_plan(self.session, from, to, plan);
             }
@@ -301,9 +304,9 @@ impl SyncRun<'_, '_> {
             async |cluster| {
                 // Ctrl-C must not cut off a request in flight, or the outcome of that copy would be unknown. So the
                 // cluster gets an interrupt that is never raised, and only `execute_plans` watches the real interrupt.
-                let previous = cluster.set_interrupt(Interrupt::default());
+                let previous_interrupt = cluster.set_interrupt(Interrupt::default());
                 let copied = execute_plans(cluster, source, plans, &progress, &interrupt).await;
-                cluster.set_interrupt(previous);
+                cluster.set_interrupt(previous_interrupt);
                 copied
             },
             |elapsed| progress.text(elapsed),
@@ -318,8 +321,8 @@ impl SyncRun<'_, '_> {
     }
 
     /// Reports what was copied, compares the servers again, and returns the plans for what still differs. A destination
-    /// that could not be compared has no plan, and after Ctrl-C none has.
-    fn verify(&mut self, results: &[TransferResult]) -> Vec<CopyPlan> {
+    /// that could not be compared gets no plan. After Ctrl-C nothing is compared, so no plans are returned.
+    fn report_and_plan_again(&mut self, results: &[TransferResult]) -> Vec<CopyPlan> {
         for result in results {
             let text = describe_result(self.session, result);
             self.session.console.print(&text);
@@ -337,7 +340,7 @@ impl SyncRun<'_, '_> {
         if is_interrupted {
             return Vec::new();
         }
-        self.gather().map(|inventories| self.plans(&inventories)).unwrap_or_default()
+        self.compare_servers().map(|inventories| self.plans(&inventories)).unwrap_or_default()
     }
 
     /// Reports what still differs. `covers_all_servers` is false if a destination was left out because it could not be
@@ -350,6 +353,7 @@ impl SyncRun<'_, '_> {
     ) -> Result<(), Stop> {
         let mut all_match = covers_all_servers;
         let mut text = String::new();
+        // The source counts as successful, but has no data of its own for `--output json`.
         self.session.tally.known(self.source, Value::Null);
         for result in results {
             let server_name =
@@ -368,7 +372,8 @@ impl SyncRun<'_, '_> {
         if all_match { Ok(()) } else { Err(Stop::Different) }
     }
 
-    /// After a copy of users to a single server, names the other servers of its cluster whose users still differ.
+    /// HSMs do not pass users on to the rest of their cluster. So if users were copied to a single destination, this
+    /// names the other servers of the destination's cluster whose users still differ.
     fn warn_of_servers_left_behind(&mut self) {
         let [source, destination] = self.scope[..] else { return };
         if self.covered_users.is_empty() {
