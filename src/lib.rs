@@ -30,7 +30,8 @@
 //! # Layout
 //!
 //! This crate contains the consoles and the programs. It builds on the member crates in `crates/`. Cargo enforces the
-//! layering between crates, and `tests/tidy` the layering within them.
+//! layering between crates, and `tests/tidy` the layering within them. In the diagram, the parts on the left build on
+//! those on the right.
 //!
 //! ```text
 //!  cloudhsm_mgmt_util ─ shell ─ cmu ─┬─ client ─┬─ wire ──┐
@@ -48,7 +49,7 @@
 //! | [`wire`] | TLS connections, framing, and the verification of certificates |
 //! | [`client`] | Fan-out to all servers; discovery, failover and key operations on a cluster |
 //! | `pkcs11`, `openssl`, `jce` | The PKCS #11 library, the OpenSSL engine and provider, and the JCE provider's native part |
-//! | `embedding` | Logging, import errors, threads and `fork` safety for those libraries, which run in other programs' processes |
+//! | `embedding` | Logging, key import, threads and `fork` safety for those libraries, which run in other programs' processes |
 //! | [`hsmd`] | The daemon, which gives an HSM its store, clock and network |
 //! | `monitoring` | Metrics, health checks and systemd notifications |
 //! | `service` | The emulated CloudHSM API, which creates, runs and backs up HSMs |
@@ -61,15 +62,16 @@
 //! * `programs` has the command line and the `main` function of each program.
 //! * [`shell`] is the command loop. [`cmu`] has the commands of the management console and [`kmu`] those of
 //!   `key_mgmt_util`, one file each in their `commands` directories.
-//! * [`cli`] has the commands of `cloudhsm-cli`. [`translate`] converts old scripts to them, and [`successor`] maps each
-//!   old command to its equivalent.
+//! * [`cli`] has the commands of `cloudhsm-cli`. [`translate`] converts the old tools' scripts to those commands, and
+//!   [`successor`] maps each old command to its equivalent.
 //! * [`command`] is the grammar of the two old tools. A command declares its arguments once, and parsing, help,
 //!   completion and password masking use that declaration. [`session`] is the state that commands work with.
 //! * [`console`] does input and output, on terminals and pipes. [`sanitize`] keeps untrusted text from controlling a
 //!   terminal.
-//! * [`transcript`] records and checks sessions, also in Markdown. [`dev`] runs HSMs in-process.
+//! * [`transcript`] records a session as text. It also plays such a text again, even one in a Markdown file, and
+//!   compares the output. [`dev`] runs HSMs in-process.
 //! * [`testbed`] prepares HSMs for a test. Every session starts there, even a session on a real cluster.
-//! * [`signing`] signs quorum tokens outside the console, and [`command_log`] logs commands for translation.
+//! * [`signing`] signs quorum tokens outside the console, and [`command_log`] logs commands as input for [`translate`].
 //! * [`configure`] edits configuration files, and [`generate`] renders completions and manual pages.
 //! * [`arguments`] reads the command line, and hides its passwords from the process list.
 //! * [`outcome`], [`waiting`] and [`plural`] are small helpers that several modules share.

@@ -40,10 +40,11 @@ pub mod code {
     /// A command succeeded on only some servers, or servers differ.
     pub const PARTIAL: u8 = 4;
 
-    /// Returns the more severe of two sessions' exit codes. As in [`SessionStatus`](super::SessionStatus), 0 is the
-    /// mildest, and [`UNREACHED`] comes next. The other codes rank by their numbers.
+    /// Returns the more severe of two sessions' exit codes. From mild to severe, the order is 0, [`UNREACHED`], and
+    /// then all other codes by their numbers: 0, 3, 1, 2, 4, 5 and so on.
     #[must_use]
     pub fn worse(one: u8, other: u8) -> u8 {
+        // Tuples compare field by field, and `false` is less than `true`.
         let rank = |code: &u8| (*code != 0, *code != UNREACHED, *code);
         std::cmp::max_by_key(one, other, rank)
     }
@@ -56,6 +57,7 @@ impl SessionStatus {
             Outcome::Done => Some(Self::AllDone),
             Outcome::Unreached => Some(Self::Unreached),
             Outcome::Failed => Some(Self::Failed),
+            // `Without` means that unreachable servers were left out, and `Different` that compared servers differ.
             Outcome::Partial | Outcome::Without | Outcome::Different => Some(Self::Partial),
             Outcome::Quit => None,
         }

@@ -1,7 +1,7 @@
-//! The program `cloudhsm_mgmt_util`, which is also called the console.
+//! The program `cloudhsm_mgmt_util`, which is also called the management console.
 //!
 //! The program runs a session of the commands in `crate::cmu`. Its subcommands, such as `check` and `sign`, run instead
-//! of a session.
+//! of a session. In this file, a plain "console" is the session's input and output.
 
 mod arguments;
 mod batch;
@@ -43,6 +43,7 @@ pub fn main() -> ExitCode {
     let mut arguments = arguments::parse();
     console::start_log();
 
+    // `result` is either the exit code or an error. After an error, the program exits with `error_code`.
     let (result, error_code) = match (arguments.subcommand.take(), arguments.generate) {
         (Some(Subcommands::Sign(sign)), _) => (sign.run().map(|()| 0), code::FAILED),
         (Some(Subcommands::Check(check)), _) => (check.run(), code::WRONG),
@@ -64,7 +65,8 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let history = arguments.terminal.history(PROGRAM);
     let verbosity = arguments.verbosity();
 
-    // Open the console before connecting, which takes time: input typed before this point is echoed twice.
+    // Input that is typed before the console is open gets echoed twice: first by the terminal, and then by the console.
+    // So open the console before connecting, which takes time.
     let mut console = match verbosity {
         Verbosity::Normal => {
             console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref())
@@ -76,10 +78,12 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     }
     console.expect_pastes(Tool::Console.is_pasted_command());
 
+    // With `--all-members`, loading also asks the servers for the HSMs that the files do not list.
     let discovery_limits = arguments.all_members.then(|| arguments.session.limits());
     let files = ConfigFiles::load(&arguments.config, discovery_limits)?;
     let testbed = match &files {
         Some(files) => files.testbed(),
+        // Without a configuration file, `--dev` or `--dev-dir` has asked for a test cluster.
         None => dev::start(arguments)?,
     };
 
@@ -100,11 +104,13 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
             files.warn(session);
             session.hint_at_limited_mode();
         }
+        // There is no exit code yet: the session goes on to read its commands.
         None
     })
 }
 
-/// Returns this tool's redaction, completion and hints for the console.
+/// Returns the callbacks with which the console hides this tool's passwords, keeps its history, and completes its
+/// commands.
 fn language(completion: &CompletionData) -> Language {
     let completion = completion.clone();
     Language {
@@ -123,6 +129,7 @@ pub fn command() -> clap::Command {
     Arguments::command()
 }
 
+/// Prints the completion script or the manual page that `--generate` asks for.
 fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
     let content = generate(command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())?;
     Ok(console::write_stdout(&content)?)
