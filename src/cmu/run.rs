@@ -1,4 +1,7 @@
-//! Runs one command, and reports its failure with advice.
+//! Runs one command of the management console. If the command fails, this module prints the error, and then *advice*
+//! on what to do next.
+//!
+//! A *person* is a human who types at the terminal, as opposed to a script or a program such as expect.
 
 use std::borrow::Cow;
 
@@ -27,6 +30,7 @@ impl Session<'_> {
             self.recent_users.forget();
         }
         let arguments = &*self.with_password_prompt(command, arguments);
+        // `read` parses the arguments, and returns the command's action, ready to run.
         let action = match COMMANDS.read(command, arguments) {
             Ok(action) => action,
             Err(usage) => return self.report_usage(command, arguments, &usage),
@@ -67,18 +71,19 @@ impl Session<'_> {
         }
     }
 
+    /// Reports that a command's arguments are invalid.
     fn report_usage(&mut self, command: &Command, arguments: &str, usage: &UsageError) -> Outcome {
         let name = command.name;
-        let type_advice =
+        let missing_type_advice =
             missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
         let cause = usage_cause(command, arguments, usage);
-        // If the user type is missing, only a person sees that cause in the output. Transcripts and expect scripts rely
-        // on the parser's own error, which says that the last argument is missing.
+        // `cause` differs from `usage` only if the user type is missing. The parser then says that the last argument is
+        // missing, and saved transcripts and expect scripts rely on that text. So only a person is shown `cause`.
         let shown = if self.console.has_person() { cause } else { usage };
 
         self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
         self.fail(ErrorKind::Usage, &format!("{name} failed: {cause}"));
-        if let Some(advice) = type_advice {
+        if let Some(advice) = missing_type_advice {
             self.console.hint(&advice);
         }
         if let Some(hint) = command.usage_hint(arguments, usage, self.secret_word()) {
@@ -87,8 +92,11 @@ impl Session<'_> {
         Outcome::Failed
     }
 
+    /// Reports why a command has stopped, and returns its outcome. The reason is usually a failure, but may also be
+    /// `quit` or a declined confirmation.
     fn report_stop(&mut self, name: &str, stop: &Stop) -> Outcome {
         self.console.print(&stop.text(name));
+        // The tally has each server's result, and so can tell a plain failure from a partial success, for example.
         let outcome = self.tally.refine(stop.outcome(), &self.scope());
         for line in summarize_failure(name, stop, outcome, &self.tally) {
             self.fail(ErrorKind::Execution, &line);
@@ -97,7 +105,8 @@ impl Session<'_> {
         if matches!(stop, Stop::Unchanged) {
             self.console.hint(NOTHING_CHANGED);
         }
-        if !self.running.as_ref().is_some_and(|running| running.is_advised) {
+        let has_shown_advice = self.running.as_ref().is_some_and(|running| running.is_advised);
+        if !has_shown_advice {
             show_advice(self);
         }
         outcome

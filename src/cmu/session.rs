@@ -1,7 +1,12 @@
-//! The session in which commands run: the cluster, the console, and the servers in scope.
+//! The session in which the commands of `cloudhsm_mgmt_util` run: the cluster, the input and output (`console`), and
+//! the servers in scope.
 //!
 //! The *scope* is the list of servers that a command goes to, by number. That is all servers in global mode, and only
-//! the selected server in server mode.
+//! the selected server in server mode. A *person* is a human who types at the terminal, as opposed to a script or a
+//! program such as expect.
+//!
+//! A session dereferences to its [`SessionCore`], whose `wait` and `watched` block until asynchronous work is done.
+//! `watched` also shows which servers the work is waiting for.
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
@@ -41,7 +46,8 @@ pub enum Caution {
     Taken,
 }
 
-/// The source of the answer to the prompt after a server has rejected a change.
+/// The source of the answer to a prompt such as `Retry/Ignore/Abort?`, which appears when a change fails on a server.
+/// The option `--on-refusal` gives the answer in advance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnRefusal {
     /// The operator answers.
@@ -49,7 +55,8 @@ pub enum OnRefusal {
     /// The command ends, and changes nothing.
     Abort,
     /// The change is made without the servers that reject it. That is not a failure if those servers already have the
-    /// change. But if a server rejects it because another client has reserved the same item, the command ends instead.
+    /// change. But if a server rejects it because another client is changing the same object, such as a key, the
+    /// command ends instead.
     Ignore,
 }
 
@@ -63,8 +70,8 @@ pub(super) struct RunningCommand {
     pub(super) is_login: bool,
     /// Whether the advice for its failure has been shown already, before a prompt.
     pub(super) is_advised: bool,
-    /// Who may run the command. Before the command's first prompt, the check for a missing login takes this value, so
-    /// that its hint appears only once.
+    /// Who may run the command, until that has been checked. Before a prompt, `hint_at_missing_login` compares this
+    /// value with the current logins, and leaves `None`, so that its hint appears only once for each command.
     pub(super) unchecked_access: Option<protocol::Access>,
 }
 
@@ -91,14 +98,15 @@ pub struct Session<'a> {
     /// The command in progress, if any.
     pub(super) running: Option<RunningCommand>,
     /// The cluster's HSMs that the operator knows of: the configured HSMs, and the unconfigured ones that a warning
-    /// named at startup. A change warns of any other HSM that it finds in the cluster.
+    /// named at startup. If a command such as `createUser` finds any other HSM in the cluster, it warns that this HSM
+    /// has missed the change.
     pub(super) known_members: Option<Config>,
     /// The servers' user lists, which consecutive `syncKey` commands reuse.
     pub(crate) recent_users: RecentUsers,
     /// The servers on which a user's password has proved to differ from that on other servers.
     pub(super) refused_logins: RefusedLogins,
-    /// Each user who has needed a second factor, with the text ` -2fa PATH` to append to the logins that advice
-    /// suggests.
+    /// Each user who has needed a second factor, with the text ` -2fa PATH`. Advice appends that text when it suggests
+    /// a `loginHSM` line for the user.
     pub(super) second_factors: Vec<(LoggedInUser, String)>,
     /// Lists keys for Tab.
     key_source: KeySource,
@@ -181,7 +189,7 @@ impl<'a> Session<'a> {
         responses
     }
 
-    /// Does a dry run of the command's operation on these servers, and records the results.
+    /// Asks these servers whether they would accept the command's operation, and records the results.
     pub(super) fn dry_run<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -197,8 +205,8 @@ impl<'a> Session<'a> {
         responses
     }
 
-    /// Sends these servers a request that only prepares the command's own operation. A failure is recorded as the
-    /// command's result on that server, but a success is not.
+    /// Sends these servers a request that only gathers what the command needs, such as the list of users. A failure is
+    /// recorded as the command's result on that server, but a success is not.
     pub(super) fn query<O: Operation>(
         &mut self,
         scope: &[usize],
@@ -267,7 +275,7 @@ impl<'a> Session<'a> {
         for number in scope.iter().copied() {
             let resumed_user = self.log_in_again(number);
             let outcome = outcomes.remove(&number).map(|outcome| match resumed_user {
-                // `was` names the user who has to log in again, which is no longer necessary.
+                // The report would tell the user in `was` to log in again. That has just been done, so drop the user.
                 Some(_) => ReconnectOutcome::Trusted { was: None },
                 None => outcome,
             });
@@ -288,17 +296,17 @@ impl<'a> Session<'a> {
     fn log_in_again(&mut self, number: usize) -> Option<LoggedInUser> {
         let server = self.server(number)?;
         let awaits_login = server.is_connected() && server.is_trusted() && server.login().is_none();
-        let is_wanted =
+        let should_repeat_login =
             self.console.repeats_logins() && self.running.as_ref().is_some_and(|running| !running.is_login);
         let has_kept_login = self.cluster.kept_login(number).is_some();
-        if !has_kept_login || !awaits_login || !is_wanted || self.interrupt.is_raised() {
+        if !has_kept_login || !awaits_login || !should_repeat_login || self.interrupt.is_raised() {
             return None;
         }
         self.uncounted(async |cluster| cluster.resume_login(number).await).ok()?
     }
 
-    /// Waits for the key listings that were too slow for Tab, because those requests still hold their servers'
-    /// connections.
+    /// Tab completion asks the servers for their keys, and stops waiting if a server is slow. Such a request still
+    /// occupies the server's connection, so this function waits for it, and discards the response.
     fn await_tab_requests(&mut self, scope: &[usize]) {
         for request in self.key_source.take_overdue(scope) {
             self.watched(async |cluster| drop(cluster.finish(request.await.unwrap_or_default())));
@@ -317,10 +325,11 @@ impl<'a> Session<'a> {
         self.replies(&[number], operation).pop().map(|(_, reply)| reply)
     }
 
-    /// Runs requests that do not count toward the `after N` of an injected fault, as in `#! server 1 dies after 2`.
+    /// Runs requests that an injected fault does not count.
     ///
-    /// Some requests, such as those that only serve a warning, are not sent in every session. N must denote the same
-    /// request with and without them.
+    /// On a test cluster, a line such as `#! server 1 dies after 2` injects a fault that counts requests. Some
+    /// requests, such as those that only serve a warning, are not sent in every session. If they counted, the fault
+    /// would hit a different request from one session to another.
     pub(super) fn uncounted<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
         self.watched(async |cluster| cluster.uncounted(work).await)
     }
@@ -365,6 +374,7 @@ pub(super) fn no_such_server(session: &Session<'_>, number: usize) -> Stop {
 pub(super) fn report_reconnection(console: &mut dyn Console, server: &Server, outcome: ReconnectOutcome) {
     let text = match (outcome, server.limitation()) {
         (ReconnectOutcome::No, _) => return,
+        // A limited server is connected, but has not proved that it belongs to the cluster.
         (ReconnectOutcome::Limited, Some(limitation)) => {
             format!("Reconnected to {server}\n{}", limited_lines(server, limitation))
         }

@@ -1,8 +1,12 @@
 //! Runs the sessions of `cloudhsm_mgmt_util`, `key_mgmt_util` or `cloudhsm-cli`.
 //!
-//! A program begins with a session of its own tool. A directive in its input, such as `#! tool`, can ask for further
-//! sessions. A script with text output can also ask for those of the other tools. The [`Testbed`] has the clusters that
-//! the sessions connect to, whether those are test clusters or configured ones.
+//! A program begins with a session of its own tool. A *directive*, which is a line of input that begins with `#!`, can
+//! end that session and start another. In a script with text output, the new session may even be of another tool, as
+//! after `#! tool key_mgmt_util`. The [`Testbed`] has the clusters that the sessions connect to, whether those are test
+//! clusters or configured ones.
+//!
+//! The variants `Console`, `Keys` and `Cli` stand for the three tools, in the order above. The trait [`Console`], in
+//! contrast, is the input and output of any tool.
 
 use std::path::Path;
 use std::time::Duration;
@@ -28,6 +32,7 @@ pub(super) struct Program<'a> {
     /// Whether a person or a script gives the commands.
     pub(super) driver: Driver,
     pub(super) verbosity: Verbosity,
+    /// The options of the command line that apply to every session, such as `--yes`.
     pub(super) arguments: SessionArguments,
     /// The configuration file of `cloudhsm_mgmt_util` or `key_mgmt_util`, for the command log and for advice.
     pub(super) config: Option<&'a Path>,
@@ -46,12 +51,13 @@ const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
 impl Program<'_> {
     /// Runs all sessions, stops the testbed, and returns the exit code.
     ///
-    /// `begin` is called with each session that has started. `begin` may run a single command, and then returns that
-    /// command's exit code. If it returns `None`, the session reads its commands from the console.
+    /// `on_started` is called with each session that has started. It may run a single command, as for
+    /// `key_mgmt_util singlecmd`, and then returns that command's exit code. If it returns `None`, the session reads
+    /// its commands from the console.
     pub(super) fn run(
         self,
         mut testbed: Testbed,
-        mut begin: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
+        mut on_started: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
     ) -> Result<u8, ProgramError> {
         let Self {
             tool: own_tool,
@@ -69,6 +75,8 @@ impl Program<'_> {
         testbed.environment.interrupt = interrupt.clone();
         testbed.environment.directory = script.and_then(Path::parent).map(Path::to_owned).unwrap_or_default();
 
+        // `Piped` runs the directives in the input, which need not be a pipe. It calls the closure for each session.
+        // `site` is the cluster that a directive has chosen for that session, if any: the original or its clone.
         let piped = Piped::attach(console.as_mut(), own_tool, testbed, driver);
         let code = piped.run_sessions(
             console.as_mut(),
@@ -77,15 +85,16 @@ impl Program<'_> {
                 let mut session = testbed.open((tool, site), console, options)?;
                 prepare(&mut session, driver, verbosity, config, &completion)?;
                 if !testbed.start_up(&mut session, options, PinUse::Ignored) {
-                    return Ok(Ending::Last(not_started(&session, own_tool, config)));
+                    return Ok(Ending::Last(report_failed_start(&session, own_tool, config)));
                 }
-                Ok(match begin(&mut session) {
+                Ok(match on_started(&mut session) {
                     Some(code) => Ending::Last(code),
                     None => piped.run_commands(session.shell(), tool, options),
                 })
             },
         );
 
+        // If other programs use this program's test cluster, `stop` waits for them, until an interrupt.
         piped.stop(|| interrupt.is_raised());
         if let Some(signal) = console.ended_by() {
             console::exit_by_signal(signal);
@@ -108,7 +117,8 @@ fn prepare(
             session.log = log(Tool::Console)?;
             session.verbosity = verbosity;
 
-            // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`.
+            // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its
+            // address and certificates.
             let dials: Vec<_> =
                 session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
             completion.fetch_users_with(move || {
@@ -119,6 +129,7 @@ fn prepare(
             });
             session.complete_for(completion.clone());
 
+            // A command's JSON line includes the servers' replies.
             if driver == Driver::JsonScript {
                 session.tally.keep_replies();
             }
@@ -132,8 +143,12 @@ fn prepare(
     Ok(())
 }
 
-/// Explains why a session has not started, and returns the exit code.
-fn not_started(session: &ToolSession<'_>, own_tool: Tool, config: Option<&Path>) -> u8 {
+/// Returns the exit code for a session that has not started. For `cloudhsm_mgmt_util`, this also explains the failure.
+/// `key_mgmt_util` has printed its reason already.
+///
+/// Only the program `key_mgmt_util` exits with [`NOT_STARTED`], not another program whose script has switched to that
+/// tool.
+fn report_failed_start(session: &ToolSession<'_>, own_tool: Tool, config: Option<&Path>) -> u8 {
     match session {
         ToolSession::Console(session) => {
             console::warn(Tool::Console.name(), &startup_failure::explain(&session.cluster, config));

@@ -33,7 +33,8 @@ pub trait Shell {
     /// Returns the prompt. Only its last line is redrawn during line editing.
     fn prompt(&self) -> String;
 
-    /// Describes who is logged in and which servers are down, without sending a request. The text may be empty.
+    /// Describes who is logged in and which servers are down, without sending a request. A terminal shows the text
+    /// beside the prompt. The text may be empty.
     fn state(&mut self) -> String {
         String::new()
     }
@@ -41,7 +42,8 @@ pub trait Shell {
     /// Returns the session's input and output.
     fn console(&mut self) -> &mut dyn Console;
 
-    /// Clears an earlier interrupt, so that the next command waits for its servers again.
+    /// Called before each prompt. Clears an earlier interrupt, such as Ctrl-C, so that the next command waits for its
+    /// servers again.
     fn begin(&mut self);
 
     /// Prints the prompt and reads a command line.
@@ -57,8 +59,8 @@ pub trait Shell {
         CommandResult { outcome, ..CommandResult::default() }
     }
 
-    /// Called when a line was abandoned or is not valid text. A tool that prints one JSON record for each line prints
-    /// a failure here.
+    /// Called when a line was abandoned with Ctrl-C, or is not valid text. A tool that prints one JSON record for each
+    /// line prints a failure here.
     fn skip_line(&mut self) {}
 
     /// Ends the session.
@@ -108,8 +110,9 @@ pub fn run_observed(
     while let Some(result) = next_result(shell) {
         let outcome = result.outcome;
         observe(Event::Ran(result));
-        let Some(latest) = SessionStatus::after(outcome) else { break };
-        status = status.max(latest);
+        // A command that ends the session, such as `quit`, has no status. The session keeps its worst status.
+        let Some(command_status) = SessionStatus::after(outcome) else { break };
+        status = status.max(command_status);
         if on_error.stops_after(outcome) {
             break;
         }
@@ -133,6 +136,7 @@ pub fn step(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
 pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
     let outcome = read_and_run(shell)?;
     if is_failure(outcome) {
+        // If the line was one of several pasted lines, the rest may rely on it, and must not run.
         shell.console().drop_paste();
     }
     Some(shell.take_result(outcome))
@@ -147,7 +151,7 @@ fn is_help(line: &str) -> bool {
 /// Returns whether a command with this outcome has failed, so that later lines cannot rely on it.
 fn is_failure(outcome: Outcome) -> bool {
     match outcome {
-        // `Without` has left out unreachable servers, but the operator has allowed that.
+        // `Without` means that the command has left out unreachable servers, but the operator has allowed that.
         Outcome::Done | Outcome::Without | Outcome::Quit => false,
         Outcome::Unreached | Outcome::Failed | Outcome::Partial | Outcome::Different => true,
     }
@@ -155,6 +159,7 @@ fn is_failure(outcome: Outcome) -> bool {
 
 fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     shell.begin();
+    // A line editor redraws only the prompt's last line, so any lines above it are printed as ordinary output.
     let prompt = shell.prompt();
     let last_line_start = prompt.rfind('\n').map_or(0, |newline| newline.saturating_add(1));
     let (lines_above, prompt) = prompt.split_at(last_line_start);
@@ -163,8 +168,10 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     shell.console().show_state(state);
 
     match shell.read_line(prompt) {
+        // The line is a comment.
         Input::Given(line) if line.trim_start().starts_with('#') => Some(Outcome::Done),
         Input::Given(line) => {
+            // `commence` and `conclude` tell the console where a command begins and ends.
             shell.console().commence();
             // If a signal arrived while the line was being read, the program is about to exit, so the line is not run.
             if shell.console().ended_by().is_some() {
@@ -172,8 +179,8 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
             }
 
             let outcome = shell.run_line(&line);
-            // The command may have failed because `~/` is not expanded here. Passwords are masked before the search, or
-            // else the hint could reveal that a password begins with `~/`.
+            // Unlike a Unix shell, the tools do not expand `~/`. If a failed command has an argument that begins with
+            // `~/`, a hint says so. Passwords are masked first, or else the hint could reveal how a password begins.
             if outcome == Outcome::Failed
                 && line.contains('~')
                 && let Some(hint) = tilde_hint(redact_for_any_tool(&line).split_whitespace().skip(1))
@@ -181,6 +188,7 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
                 shell.console().hint(hint);
             }
             shell.console().conclude();
+            // On a test cluster, a terminal adds the directives, which begin with `#!`, to the list of commands.
             if outcome == Outcome::Done && is_help(&line) {
                 shell.console().mention_directives();
             }

@@ -13,7 +13,7 @@ depending on the server(s) load, please wait...
 /// Connects to all servers and prints the results. Returns `false` if the session must not begin.
 ///
 /// `sets_e2e` says whether the configuration file has the obsolete flag for end-to-end encryption, which the banner
-/// then mentions.
+/// then mentions. `unreachable` says whether the session may begin without servers that cannot be reached.
 pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreachable) -> bool {
     if sets_e2e {
         session.print_unless_quiet("Ignoring E2E enable flag in the configuration file\n\n");
@@ -24,7 +24,7 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
 
     session.print_unless_quiet(CONNECTING);
     let verbosity = session.verbosity;
-    let scope = session.cluster.server_numbers();
+    let all_servers = session.cluster.server_numbers();
     let failed_count = session.wait(async |cluster, console| {
         let mut failed_count = 0_usize;
         // `open` calls `before` and `after` around each connection. Both closures print, so they share the console.
@@ -33,9 +33,11 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
             |server: &Server| verbosity.print_unless_quiet(*console.borrow_mut(), &connecting_line(server));
         let after = |server: &Server, opened: &OpenOutcome| {
             print_connection(*console.borrow_mut(), verbosity, server, opened);
-            failed_count = failed_count.saturating_add(usize::from(matches!(opened, OpenOutcome::Failed(_))));
+            if matches!(opened, OpenOutcome::Failed(_)) {
+                failed_count = failed_count.saturating_add(1);
+            }
         };
-        cluster.open(&scope, before, after).await;
+        cluster.open(&all_servers, before, after).await;
         failed_count
     });
 
@@ -47,13 +49,14 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
     }
 
     // Even if unreachable servers are allowed, the session needs at least one server.
-    let goes_on = failed_count == 0 || (unreachable == Unreachable::GoOn && failed_count < scope.len());
+    let goes_on = failed_count == 0 || (unreachable == Unreachable::GoOn && failed_count < all_servers.len());
     if !goes_on {
         session.console.print("Connection to one of servers failed, exiting...\n");
     }
     session.record_start(goes_on);
     if goes_on {
-        // The operator knows the servers by number, so from now on no server may reconnect to another server's HSM.
+        // A server's address may lead to a different HSM when the session reconnects. The operator knows the servers by
+        // number, so from now on a connection fails if it leads to another server's HSM.
         session.cluster.pin_servers();
         session.hint_at_clusters();
     }

@@ -1,7 +1,12 @@
 //! Creates the sessions of the three tools: `cloudhsm_mgmt_util` ("the console"), `key_mgmt_util` and `cloudhsm-cli`.
 //!
-//! Every session is created here, whether it is for the tool's own program, a `#! tool` directive, a transcript or a
-//! set-up. A parameter named `console` is the input and output of a session of any tool.
+//! Every session is created here, whether it is for the tool's own program or for one of these:
+//!
+//! * a *directive*, which is a line of input that begins with `#!`, such as `#! tool key_mgmt_util`;
+//! * a *transcript*, which is a recorded session that is played again;
+//! * a *set-up*, which is a list of commands that create users and keys on a test cluster.
+//!
+//! A parameter named `console` is the input and output of a session of any tool.
 
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -21,8 +26,11 @@ use client::{Coverage, Settings};
 
 /// A session of one of the tools.
 pub(crate) enum ToolSession<'a> {
+    /// A session of `cloudhsm_mgmt_util`.
     Console(Box<cmu::Session<'a>>),
+    /// A session of `key_mgmt_util`.
     Keys(Box<kmu::Session<'a>>),
+    /// A session of `cloudhsm-cli`.
     Cli(Box<cli::Session<'a>>),
 }
 
@@ -40,10 +48,10 @@ pub(crate) struct Environment {
     pub(crate) directives: Arc<AtomicU64>,
     /// Whether the console's configuration sets `e2e_encryption.enable`, which the startup banner reports as ignored.
     pub(crate) sets_e2e: bool,
-    /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty if another file lists the HSMs.
+    /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty unless the HSMs come from that file.
     pub(crate) clusters: Vec<(Option<String>, Settings)>,
-    /// The IDs of those `clusters` for which the file has the port 2223, which is treated as 2225. If no HSM of such a
-    /// cluster responds, a hint mentions this.
+    /// The IDs of those `clusters` for which the file has the port 2223, as for AWS's client. Our client connects to
+    /// 2225 instead. If no HSM of such a cluster responds, a hint mentions the replaced port.
     pub(crate) clusters_with_port_2223: Vec<Option<String>>,
     /// The cluster for commands of `cloudhsm-cli` that name none.
     pub(crate) cluster_id: Option<String>,
@@ -51,7 +59,7 @@ pub(crate) struct Environment {
     pub(crate) directory: PathBuf,
 }
 
-/// How a session of `cloudhsm-cli` uses `CLOUDHSM_PIN`.
+/// How a session of `cloudhsm-cli` uses the environment variable `CLOUDHSM_PIN`, which has the form `NAME:PASSWORD`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PinUse {
     /// The variable is ignored, as in `cloudhsm-cli interactive`.
@@ -62,10 +70,11 @@ pub(crate) enum PinUse {
     AtStart,
 }
 
-/// The cluster that a session is for.
+/// The cluster that a session is for. Besides its original cluster, a testbed may have a *clone*: a second cluster that
+/// was created from a backup of the original.
 ///
 /// A session that names no site is for the original. The exception is a session of the console, which then gets the
-/// servers of both clusters, as it needs them for `syncKey`.
+/// servers of both clusters, because `syncKey` copies keys from one to the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Site {
     /// The original cluster.
@@ -87,6 +96,7 @@ impl Site {
 
 /// The part of a [`Testbed`] that is needed to create a session. Unlike the testbed, it can be sent to another thread.
 pub(super) struct Sites {
+    /// How to connect to each HSM of the original cluster.
     pub(super) original: Vec<Dial>,
     pub(super) clone: Option<Vec<Dial>>,
     pub(super) environment: Environment,
@@ -118,9 +128,9 @@ impl Testbed {
         work: impl FnOnce(Option<&mut dyn Shell>) -> T,
     ) -> Result<T, TestbedError> {
         self.tool.set(Some(tool));
-        let done = self.sites().session((tool, site), console, options, pin, work);
+        let result = self.sites().session((tool, site), console, options, pin, work);
         self.end_session();
-        done
+        result
     }
 
     /// Returns a session that has not connected yet. Call [`start_up`](Self::start_up) to connect it, and
@@ -135,7 +145,8 @@ impl Testbed {
         self.sites().open((tool, site), console, options)
     }
 
-    /// Notes that an open session of this tool runs the next commands.
+    /// Records that this tool is the current one. A transcript may keep sessions of several tools open, and calls this
+    /// before it gives commands to one of them.
     pub(crate) fn resume_session(&self, tool: Tool) {
         self.tool.set(Some(tool));
     }
@@ -224,6 +235,7 @@ impl Sites {
                 let mut session = cmu::Session::new(console, cluster, interrupt.clone(), runtime);
                 session.caution = options.caution;
                 session.on_refusal = options.on_refusal;
+                // The session caches the servers' user lists, and must not reuse them after a directive.
                 session.recent_users.directives = Arc::clone(&self.environment.directives);
                 ToolSession::Console(Box::new(session))
             }
@@ -235,10 +247,10 @@ impl Sites {
                 ToolSession::Keys(Box::new(session))
             }
             Tool::Cli => {
-                let (mut clusters, id) = self.cli_clusters(site);
+                let (mut clusters, default_id) = self.cli_clusters(site);
                 clusters.iter_mut().for_each(|(_, settings)| settings.limits = options.limits);
                 let mut session =
-                    cli::Session::with_settings(console, clusters, id, interrupt.clone(), runtime)
+                    cli::Session::with_settings(console, clusters, default_id, interrupt.clone(), runtime)
                         .map_err(|error| TestbedError::NoSession(error.to_string()))?;
                 session.clusters_with_port_2223.clone_from(&self.environment.clusters_with_port_2223);
                 if options.unreachable == Unreachable::GoOn {
@@ -252,13 +264,15 @@ impl Sites {
     /// Returns the clusters of a session of `cloudhsm-cli`, and the id of the default one.
     fn cli_clusters(&self, site: Option<Site>) -> (Vec<(Option<String>, Settings)>, Option<String>) {
         let Environment { clusters, cluster_id, .. } = &self.environment;
-        // `on clone` overrides the cluster that the command line has chosen.
-        let chosen = if site == Some(Site::Clone) { None } else { cluster_id.clone() };
+        // The directive `#! tool cloudhsm-cli on clone` overrides the cluster that the command line has chosen.
+        let chosen_id = if site == Some(Site::Clone) { None } else { cluster_id.clone() };
         // The clusters of the tool's own configuration file are used as they are, unless the testbed has a clone.
         if self.clone.is_none() && !clusters.is_empty() {
-            return (clusters.clone(), chosen);
+            return (clusters.clone(), chosen_id);
         }
-        (self.clusters(), chosen.or_else(|| Some(site.unwrap_or(Site::Original).id().to_owned())))
+        // Otherwise the clusters are the testbed's, whose ids are `original` and `clone`.
+        let site_id = site.unwrap_or(Site::Original).id();
+        (self.clusters(), chosen_id.or_else(|| Some(site_id.to_owned())))
     }
 
     fn dials(&self, tool: Tool, site: Option<Site>) -> Result<Vec<Dial>, TestbedError> {
@@ -270,11 +284,13 @@ impl Sites {
     }
 
     fn clusters(&self) -> Vec<(Option<String>, Settings)> {
-        let sites = [(Site::Original, Some(&self.original)), (Site::Clone, self.clone.as_ref())];
-        let named = |(site, dials): (Site, Option<&Vec<Dial>>)| {
-            Some((Some(site.id().to_owned()), Settings::of_all(dials?.clone())))
-        };
-        sites.into_iter().filter_map(named).collect()
+        let with_id =
+            |site: Site, dials: &[Dial]| (Some(site.id().to_owned()), Settings::of_all(dials.to_vec()));
+        let mut clusters = vec![with_id(Site::Original, &self.original)];
+        if let Some(clone) = &self.clone {
+            clusters.push(with_id(Site::Clone, clone));
+        }
+        clusters
     }
 }
 
@@ -304,6 +320,7 @@ fn use_pin(session: &mut cli::Session<'_>, pin: PinUse) {
         PinUse::Ignored => {}
         PinUse::ForLogin => session.takes_pin = true,
         PinUse::AtStart => {
+            // The variables' names have no prefix, and the login is for the default cluster.
             if let Err(failure) = session.log_in_by_environment("", None) {
                 console::report(&format!("CLOUDHSM_PIN: {failure}"));
             }

@@ -1,11 +1,14 @@
 //! Runs a command that makes one persistent change on every server: first as a dry run on all of them, then as a
-//! commit.
+//! commit. In the dry run, each server checks the request, and reserves what it affects, so that no other client's
+//! change comes in between.
 //!
 //! If a server fails, a [`ChangeSupervisor`] prompts the operator to retry, to ignore that server, or to abort. If only
 //! some servers have made the change in the end, the operator gets the command lines that repair the others.
+//!
+//! The *scope* is the list of servers that the command goes to, by number. That is all servers in global mode. In
+//! server mode, it is the one server in `session.pinned`.
 
 use std::collections::BTreeSet;
-use std::mem::replace;
 
 pub(in crate::cmu) use super::change_wording::{AlreadyDone, Change};
 use super::members::warn_of_new_members;
@@ -28,49 +31,51 @@ impl Change {
         session: &mut Session<'_>,
         operation: O,
     ) -> Result<(), Stop> {
-        let mut run = PendingChange::new(session, self);
+        let mut pending = PendingChange::new(session, self);
         let request = PreparedRequest::new(operation)?;
-        let scope = run.start();
-        let prepared = run.dry_run(&scope, &request);
-        run.commit(prepared, &request)
+        let scope = pending.start();
+        let prepared = pending.dry_run(&scope, &request);
+        pending.commit(prepared, &request)
     }
 
-    /// Like [`run`](Self::run), for a change that needs a signature for each server. `complete` obtains the signatures
-    /// and returns the full operation.
+    /// Like [`run`](Self::run), for a change that sets a user's second factor, and so needs a signature for each
+    /// server. `operation` still lacks the signatures. `add_signatures` obtains them for the given servers, and returns
+    /// the full operation.
     pub(in crate::cmu) fn run_signed<O: Operation>(
         self,
         session: &mut Session<'_>,
         operation: O,
-        complete: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<O, Stop>,
+        add_signatures: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<O, Stop>,
     ) -> Result<(), Stop> {
         // The dry run comes first, so that nobody signs a change that would be rejected.
         self.run_after_probe(session, operation, |session, servers| {
-            Ok(PreparedRequest::new(complete(session, servers)?)?)
+            Ok(PreparedRequest::new(add_signatures(session, servers)?)?)
         })
     }
 
-    /// Like [`run`](Self::run), for a change that depends on which servers take part. A dry run of `probe` determines
-    /// those servers, and `prepare` then builds the request for them.
+    /// Like [`run`](Self::run), for a change that depends on which servers take part. A dry run of the operation
+    /// `probe` determines those servers, and `build_request` then builds the real request for them.
     pub(in crate::cmu) fn run_after_probe<P: Operation, O: Operation>(
         self,
         session: &mut Session<'_>,
         probe: P,
-        prepare: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<PreparedRequest<O>, Stop>,
+        build_request: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<PreparedRequest<O>, Stop>,
     ) -> Result<(), Stop> {
-        let mut run = PendingChange::new(session, self);
+        let mut pending = PendingChange::new(session, self);
         let probe = PreparedRequest::new(probe)?;
-        let scope = run.start();
-        let probed = run.dry_run(&scope, &probe);
+        let scope = pending.start();
+        let probed = pending.dry_run(&scope, &probe);
         if probed.servers().is_empty() {
-            return run.finish::<O>(&ChangeOutcome::default());
+            return pending.finish::<O>(&ChangeOutcome::default());
         }
 
-        let request = prepare(run.session, probed.servers()).map_err(|stop| run.note_interrupt(stop))?;
+        let request =
+            build_request(pending.session, probed.servers()).map_err(|stop| pending.note_interrupt(stop))?;
 
-        // The real request needs its own dry run. `prepare` may have waited minutes for signatures, and the servers may
-        // reject those signatures. `after` carries over the servers that the first dry run has left out.
-        let prepared = run.dry_run(probed.servers(), &request).after(probed);
-        run.commit(prepared, &request)
+        // The real request needs its own dry run. `build_request` may have waited minutes for signatures, and the
+        // servers may reject those signatures. `after` carries over the servers that the first dry run has left out.
+        let prepared = pending.dry_run(probed.servers(), &request).after(probed);
+        pending.commit(prepared, &request)
     }
 }
 
@@ -83,10 +88,17 @@ struct PendingChange<'a, 'b> {
 
 impl<'a, 'b> PendingChange<'a, 'b> {
     fn new(session: &'a mut Session<'b>, change: Change) -> Self {
+        // If a server loses its login, advice suggests a command line that logs in again. But if the user's password is
+        // known to differ between servers, no single login would work on all of them, so advice points to the help.
         let user = suitable_user(session, None);
         let passwords_differ = user
             .as_ref()
             .is_some_and(|user| password_mismatch_note(session, user, &session.scope()).is_some());
+        let login_suggestion = if passwords_differ {
+            "help loginHSM".to_owned()
+        } else {
+            login_line(session, user.as_ref(), None)
+        };
 
         let prompt_state = PromptState {
             on_refusal: session.on_refusal,
@@ -94,25 +106,21 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             is_stopped: false,
             has_failed: false,
             retried: BTreeSet::new(),
-            // Advice may suggest this line for logging in again. If the user's password is known to differ between
-            // servers, no single login would work on all of them.
-            login: if passwords_differ {
-                "help loginHSM".to_owned()
-            } else {
-                login_line(session, user.as_ref(), None)
-            },
-            unanimous: UnanimousRejection::Prompt,
+            login_suggestion,
+            unanimous_rejection: UnanimousRejection::Prompt,
         };
         Self { session, change, prompt_state }
     }
 
-    /// Reconnects to the servers in scope, prints the heading, and returns their numbers.
+    /// Reconnects to the servers in scope, prints a heading such as `Creating User alice(CU) on 3 nodes`, and returns
+    /// the scope.
     fn start(&mut self) -> Vec<usize> {
         let scope = self.session.scope();
         self.session.reconnect(&scope);
 
-        // A missing login normally makes all servers reject the dry run, and the operator then gets advice before the
-        // prompt. A server that is down rejects nothing, so that advice would not come. Give a hint now instead.
+        // If the operator has forgotten to log in, all servers normally reject the dry run, and `dry_run` then shows
+        // advice before it prompts. But a server that is down fails for another reason, and that advice may then not
+        // come. So check for a missing login now.
         let has_outage = scope
             .iter()
             .filter_map(|number| self.session.server(*number))
@@ -131,23 +139,26 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     /// Does the dry run, during which the supervisor prompts the operator about failures.
     ///
     /// If all servers reject the dry run for the same reason, a person at the terminal should see advice before the
-    /// prompt. The supervisor cannot give that advice, so it defers the prompt to this function.
+    /// prompt. Finding that advice takes requests to the cluster, which is borrowed while the supervisor runs. So the
+    /// supervisor ends the dry run, and defers the prompt to this function.
     fn dry_run<O: Operation>(&mut self, scope: &[usize], request: &PreparedRequest<O>) -> PreparedChange {
         let advises_first = self.session.console.has_person() && self.session.on_refusal == OnRefusal::Ask;
         loop {
             if advises_first {
-                self.prompt_state.unanimous = UnanimousRejection::Defer;
+                self.prompt_state.unanimous_rejection = UnanimousRejection::Defer;
             }
             let prepared = self
                 .supervised(async |cluster, supervisor| cluster.prepare(scope, request, supervisor).await);
-            let is_prompt_due = replace(&mut self.prompt_state.unanimous, UnanimousRejection::Prompt)
-                == UnanimousRejection::Deferred;
+            let is_prompt_due = self.prompt_state.unanimous_rejection == UnanimousRejection::Deferred;
+            // In the commit, the supervisor shows all prompts itself.
+            self.prompt_state.unanimous_rejection = UnanimousRejection::Prompt;
 
             // If the prompt is due, no server has accepted the change, so Ignore has the same effect as Abort.
             if !is_prompt_due || self.advise_and_prompt() != Choice::Retry {
                 return prepared;
             }
 
+            // Ending the dry run has counted as a failure, but the operator now retries on all servers.
             self.prompt_state.has_failed = false;
             self.session.reconnect(scope);
         }
@@ -159,8 +170,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         mut prepared: PreparedChange,
         request: &PreparedRequest<O>,
     ) -> Result<(), Stop> {
-        // For `shareKey`, a user ID must mean the same user on all servers. Check that now on the servers where it is
-        // still unknown. The check's request ends the dry run's reservation, which the commit must then take again.
+        // For `shareKey`, a user ID must mean the same user on all servers. That may still be unchecked on a server,
+        // for example one that was down at first, so check it now. Any request to a server ends the reservation that
+        // the dry run has taken there, so the commit must then reserve again.
         for number in prepared.servers().to_vec() {
             if let Some(share) = &mut self.change.share
                 && share.is_unchecked_on(number)
@@ -170,9 +182,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             }
         }
 
-        let changed =
+        let outcome =
             self.supervised(async |cluster, supervisor| cluster.commit(prepared, request, supervisor).await);
-        self.finish::<O>(&changed)
+        self.finish::<O>(&outcome)
     }
 
     /// Shows the advice for a dry run that all servers have rejected, and then prompts the operator.
@@ -197,7 +209,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         &mut self,
         work: impl AsyncFnOnce(&mut Cluster, &mut ChangeSupervisor<'_, '_>) -> T,
     ) -> T {
-        let success = success_formatter(self.session, self.change.name);
+        let format_success = success_formatter(self.session, self.change.name);
         let is_server_mode = self.session.pinned.is_some();
         let change = &self.change;
         let prompt_state = &mut self.prompt_state;
@@ -210,8 +222,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
                 tally,
                 interrupt: &interrupt,
                 change,
-                success: &success,
-                is_pinned: is_server_mode,
+                format_success: &format_success,
+                is_server_mode,
                 prompt_state,
                 dry_run: DryRunResults::default(),
             };
@@ -219,7 +231,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         })
     }
 
-    /// After an interrupt, adds a note that nothing was changed, which the operator could not otherwise know.
+    /// If the operator has pressed Ctrl-C, adds a note to `stop` that nothing was changed, which the operator could not
+    /// otherwise know.
     fn note_interrupt(&self, stop: Stop) -> Stop {
         match self.session.interrupt.is_raised() {
             true => stop.with_hint(NOTHING_CHANGED),
@@ -229,16 +242,17 @@ impl<'a, 'b> PendingChange<'a, 'b> {
 
     /// Returns the command's result. If only some servers have made the change, or if the outcome on a server is
     /// unknown, this first reports which servers have the change, and how to repair the others.
-    fn finish<O: Operation>(&mut self, changed: &ChangeOutcome) -> Result<(), Stop> {
+    fn finish<O: Operation>(&mut self, outcome: &ChangeOutcome) -> Result<(), Stop> {
         // A server that has refused the change because it already has it needs no repair.
-        let missing: Vec<usize> = changed
+        let missing: Vec<usize> = outcome
             .missing
             .iter()
             .filter(|(_, failure)| !self.change.is_already_done(failure))
             .map(|(number, _)| *number)
             .collect();
 
-        let ChangeOutcome { done, unknown, .. } = changed;
+        // The servers in `unknown` were sent the commit, but have not responded.
+        let ChangeOutcome { done, unknown, .. } = outcome;
         let is_partial = !done.is_empty() && !missing.is_empty();
         if done.is_empty() && unknown.is_empty() && self.session.interrupt.is_raised() {
             self.session.console.print(&format!("{NOTHING_CHANGED}\n"));
@@ -262,9 +276,12 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             return Err(Stop::Unchanged);
         }
 
+        // HSMs pass changes to keys on to the rest of their cluster. Any other change has missed the HSMs that have
+        // joined the cluster since the session began.
         if !self.change.is_replicated {
             warn_of_new_members(self.session, self.change.name, done);
         }
+        // `Stop::Servers` means that the command has failed on some servers, whose errors have been printed.
         if self.prompt_state.has_failed { Err(Stop::Servers) } else { Ok(()) }
     }
 
@@ -292,13 +309,15 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             text.push_str("Completed changes are not rolled back.\n");
         }
         if !unknown.is_empty() {
+            // This names the command that shows whether those servers have the change, if there is one.
             text.extend(verification.as_deref());
         }
 
         for number in missing.iter().chain(unknown) {
-            // The server that lacks the change is also the server on which the repair runs.
+            // The number is passed twice, because the server that lacks the change is also where the repair runs.
             text.push_str(&repair_instructions(session, *number, *number, &self.change.repair_line(*number)));
         }
+        // An operation that belongs to a quorum service may need approvals, and so may its repair.
         if let Some(service) = O::SERVICE {
             text.push_str(&approvals_reminder(service, name, repeat_line));
         }

@@ -2,6 +2,8 @@
 //!
 //! A change has two rounds: a dry run on all servers, and then the commit. During each round, the client reports the
 //! responses to a [`ChangeSupervisor`], which asks a question such as `Retry/Ignore/Abort?` about a server that fails.
+//! In this file, that question is "the prompt". Its answers are `Choice::Retry`, `Choice::LeaveOut` for Ignore, and
+//! `Choice::Stop` for Abort.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,30 +22,33 @@ use protocol::{Operation, Refusal};
 /// The [`Supervisor`] of a change in the console.
 pub(in crate::cmu) struct ChangeSupervisor<'a, 'b> {
     pub(in crate::cmu) console: &'a RefCell<&'b mut dyn Console>,
+    /// The command's result on each server, from which the exit code and the JSON output follow.
     pub(in crate::cmu) tally: &'a mut Tally,
     pub(in crate::cmu) interrupt: &'a Interrupt,
     pub(in crate::cmu) change: &'a Change,
     /// Formats the line that reports the change's success on a server.
-    pub(in crate::cmu) success: &'a dyn Fn(&Server) -> String,
+    pub(in crate::cmu) format_success: &'a dyn Fn(&Server) -> String,
     /// Whether the console is in server mode, in which commands go to one selected server.
-    pub(in crate::cmu) is_pinned: bool,
+    pub(in crate::cmu) is_server_mode: bool,
     pub(in crate::cmu) prompt_state: &'a mut PromptState,
     pub(in crate::cmu) dry_run: DryRunResults,
 }
 
 /// The state of the failure prompt, which lasts for all rounds of one change.
 pub(in crate::cmu) struct PromptState {
+    /// Whether the operator answers the prompt, or `--on-refusal` has given the answer in advance.
     pub(in crate::cmu) on_refusal: OnRefusal,
     pub(in crate::cmu) verbosity: Verbosity,
     /// Set once the operator has aborted or cannot answer. No more prompts are shown.
     pub(in crate::cmu) is_stopped: bool,
-    /// Whether a server's failure has been settled in a way that makes the command fail. A retry does not count.
+    /// Set once a server has failed and is not retried, which makes the command fail. A server does not count if it
+    /// already has the change, and `is_repeated_repair` or `is_excused` accepts that as success.
     pub(in crate::cmu) has_failed: bool,
     /// The servers for which the operator has answered Retry.
     pub(in crate::cmu) retried: BTreeSet<usize>,
     /// The command line to suggest if a server has lost its login.
-    pub(in crate::cmu) login: String,
-    pub(in crate::cmu) unanimous: UnanimousRejection,
+    pub(in crate::cmu) login_suggestion: String,
+    pub(in crate::cmu) unanimous_rejection: UnanimousRejection,
 }
 
 /// Who prompts the operator if all servers reject the dry run for the same reason.
@@ -65,8 +70,8 @@ pub(in crate::cmu) enum UnanimousRejection {
 pub(in crate::cmu) struct DryRunResults {
     /// The result on each server, by the server's number.
     results: BTreeMap<usize, Result<(), DryRunFailure>>,
-    /// The operator's answer for each server whose failure was covered by the prompt about an earlier server.
-    decided: BTreeMap<usize, Choice>,
+    /// If one prompt has covered several servers, its answer for each server that the client has yet to ask about.
+    pending_answers: BTreeMap<usize, Choice>,
 }
 
 /// The failure of the dry run on one server.
@@ -104,11 +109,11 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
 
     fn done(&mut self, server: &Server, reply: O::Reply) {
         self.tally.done::<O>(server.number(), &reply);
-        self.print(&(self.success)(server));
+        self.print(&(self.format_success)(server));
     }
 
-    fn reconnected(&mut self, server: &Server, how: ReconnectOutcome) {
-        report_reconnection(*self.console.borrow_mut(), server, how);
+    fn reconnected(&mut self, server: &Server, outcome: ReconnectOutcome) {
+        report_reconnection(*self.console.borrow_mut(), server, outcome);
     }
 
     fn logged_in_again(&mut self, server: &Server, user: &LoggedInUser) {
@@ -118,11 +123,11 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
     fn failed(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.record_failure(server, failure);
         if self.is_repeated_repair(failure) {
-            self.print(&format!("This server has done this already.\n{}", (self.success)(server)));
+            self.print(&format!("This server has done this already.\n{}", (self.format_success)(server)));
             return Choice::LeaveOut;
         }
 
-        let choice = match self.dry_run.decided.remove(&server.number()) {
+        let choice = match self.dry_run.pending_answers.remove(&server.number()) {
             Some(choice) => choice,
             None => self.decide(server, failure),
         };
@@ -132,8 +137,8 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
 
         if choice == Choice::LeaveOut && self.is_excused(failure) {
             self.tally.excused(server.number(), &self.as_shown(failure));
-        } else {
-            self.prompt_state.has_failed |= choice != Choice::Retry;
+        } else if choice != Choice::Retry {
+            self.prompt_state.has_failed = true;
         }
         choice
     }
@@ -143,8 +148,8 @@ impl ChangeSupervisor<'_, '_> {
     /// Prints a server's failure, and returns what to do about it. Usually that is the operator's answer to the prompt.
     fn decide(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.print(&self.format_failure(server, failure));
-        // The operator may have chosen in advance to go on without servers that cannot be reached.
-        if !self.is_pinned && self.tally.can_skip(failure) {
+        // With `--allow-unreachable`, a server that cannot be reached is skipped without a prompt.
+        if !self.is_server_mode && self.tally.can_skip(failure) {
             return Choice::LeaveOut;
         }
 
@@ -153,21 +158,21 @@ impl ChangeSupervisor<'_, '_> {
             self.print(lines);
         }
 
-        if self.prompt_state.unanimous == UnanimousRejection::Defer && self.is_unanimous(failure) {
-            self.prompt_state.unanimous = UnanimousRejection::Deferred;
+        if self.prompt_state.unanimous_rejection == UnanimousRejection::Defer && self.is_unanimous(failure) {
+            self.prompt_state.unanimous_rejection = UnanimousRejection::Deferred;
             return Choice::Stop;
         }
 
         if let Some(advice) = self.futile_retry_advice(server, failure) {
             self.console.borrow_mut().hint(&advice);
         }
-        // A server that another client has reserved for a change of its own is healthy. Leaving that server out would
-        // make it differ from the rest, so the change is aborted even if failures were to be ignored.
+        // A server rejects the dry run while another client is changing the same object, but that server is healthy.
+        // Leaving it out would make it differ from the rest, so the change is aborted despite `--on-refusal ignore`.
         if self.prompt_state.on_refusal == OnRefusal::Ignore && self.dry_run.is_reserved(server) {
             self.prompt_state.on_refusal = OnRefusal::Abort;
         }
         let choice = self.prompt_operator();
-        self.dry_run.decided.extend(later_failures.into_iter().map(|(number, _)| (number, choice)));
+        self.dry_run.pending_answers.extend(later_failures.into_iter().map(|(number, _)| (number, choice)));
         choice
     }
 
@@ -175,11 +180,16 @@ impl ChangeSupervisor<'_, '_> {
     /// a missing login. No command can be entered at the prompt, so further retries would fail too.
     fn futile_retry_advice(&self, server: &Server, failure: &ServerError) -> Option<String> {
         let ServerError::Refused(refusal) = failure else { return None };
-        let (reason, next) = match refusal {
-            _ if !self.prompt_state.retried.contains(&server.number()) => return None,
-            Refusal::NotLoggedIn => ("The console cannot log in by itself", self.prompt_state.login.clone()),
+        if !self.prompt_state.retried.contains(&server.number()) {
+            return None;
+        }
+        let (reason, next_command) = match refusal {
+            Refusal::NotLoggedIn => {
+                ("The console cannot log in by itself", self.prompt_state.login_suggestion.clone())
+            }
             Refusal::NotAuthorized => ("This user is not authorized", format!("help {}", self.change.name)),
             Refusal::MxnAuthFailed => ("This session lacks the approvals", "help getToken".to_owned()),
+            // A second factor signs a digest that the server has issued to one connection.
             Refusal::DigestUnknown => {
                 ("The signatures were for an earlier connection", self.change.repeat_line.clone())
             }
@@ -187,13 +197,14 @@ impl ChangeSupervisor<'_, '_> {
         };
 
         let abort_letter = self.change.prompt.safe_letter();
-        Some(format!("{reason}, so only aborting helps: {abort_letter}, then {next}"))
+        Some(format!("{reason}, so only aborting helps: {abort_letter}, then {next_command}"))
     }
 
     /// If the dry run has failed for the same reason on all servers, one prompt covers them all. In that case, this
     /// returns the numbers of the servers after `server`, each with the lines that report its failure.
     fn later_failures_for_same_prompt(&self, server: &Server, failure: &ServerError) -> Vec<(usize, String)> {
-        // A program that was written for AWS's CMU waits for a separate prompt about each server.
+        // The input may come from a program that was written for the original, AWS's own `cloudhsm_mgmt_util`. Such a
+        // program waits for a separate prompt about each server.
         if self.console.borrow().expects_the_original() || !self.is_failure_of_all(failure) {
             return Vec::new();
         }
@@ -204,8 +215,8 @@ impl ChangeSupervisor<'_, '_> {
         not_skipped.map(|(number, other)| (number, other.lines.clone())).collect()
     }
 
-    /// Returns whether the dry run has failed for this reason on every server, apart from unreachable servers that the
-    /// operator has chosen to skip.
+    /// Returns whether the dry run has failed for this reason on every server, apart from unreachable servers that
+    /// `--allow-unreachable` skips.
     fn is_failure_of_all(&self, failure: &ServerError) -> bool {
         let reason = self.as_shown(failure);
         let is_same_or_skipped =
@@ -244,12 +255,13 @@ impl ChangeSupervisor<'_, '_> {
     }
 
     fn record_failure(&mut self, server: &Server, failure: &ServerError) {
+        // A refusal is "of repetition" if an earlier attempt of the same command has made the change.
         if matches!(failure, ServerError::Refused(refusal) if refusal.is_of_repetition()) {
             self.tally.note_repetition();
         }
 
         if self.is_repeated_repair(failure) {
-            // This counts as a success that has no data.
+            // Record the server as successful. It has sent no reply, so its data in the JSON output is null.
             self.tally.known(server.number(), Value::Null);
         } else {
             self.tally.failed(server.number(), &self.as_shown(failure));
@@ -259,16 +271,16 @@ impl ChangeSupervisor<'_, '_> {
     /// Returns whether the server reports, in server mode, that an identical command has made the change already. An
     /// operator repeats a command there to repair a change whose outcome was unknown, so this counts as success.
     fn is_repeated_repair(&self, failure: &ServerError) -> bool {
-        self.is_pinned && self.change.is_done_by_same_command(failure)
+        self.is_server_mode && self.change.is_done_by_same_command(failure)
     }
 
-    /// Returns whether the server already has the change, and the operator has chosen in advance to ignore that.
+    /// Returns whether the server already has the change, and `--on-refusal ignore` makes that count as success.
     fn is_excused(&self, failure: &ServerError) -> bool {
         self.prompt_state.on_refusal == OnRefusal::Ignore && self.change.is_already_done(failure)
     }
 
     /// Returns the error to show to the operator. An HSM has special errors for a change that an identical command has
-    /// made already, but AWS's CMU has only the general ones. So `CreatedAlready`, for example, becomes `UserExists`.
+    /// made already, but AWS's tool has only the general ones. So `CreatedAlready`, for example, becomes `UserExists`.
     fn as_shown(&self, failure: &ServerError) -> ServerError {
         match (failure, self.change.already_done) {
             (ServerError::Refused(refusal), Some(already)) if refusal.is_of_repetition() => {
@@ -279,9 +291,9 @@ impl ChangeSupervisor<'_, '_> {
     }
 
     fn format_failure(&self, server: &Server, failure: &ServerError) -> String {
-        // In server mode the prompt names the server.
-        let location = (!self.is_pinned).then_some(server);
-        failure_lines(self.change.name, self.change.context, location, &self.as_shown(failure))
+        // In server mode, the command prompt, such as `server0>`, already names the server.
+        let server_to_name = (!self.is_server_mode).then_some(server);
+        failure_lines(self.change.name, self.change.context, server_to_name, &self.as_shown(failure))
     }
 
     fn print(&self, text: &str) {

@@ -1,10 +1,14 @@
 //! The line editor, which takes over a line when a person presses an editing key or pauses.
 //!
+//! Until then, the line is read without an editor, because a program such as expect may be typing, and would be
+//! confused by repainted text. A *person* is a human who types, as opposed to such a program.
+//!
 //! rustyline reads descriptor 0. While it edits a line, that descriptor is the socket of a [`Pump`]: a thread that
 //! forwards the terminal's input one byte at a time, so that whatever was typed beyond the end of the line can be
 //! recovered.
 //!
-//! A *secret* is a word of the line that is displayed as stars, such as a password.
+//! A *secret* is a word of the line that is displayed as stars, such as a password. The *hint* is the dimmed list of
+//! the remaining arguments after the line. The *label* shows the session's state at the right end of the row.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -36,6 +40,7 @@ use crate::console::{Complete, Input, Language};
 /// A rustyline editor with this session's history. The history file is opened only once a person has been detected.
 pub(super) struct LineEditor {
     rustyline: Editor<EditorHelper, MemHistory>,
+    /// The callbacks that know the tool's command syntax.
     language: Language,
     /// The path of the history file, until it is opened.
     history_path: Option<PathBuf>,
@@ -73,14 +78,15 @@ impl LineEditor {
         self.renew();
     }
 
-    /// Adds the line to the session's history without its secrets. The line is also saved in the history file if it
-    /// contained no secret at any time while it was edited.
+    /// Adds the line to the session's history without its secrets. The line is also saved in the history file if it is
+    /// a valid command, and contained no secret at any time while it was edited.
     pub(super) fn add_to_history(&mut self, line: &str) {
         // `recall` removes the words that are secrets according to the command's syntax.
         let recalled = (self.language.recall)(line);
         let secrets = mem::take(&mut self.secrets);
-        // A word that was a secret earlier may remain, for example because the command before it was erased. Such a
-        // line stays out of the history. If `recall` has found no secret, a part of an earlier secret counts too.
+        // `recall` can miss a word that was a secret earlier during the editing, for example because the command before
+        // that word was erased. A line with such a word stays out of the history. If `recall` has found no secret at
+        // all, the secret may also have been cut short or split, so a word that is only a part of it counts too.
         let is_secret = |word| secrets.contains(word) || (recalled == line && secrets.contains_part(word));
         if recalled.split_ascii_whitespace().any(is_secret) {
             return;
@@ -104,19 +110,21 @@ impl LineEditor {
         let Some(path) = self.history_path.take() else { return };
         let unwritten = mem::take(&mut self.unwritten);
         let Some(mut file) = HistoryFile::open(&path) else { return };
-        let session = &mem::take(self.rustyline.history_mut());
-        let all: Vec<&str> = file.lines().chain(session.into_iter().map(String::as_str)).collect();
-        *self.rustyline.history_mut() = history_of(&all);
+        let session_history = &mem::take(self.rustyline.history_mut());
+        let all_lines: Vec<&str> =
+            file.lines().chain(session_history.into_iter().map(String::as_str)).collect();
+        *self.rustyline.history_mut() = history_of(&all_lines);
         for line in unwritten {
             file.append(&line);
         }
         self.file = Some(file);
     }
 
-    /// Continues editing a line that is already on the screen.
+    /// Continues editing the line `typed`, which is already on the screen.
     ///
-    /// The editor reads `keys` first, and then the terminal. Returns the line and all input that the editor has not
-    /// consumed. Fails only if the process is out of threads or descriptors.
+    /// `keys` is input that has arrived, but is not yet part of the line. The editor reads `keys` first, and then the
+    /// terminal. Returns the line and all input that the editor has not consumed. Fails only if the process is out of
+    /// threads or descriptors.
     pub(super) fn edit(
         &mut self,
         prompt: &str,
@@ -129,6 +137,8 @@ impl LineEditor {
         let pump = Pump::start(tty, keys)?;
         self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty, label))?;
 
+        // These handlers erase the label before Tab lists its choices, reveal the label at an editing key, and erase a
+        // prompt that is pasted together with a command.
         let eraser = LabelEraser { label: label.clone(), tty: Arc::clone(tty) };
         self.rustyline.bind_sequence(KeyEvent::from('\t'), EventHandler::Conditional(Box::new(eraser)));
         let revealer = LabelRevealer { label: label.clone() };
@@ -140,17 +150,20 @@ impl LineEditor {
         tty.write(&back_to_prompt(prompt, &typed.visible(), tty.screen().columns));
         let line = self.rustyline.readline_with_initial(prompt, (typed.text(), ""));
 
+        // The helper puts the pump's socket on descriptor 0 just before rustyline's first read. If rustyline has
+        // returned before that, the redirection is still pending.
         self.with_helper(EditorHelper::cancel_redirect)?;
-        // Put the terminal back on descriptor 0 and set its modes: rustyline has tried to restore them on the pump's
-        // socket.
+        // rustyline has tried to restore the terminal's modes on descriptor 0, but that was the pump's socket. So put
+        // the terminal back on descriptor 0, and set its modes here.
         dup2_stdin(tty.input())?;
         tty.enter(TtyPhase::Prompting);
         // Stop the pump last, so that it returns every key typed up to now.
         let (has_interrupt_key, unread) = pump.stop();
         let input = to_input(line, has_interrupt_key, tty);
 
-        // The cursor is now at the start of the row below the line. Go back to erase the session's state beside the
-        // line. After Ctrl-C, rustyline also leaves the hint there, and prints nothing to show that the line was
+        // The cursor is now at the start of the row below the line. Go back up to erase the label.
+        //
+        // After Ctrl-C, rustyline also leaves the hint on the screen, and prints nothing to show that the line was
         // abandoned. So replace the hint with `^C`, or a copy of the screen would look as if the line had run.
         let label_column = label.take_column();
         if let (Input::Interrupted, Some((rows_up, column))) = (&input, self.line_end_position()) {
@@ -159,7 +172,7 @@ impl LineEditor {
         } else if let Some(column) = label_column {
             tty.write(&format!("{CURSOR_UP}{}{ERASE_TO_END_OF_SCREEN}\n", cursor_right(column)));
         }
-        self.secrets = self.reset_after_secrets();
+        self.secrets = self.take_secrets_and_reset();
         Ok((input, unread))
     }
 
@@ -167,13 +180,14 @@ impl LineEditor {
         self.rustyline.helper_mut().map_or(Ok(()), change)
     }
 
+    /// Returns where the finished line ends: the number of rows above the cursor, and the column.
     fn line_end_position(&self) -> Option<(usize, usize)> {
         self.rustyline.helper().and_then(EditorHelper::line_end_position)
     }
 
     /// Takes the secrets of the last line. If there were any, the editor is replaced, because Ctrl-Y must not paste
     /// them into the next line and rustyline cannot clear its kill ring.
-    fn reset_after_secrets(&mut self) -> Secrets {
+    fn take_secrets_and_reset(&mut self) -> Secrets {
         let secrets = self.rustyline.helper_mut().map(EditorHelper::take_secrets).unwrap_or_default();
         if !secrets.is_empty() {
             self.renew();
@@ -191,11 +205,11 @@ impl LineEditor {
 }
 
 /// Creates a history that contains these lines.
-fn history_of(earlier: &[&str]) -> MemHistory {
+fn history_of(lines: &[&str]) -> MemHistory {
     let mut history = MemHistory::default();
     // Neither call can fail for an in-memory history.
     let _ = history.set_max_len(MAX_ENTRIES);
-    for line in earlier {
+    for line in lines {
         let _ = history.add(line);
     }
     history
@@ -206,7 +220,7 @@ const UNSUPPORTED_TERMS: [&str; 4] = ["", "dumb", "cons25", "emacs"];
 
 fn new_editor(language: &Language, history: MemHistory) -> Option<Editor<EditorHelper, MemHistory>> {
     let config = Config::builder()
-        // Redaction happens in the highlighter, which rustyline calls only if colours are on.
+        // The highlighter turns secrets into stars, and rustyline calls it only if colours are on.
         .color_mode(ColorMode::Forced)
         // `Tty` handles bracketed paste.
         .bracketed_paste(false)
@@ -216,7 +230,8 @@ fn new_editor(language: &Language, history: MemHistory) -> Option<Editor<EditorH
     editor.enable_synchronized_output(false);
     let helper = EditorHelper::new(language.clone());
     editor.bind_sequence(KeyEvent::ctrl('Y'), YankGuard::handler(&helper));
-    // The pump suspends the job before it forwards this key, so all that remains is to repaint the line.
+    // The pump suspends the process before it forwards Ctrl-Z. When rustyline gets the key, the process has been
+    // resumed, so all that remains is to repaint the line.
     editor.bind_sequence(KeyEvent::ctrl('Z'), Cmd::Repaint);
     editor.set_helper(Some(helper));
     Some(editor)
@@ -229,8 +244,8 @@ fn cursor_right(columns: usize) -> String {
     format!("\x1b[{columns}C")
 }
 
-/// The editor paints the prompt and the line from the cursor's row. If the typed line has wrapped, this function
-/// returns the escape sequence that moves up to the prompt's row and erases the line.
+/// Returns the escape sequence that moves up to the prompt's row and erases the line, or nothing if the typed line has
+/// not wrapped. rustyline paints the prompt and the line again from the cursor's row, which must be the prompt's.
 fn back_to_prompt(prompt: &str, visible: &str, columns: usize) -> String {
     match rows_below(prompt.chars().chain(visible.chars()), columns) {
         0 => String::new(),
@@ -241,10 +256,16 @@ fn back_to_prompt(prompt: &str, visible: &str, columns: usize) -> String {
 /// Returns how many times a terminal wraps the text. It wraps when a character no longer fits, not when the row is
 /// full.
 fn rows_below(text: impl Iterator<Item = char>, columns: usize) -> usize {
-    let (rows, _) = text.fold((0, 0), |(row, column), character| {
+    let mut rows = 0;
+    let mut column = 0;
+    for character in text {
         let width = character.width().unwrap_or(0);
-        if column + width > columns { (row + 1, width) } else { (row, column + width) }
-    });
+        if column + width > columns {
+            rows += 1;
+            column = 0;
+        }
+        column += width;
+    }
     rows
 }
 
