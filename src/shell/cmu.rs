@@ -81,8 +81,10 @@ fn run_and_log(session: &mut Session<'_>, command: &Command, arguments: &str, li
 
 /// Prints the error for a line's first word, and a hint if the line belongs to another mode or tool.
 fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word: &str, line: &str) {
-    let shown = redact_passwords(&mask_stray_password(session, word));
-    session.console.print(&format!("{unknown}\n").replacen(word, &shown, 1));
+    let mut masked = unknown.clone();
+    let (LookupError::Ambiguous { word: shown, .. } | LookupError::Nothing { word: shown, .. }) = &mut masked;
+    *shown = redact_passwords(&mask_stray_password(session, word));
+    session.console.print(&format!("{masked}\n"));
     session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
 
     // Only the line editor strips the current prompt from a pasted line. Without the editor, a change of mode would not

@@ -151,6 +151,15 @@ fn other_unknown_commands_are_quoted() {
 }
 
 #[test]
+fn a_stray_password_is_masked_even_if_the_error_message_has_the_same_letters() {
+    let script = "loginHSM admin\ncommand\nown\nd\n";
+    let stdout = run(&mut console(&["--dev", "1", "--on-error", "continue"]), script).stdout;
+    for error in ["Unknown command *******\n", "Unknown command ***\n", "Ambiguous command *: "] {
+        assert!(stdout.contains(error), "{stdout}");
+    }
+}
+
+#[test]
 fn what_record_writes_passes_check() {
     let home = tempfile::tempdir().unwrap();
     let [script, transcript] = ["script.txt", "script.transcript"].map(|name| home.path().join(name));
