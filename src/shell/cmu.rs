@@ -37,6 +37,7 @@ impl Shell for Session<'_> {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
+                // `COMMAND -h` becomes `help COMMAND`.
                 let (command, arguments) = COMMANDS.or_help(command, arguments);
                 (command.name, run_and_log(self, command, arguments, line))
             }
@@ -46,6 +47,7 @@ impl Shell for Session<'_> {
             }
         };
 
+        // With `--output json`, this prints the line's JSON record.
         self.record(name, &mask_stray_password(self, line), outcome);
         outcome
     }
@@ -66,10 +68,11 @@ impl Shell for Session<'_> {
 
 /// Runs a command, and adds its line to the command log if that is on.
 fn run_and_log(session: &mut Session<'_>, command: &Command, arguments: &str, line: &str) -> Outcome {
-    // The log needs the prompt and the server from before the command, which may change the mode. In global mode, the
-    // command's user IDs are looked up on server 0.
+    // The log shows the line with its prompt, and the name of each user whose ID is among the arguments. The names are
+    // looked up on the server of server mode (`pinned`), or on server 0 in global mode. The command may change the
+    // mode, so note the prompt and the server first.
     let prompt = session.prompt();
-    let server = session.pinned.unwrap_or_default();
+    let server = session.pinned.unwrap_or(0);
     let outcome = session.run(command, arguments);
 
     if session.log.is_on() {
@@ -87,15 +90,19 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     session.console.print(&format!("{masked}\n"));
     session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
 
-    // Only the line editor strips the current prompt from a pasted line. Without the editor, a change of mode would not
-    // make such a line work, so the hint about another mode would mislead.
+    // The line may have been pasted with the prompt of another mode, as in `server0>listUsers`. A hint then says how to
+    // enter that mode, where the line editor would strip the prompt. Without the line editor, the line would fail in
+    // that mode too, so the hint is left out.
     let has_line_editing = session.console.screen().is_some();
-    let other_mode = if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };
-    if let Some(mut advice) = other_mode
+    let other_mode_hint =
+        if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };
+    if let Some(mut advice) = other_mode_hint
         .or_else(|| misplaced::advice(word, Prompt::Console))
         .or_else(|| misplaced::from_cli(line, Prompt::Console))
         .or_else(|| misplaced::password_change(word, Prompt::Console, session.secret_word()))
     {
+        // On a development cluster, whose HSMs run inside a program, a command of `key_mgmt_util` that generates a key
+        // can also run here, after `#! setup`.
         if session.is_dev()
             && let Some(setup) = misplaced::key_by_setup(word, session.secret_word())
         {
@@ -106,7 +113,8 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     }
 }
 
-/// Returns `text`, which is taken from the last line. If that whole line may be a password, returns stars instead.
+/// Returns `text`, which is all or part of the line that was just read. A script may have a password on a line where
+/// a command is expected. If the console suspects that of this line, this function returns stars instead.
 fn mask_stray_password(session: &Session<'_>, text: &str) -> String {
     if session.console.masks_line() { redact_every_word(text) } else { text.to_owned() }
 }
