@@ -25,7 +25,10 @@
 //! keys. [`cluster`] addresses each server separately. The `examples` directory has complete programs.
 //!
 //! Stable modules only grow: a renamed item keeps a deprecated alias. Enums may gain variants, and structs that only this
-//! library creates may gain fields. All other modules keep their paths, but their items may change.
+//! library creates may gain fields.
+//!
+//! The other modules exist for this project's own programs. Their public items keep their paths and names, too, but their
+//! behaviour follows the needs of those programs. Build your own programs on the stable modules.
 //!
 //! # Layout
 //!

@@ -151,43 +151,43 @@ impl CommandResult {
     }
 
     /// Records a random value as it is printed, possibly on several lines.
-    pub(crate) fn random(&mut self, name: &'static str, text: &str) {
+    pub(crate) fn record_random(&mut self, name: &'static str, text: &str) {
         self.unstable.extend(without_hex_prefix(text).map(|text| Unstable::Random { name, text }));
     }
 
-    /// Records a [random](Self::random) value that is an attribute of a key.
-    pub(crate) fn attribute(&mut self, key: KeyHandle, name: &'static str, text: &str) {
-        self.random(name, text);
+    /// Records a [random](Self::record_random) value that is an attribute of a key.
+    pub(crate) fn record_random_attribute(&mut self, key: KeyHandle, name: &'static str, text: &str) {
+        self.record_random(name, text);
         self.unstable
             .extend(without_hex_prefix(text).map(|text| Unstable::Origin(Origin::Attribute(key, text))));
     }
 
     /// Records one of the things that determine the command's results.
-    pub(crate) fn follows_from(&mut self, origin: Origin) {
+    pub(crate) fn record_origin(&mut self, origin: Origin) {
         self.unstable.push(Unstable::Origin(origin));
     }
 
     /// Records what determines a signature: the key and, unless the scheme is deterministic, randomness.
-    pub(crate) fn signs(&mut self, scheme: SignScheme, key: KeyHandle) {
+    pub(crate) fn record_signing(&mut self, scheme: SignScheme, key: KeyHandle) {
         use SignScheme::{Ed25519, Ed25519ph, RsaPkcs, RsaPkcsAny, RsaRaw};
-        self.follows_from(Origin::Key(key));
+        self.record_origin(Origin::Key(key));
         if !matches!(scheme, RsaPkcs | RsaPkcsAny | RsaRaw | Ed25519 | Ed25519ph) {
-            self.follows_from(Origin::Randomness);
+            self.record_origin(Origin::Randomness);
         }
     }
 
     /// Records what determines a wrapped key: the key itself, the wrapping key and, unless the mechanism is
     /// deterministic, randomness.
-    pub(crate) fn wraps(&mut self, mechanism: &WrapMechanism, keys: [KeyHandle; 2]) {
+    pub(crate) fn record_wrapping(&mut self, mechanism: &WrapMechanism, keys: [KeyHandle; 2]) {
         use WrapMechanism::{AesWrap, AesWrapPad, AesWrapPkcs5};
         self.unstable.extend(keys.map(Origin::Key).map(Unstable::Origin));
         if !matches!(mechanism, AesWrap | AesWrapPad | AesWrapPkcs5) {
-            self.follows_from(Origin::Randomness);
+            self.record_origin(Origin::Randomness);
         }
     }
 
     /// Records that the number after this label differs from run to run.
-    pub(crate) fn measured(&mut self, label: &'static str) {
+    pub(crate) fn record_measurement(&mut self, label: &'static str) {
         self.unstable.push(Unstable::Measured(label));
     }
 

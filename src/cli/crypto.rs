@@ -319,11 +319,11 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<SignOptions>) -> CliResu
     | SignatureAlgorithm::Raw(scheme) = algorithm
     {
         // Record what the signature depends on, for comparing the output with a transcript.
-        session.result.signs(scheme, key.key.handle);
+        session.result.record_signing(scheme, key.key.handle);
     }
     let signature = session.run(async |cluster| cluster.sign(key.signer(algorithm)?, &data).await)?;
     let signature = BASE64.encode(&signature);
-    session.result.random("signature", &signature);
+    session.result.record_random("signature", &signature);
     success(Signed { key_reference: reference(key.key.handle), signature })
 }
 

@@ -197,7 +197,7 @@ enum Row {
 /// Lists the unexpired tokens. Each HSM issues its own, so one row sums up all tokens for a user, service and key.
 fn list(session: &mut Session<'_>) -> CliResult {
     // The remaining time differs from run to run, which a comparison with a transcript must allow for.
-    session.result.measured("token-timeout-seconds");
+    session.result.record_measurement("token-timeout-seconds");
     let mut found: BTreeMap<_, BTreeMap<usize, Vec<TokenRow>>> = BTreeMap::new();
     for (number, rows) in session.send_to_all(ListTokens)? {
         for row in rows.into_iter().filter(|row| row.validity > 0) {

@@ -302,7 +302,7 @@ impl<'a> Session<'a> {
         if !has_kept_login || !awaits_login || !should_repeat_login || self.interrupt.is_raised() {
             return None;
         }
-        self.uncounted(async |cluster| cluster.resume_login(number).await).ok()?
+        self.without_fault_count(async |cluster| cluster.resume_login(number).await).ok()?
     }
 
     /// Tab completion asks the servers for their keys, and stops waiting if a server is slow. Such a request still
@@ -330,13 +330,17 @@ impl<'a> Session<'a> {
     /// On a test cluster, a line such as `#! server 1 dies after 2` injects a fault that counts requests. Some
     /// requests, such as those that only serve a warning, are not sent in every session. If they counted, the fault
     /// would hit a different request from one session to another.
-    pub(super) fn uncounted<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
+    pub(super) fn without_fault_count<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
         self.watched(async |cluster| cluster.uncounted(work).await)
     }
 
-    /// Like [`reply`](Self::reply), for an [uncounted](Self::uncounted) request.
-    pub(super) fn uncounted_reply<O: Operation>(&mut self, number: usize, operation: O) -> Option<O::Reply> {
-        self.uncounted(async |cluster| cluster.read(&[number], operation).await).ok()?.pop()?.ok()
+    /// Like [`reply`](Self::reply), for a request that is sent [`without_fault_count`](Self::without_fault_count).
+    pub(super) fn reply_without_fault_count<O: Operation>(
+        &mut self,
+        number: usize,
+        operation: O,
+    ) -> Option<O::Reply> {
+        self.without_fault_count(async |cluster| cluster.read(&[number], operation).await).ok()?.pop()?.ok()
     }
 
     /// Returns whether to send requests that only serve a hint or a warning.

@@ -155,7 +155,7 @@ impl Tally {
     }
 
     /// Records that a server counts as successful, with JSON data that the command supplies. See [`Row::Known`].
-    pub(super) fn known(&mut self, number: usize, data: Value) {
+    pub(super) fn record_data(&mut self, number: usize, data: Value) {
         self.rows.insert(number, Row::Known(data));
     }
 
@@ -165,7 +165,7 @@ impl Tally {
     }
 
     /// Adds a field to the command's object in `--output json`. Without that option, `value` is not called.
-    pub(super) fn report(&mut self, name: &str, value: impl FnOnce() -> Value) {
+    pub(super) fn add_json_field(&mut self, name: &str, value: impl FnOnce() -> Value) {
         if self.keeps_replies() {
             self.extra.insert(name.to_owned(), value());
         }

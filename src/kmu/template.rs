@@ -88,7 +88,7 @@ impl Template {
         spec: KeySpec,
         report: KeyReport,
     ) -> CommandOutput {
-        session.result.follows_from(Origin::Randomness);
+        session.result.record_origin(Origin::Randomness);
         let candidates = logged_in_first(&session.cluster);
         self.run(session, &candidates, |template| GenerateKey { spec, template }, Vec::clone, report)
     }

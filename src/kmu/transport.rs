@@ -59,7 +59,7 @@ impl Export {
     /// Exports the key's value, and prints the result line of each step that an HSM performs. The caller writes the
     /// value to `out`.
     pub(super) fn value(&self, session: &mut Session<'_>) -> Result<SecretBytes, Stop> {
-        session.result.follows_from(Origin::Key(self.handle));
+        session.result.record_origin(Origin::Key(self.handle));
         // An export may use up other users' approvals. Check the file first, so that they are not spent on a key that
         // cannot be written.
         check_writable(&self.out)?;
@@ -143,7 +143,7 @@ impl Import {
     /// Imports the key and, unless it is a session key, copies it to all HSMs. `details` formats the line that shows
     /// the new key's handle.
     pub(super) fn run(self, session: &mut Session<'_>, details: fn(&[KeyHandle]) -> String) -> CommandOutput {
-        session.result.follows_from(Origin::Input);
+        session.result.record_origin(Origin::Input);
         let local_key = self.wrapping_key_file.as_deref().map(read_wrapping_key).transpose()?;
         let plaintext_side =
             local_key.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));

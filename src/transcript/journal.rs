@@ -388,12 +388,12 @@ impl Log {
     fn show_file(&mut self, number: usize, path: &str) {
         let tracer = self.origins.tracer();
         let mut result = CommandResult::default();
-        result.follows_from(Origin::Input);
+        result.record_origin(Origin::Input);
         match ShownFile::read(path) {
             Ok(ShownFile { text, random }) => {
                 self.printed.push_str(&text);
                 for value in &random {
-                    result.random("content", value);
+                    result.record_random("content", value);
                 }
             }
             Err(error) => {

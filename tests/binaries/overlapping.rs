@@ -1,4 +1,6 @@
-//! Two consoles at once: a change that exits with 0 is on every HSM, whatever the other console copies meanwhile.
+//! Two consoles at once: a copy or a login waits for the other console's change, instead of undoing or splitting it.
+//!
+//! A copy can still undo a change that begins between its last extraction and its insertion, as docs/guarantees.md says.
 
 use std::path::Path;
 use std::thread;

@@ -53,7 +53,7 @@ impl GenerateFile {
 
         let text = match self.encoding {
             Encoding::Pem if attributes.class == KeyClass::Public => {
-                session.result.follows_from(Origin::Key(handle));
+                session.result.record_origin(Origin::Key(handle));
                 let spki = session.run(async |cluster| cluster.public_key(&key).await)?;
                 Some(encode("PUBLIC KEY", &spki))
             }
@@ -138,7 +138,7 @@ pub(super) struct KeyAndMessage {
 
 impl Import {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
-        session.result.follows_from(Origin::Input);
+        session.result.record_origin(Origin::Input);
         let Self::Pem(ImportPem { path, label, key_type_class, attributes }) = self;
         let spki = public_key(&path).map_err(|error| CliError(format!("{path}: {error}")))?;
         if let Some(unsupported) = key_file::UnsupportedKeyError::of_public_key(&spki) {

@@ -48,7 +48,7 @@ impl Symmetric {
             Self::Aes(options) => (options, |bytes| KeySpec::Aes { bytes }),
             Self::GenericSecret(options) => (options, |bytes| KeySpec::GenericSecret { bytes }),
         };
-        session.result.follows_from(Origin::Randomness);
+        session.result.record_origin(Origin::Randomness);
         let spec = spec_of_length(options.key_length_bytes);
         let key =
             new_key(KeyClass::Secret, &options.label, options.creation.lifetime(), &options.attributes)?;
@@ -185,7 +185,7 @@ impl Pair {
 
 impl KeyPairOptions {
     fn create_keys(self, session: &mut Session<'_>, spec: KeySpec) -> CliResult {
-        session.result.follows_from(Origin::Randomness);
+        session.result.record_origin(Origin::Randomness);
         let lifetime = self.creation.lifetime();
         let public = new_key(KeyClass::Public, &self.public_label, lifetime, &self.public_attributes)?;
         let private = new_key(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?;

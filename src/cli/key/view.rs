@@ -322,7 +322,7 @@ pub(super) fn view(
         copies.first().map(|copy| AttributesView::from(&copy.attributes))
     {
         for (name, value) in [("kcv", check_value), ("modulus", modulus), ("point", ec_point)] {
-            session.result.attribute(key.handle, name, &value.unwrap_or_default());
+            session.result.record_random_attribute(key.handle, name, &value.unwrap_or_default());
         }
     }
 

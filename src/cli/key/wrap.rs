@@ -67,7 +67,7 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
 
     let payload_handle = payload.handle;
     let wrapping_handle = wrapper.handle;
-    session.result.wraps(&mechanism, [payload_handle, wrapping_handle]);
+    session.result.record_wrapping(&mechanism, [payload_handle, wrapping_handle]);
     let has_hyphenated_fields = matches!(mechanism, WrapMechanism::RsaAes(_) | WrapMechanism::RsaOaep(_));
     let WrappedBytes { bytes, iv } =
         session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
@@ -81,8 +81,8 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
     let wrapping_key_reference = reference(wrapping_handle);
     let wrapped_key_data = BASE64.encode(&bytes);
     // Record the values that may differ between runs of a transcript.
-    session.result.random("wrapped", &wrapped_key_data);
-    session.result.random("iv", &HEXLOWER.encode(&iv));
+    session.result.record_random("wrapped", &wrapped_key_data);
+    session.result.record_random("iv", &HEXLOWER.encode(&iv));
     if has_hyphenated_fields {
         return success(WrappedByRsa { payload_key_reference, wrapping_key_reference, wrapped_key_data });
     }
@@ -161,7 +161,7 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
     let wrapping = options.key_filter.find(session)?;
     options.approval_option.submit(session)?;
 
-    session.result.follows_from(Origin::Input);
+    session.result.record_origin(Origin::Input);
     let wrapped = WrappedKey { mechanism, wrapped: WrappedBytes { bytes, iv }, class, key_type };
     let created = create_keys(
         session,

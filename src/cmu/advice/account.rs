@@ -170,7 +170,7 @@ pub(super) fn close_sessions(
     // The operator's own session is no obstacle to a change of their own password. Any other change to their own
     // account has to be made by another CO.
     if is_own_account && failed.command.permission != Some(Permission::of::<ChangePassword>()) {
-        let users = session.uncounted_reply(*rejecting.first()?, ListUsers)?;
+        let users = session.reply_without_fault_count(*rejecting.first()?, ListUsers)?;
         if users.iter().filter(|user| user.user_type == UserType::Co).count() < 2 {
             return Some("The only CO cannot be deleted or replaced".to_owned());
         }
@@ -186,7 +186,7 @@ pub(super) fn close_sessions(
 pub(super) fn for_new_cluster(session: &mut Session<'_>, servers: &[usize]) -> Option<String> {
     let mut name = None;
     for number in servers {
-        name = Some(unactivated_user(&session.uncounted_reply(*number, ListUsers)?)?);
+        name = Some(unactivated_user(&session.reply_without_fault_count(*number, ListUsers)?)?);
     }
 
     // If all of the command's servers are either new or down, the steps address them all. Steps for only the new

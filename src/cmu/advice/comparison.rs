@@ -210,8 +210,8 @@ impl Comparison<'_> {
         let is_surplus = |name: &&Name| !baseline.iter().any(|inventory| inventory.users.contains_key(*name));
         let mut surplus = Surplus::default();
         for inventory in cluster.iter().filter_map(|number| self.inventories.of(*number)) {
-            // `only` is set if a CU is logged in, and a CU compares no users.
-            if self.inventories.only.is_none() {
+            // A CU compares no users.
+            if self.inventories.crypto_user.is_none() {
                 for name in inventory.users.keys().filter(is_surplus) {
                     surplus.users.entry(name).or_default().push(inventory.number);
                 }

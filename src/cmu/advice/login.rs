@@ -57,7 +57,7 @@ fn for_missing_user(
     copy_users(session, failed, std::slice::from_ref(user), needing_login).or_else(|| {
         // Advice must not change the command's source, so a user who is missing there is not copied to it.
         let source = failed.source.filter(|source| needing_login.contains(source))?;
-        let is_missing = user.find(&session.uncounted_reply(source, ListUsers)?).is_none();
+        let is_missing = user.find(&session.reply_without_fault_count(source, ListUsers)?).is_none();
         let steps = Steps::new(session).in_mode(None, login_line(session, None, Some(UserType::Co))).text();
         is_missing.then(|| format!("Server {source} has no {user}, so a CO has to do this: {steps}"))
     })

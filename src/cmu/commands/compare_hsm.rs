@@ -116,7 +116,7 @@ impl Action for CompareHsm {
 
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
-            session.tally.report("plan", || plans.iter().map(CopyPlan::row).collect());
+            session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
             let full_plan = plan_text(source, &plans, "");
             let is_plan_condensed = self.file.is_none()
                 && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
@@ -201,9 +201,9 @@ fn print_conclusion(
         settings.certificates.iter().chain(&settings.quorums).chain(&id_differences).collect();
     if !other_differences.is_empty() {
         session.console.list(&other_differences.iter().map(|other| other.line()).collect::<String>());
-        session
-            .tally
-            .report("other_differences", || other_differences.iter().map(|other| other.row()).collect());
+        session.tally.add_json_field("other_differences", || {
+            other_differences.iter().map(|other| other.row()).collect()
+        });
     }
 
     for (number, failure) in &inventories.missing {
@@ -217,15 +217,15 @@ fn print_conclusion(
         };
         session.console.print(&format!("Not compared: {location}: {reason}\n"));
     }
-    let is_run_by_crypto_user = inventories.only.is_some();
+    let is_run_by_crypto_user = inventories.crypto_user.is_some();
     if is_run_by_crypto_user {
         session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
     }
 
-    session.tally.report("differences", || json!(compare::json_rows(differences)));
+    session.tally.add_json_field("differences", || json!(compare::json_rows(differences)));
     for inventory in &inventories.compared {
         let users = if inventory.shows_users() { json!(inventory.users.len()) } else { Value::Null };
-        session.tally.known(
+        session.tally.record_data(
             inventory.number,
             json!({ "compared_users": users, "compared_keys": inventory.keys.len() }),
         );
@@ -239,7 +239,7 @@ fn print_conclusion(
 }
 
 fn format_summary(inventories: &Inventories, difference_count: usize) -> String {
-    let Inventories { compared, only: crypto_user, .. } = inventories;
+    let Inventories { compared, crypto_user, .. } = inventories;
     let numbers: Vec<usize> = compared.iter().map(|inventory| inventory.number).collect();
     let Some(first) = compared.first() else { return "compareHSM: no server was compared\n".to_owned() };
     let location = format_servers(&numbers);

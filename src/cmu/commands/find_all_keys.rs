@@ -99,9 +99,9 @@ impl Action for FindAllKeys {
 
         // The hashes depend on the keys, and so may differ from run to run. Record that, so that a saved session (a
         // transcript) can have wildcards in their place.
-        session.result.follows_from(Origin::AllKeys);
+        session.result.record_origin(Origin::AllKeys);
         for hash in responses.iter().filter_map(|(_, list)| list.as_ref().ok()?.hash) {
-            session.result.random("hash", &HEXLOWER.encode(&hash));
+            session.result.record_random("hash", &HEXLOWER.encode(&hash));
         }
         Report { name: COMMAND.name, separator, file }.show(session, responses, |server, keys| {
             Ok(format!("{}{}", format_key_list(server, &keys), success(server)))

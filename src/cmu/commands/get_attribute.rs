@@ -40,13 +40,13 @@ impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         // Some printed values, such as the key check value, depend on the key and may differ from run to run. A saved
         // session (a transcript) needs wildcards in their place, so record the key here, and those values below.
-        session.result.follows_from(Origin::Key(self.handle));
+        session.result.record_origin(Origin::Key(self.handle));
         let Self { handle, wanted, file } = *self;
         let report = Report { name: COMMAND.name, separator: "\n", file };
         let responses = send_to_all(session, ReadAttributes { handle })?;
         for attributes in responses.iter().filter_map(|(_, response)| response.as_ref().ok()) {
             for (name, _, value) in random_attributes(attributes) {
-                session.result.random(name, &format_listed(&value));
+                session.result.record_random(name, &format_listed(&value));
             }
         }
         report.show(session, responses, |server, attributes| format_selection(server, wanted, &attributes))

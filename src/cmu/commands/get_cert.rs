@@ -47,7 +47,7 @@ struct GetCert {
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         // A saved session (a transcript) is compared with later runs. Record that the result depends on the cluster.
-        session.result.follows_from(Origin::Cluster);
+        session.result.record_origin(Origin::Cluster);
         if session.pinned.is_none() {
             return Err(Stop::not_in_server_mode());
         }

@@ -48,7 +48,7 @@ impl Action for Info {
             let Some(server) = session.core.cluster.servers().get(number) else { continue };
             text.push_str(&format_row(server));
             if server.is_connected() {
-                session.tally.known(number, json_data(server));
+                session.tally.record_data(number, json_data(server));
             } else {
                 session.tally.missing(number, json_data(server), server.down_reason());
                 result = Err(Stop::Servers);

@@ -52,7 +52,7 @@ impl Action for ListKeys {
                 (Ok(pages), Ok(users)) => {
                     key_table.add(number, pages, &users);
                     // The server gets no JSON data of its own, because the table is reported as a whole below.
-                    session.tally.known(number, Value::Null);
+                    session.tally.record_data(number, Value::Null);
                 }
                 (Err(failure), _) | (Ok(_), Err(failure)) => failures.push((number, failure)),
             }
@@ -60,7 +60,7 @@ impl Action for ListKeys {
 
         if !key_table.servers.is_empty() {
             let rows = key_table.rows(self.word.as_deref().unwrap_or_default());
-            session.tally.report("keys", || rows.iter().map(KeyRow::json_data).collect());
+            session.tally.add_json_field("keys", || rows.iter().map(KeyRow::json_data).collect());
             session.console.list(&format_table(&key_table.servers, &rows));
             if rows.is_empty() && self.word.is_some() && session.console.screen().is_some() {
                 session

@@ -27,7 +27,7 @@ impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         // The number after this label differs from run to run. Record that, so that a saved session (a transcript) can
         // have a wildcard in its place.
-        session.result.measured("Token Validity");
+        session.result.record_measurement("Token Validity");
         let mut result = Ok(());
         for (number, response) in send_to_all(session, quorum::ListTokens)? {
             match (response, session.server(number)) {

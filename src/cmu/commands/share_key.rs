@@ -38,9 +38,8 @@ const SHARING: Argument =
 impl Action for Share {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.reconnect(&session.scope());
-        // Each server assigns its own user IDs, so make sure that an ID means the same user on all of them. This calls
-        // the inherent `Share::check`, and not `Action::check` below.
-        let share = Some(self.check(session)?);
+        // Each server assigns its own user IDs, so make sure that an ID means the same user on all of them.
+        let share = Some(self.check_users(session)?);
         let verify_command = "getKeyInfo";
         let change = Change { share, ..Change::of_key(COMMAND.name, self.command_line(), verify_command) };
         confirm_with_banner(session)?;

@@ -145,7 +145,7 @@ impl SyncHsm {
         inventories: &Inventories,
         source: usize,
     ) -> Result<Selection, Stop> {
-        let logged_in_cu = &inventories.only;
+        let logged_in_cu = &inventories.crypto_user;
         let id = match (&self.choice, logged_in_cu) {
             (SyncChoice::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
             (SyncChoice::Everything | SyncChoice::Keys, Some(owner)) => {
@@ -354,14 +354,14 @@ impl SyncRun<'_, '_> {
         let mut all_match = covers_all_servers;
         let mut text = String::new();
         // The source counts as successful, but has no data of its own for `--output json`.
-        self.session.tally.known(self.source, Value::Null);
+        self.session.tally.record_data(self.source, Value::Null);
         for result in results {
             let server_name =
                 self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
             let remaining = remaining_plans.iter().find(|plan| plan.destination == result.destination);
             all_match &= remaining.is_some_and(CopyPlan::is_fulfilled);
             text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));
-            self.session.tally.known(result.destination, json_data(result, remaining));
+            self.session.tally.record_data(result.destination, json_data(result, remaining));
         }
         if all_match {
             text.push_str("syncHSM success\n");

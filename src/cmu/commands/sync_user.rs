@@ -98,7 +98,7 @@ impl SyncCommand for UserCopy {
             return Ok(());
         }
 
-        let users = session.uncounted_reply(route.source, ListUsers).unwrap_or_default();
+        let users = session.reply_without_fault_count(route.source, ListUsers).unwrap_or_default();
         if UserRef::Id(self.id).find(&users).is_some_and(|user| user.user_type != UserType::PreCo) {
             return Err(Stop::failed(format!(
                 "user {} has become a CO meanwhile, so nothing was copied",

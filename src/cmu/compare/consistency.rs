@@ -57,7 +57,7 @@ pub(in crate::cmu) fn warn_after_key_copy(
     }
 
     let previous_handle = handle.0.checked_sub(1).map(KeyHandle);
-    let page = session.uncounted_reply(source, PrintKeys { after: previous_handle });
+    let page = session.reply_without_fault_count(source, PrintKeys { after: previous_handle });
     if let Some(key) = page.iter().flat_map(|page| &page.keys).find(|key| key.handle == handle) {
         warn_of_other_credentials(session, &from, &to, users_of(&from, key), &format!("key {handle}"));
     }

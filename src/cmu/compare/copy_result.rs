@@ -26,7 +26,8 @@ pub(in crate::cmu) fn warn_if_key_differs(
     }
 
     let inspect = InspectKey { handle };
-    let responses = session.uncounted(async |cluster| cluster.read(&[source, destination], inspect).await);
+    let responses =
+        session.without_fault_count(async |cluster| cluster.read(&[source, destination], inspect).await);
     let Ok([Ok(original), Ok(copy)]) = <[_; 2]>::try_from(responses.unwrap_or_default()) else { return };
     let original = original.into_parts();
     let copy = copy.into_parts();

@@ -20,7 +20,7 @@ pub(in crate::cmu) struct Inventories {
     /// The servers that were not compared, because they failed or belong to another family, each with the reason.
     pub(in crate::cmu) missing: Vec<(usize, ServerError)>,
     /// The logged-in user, if that is a CU. Only this user's keys are compared.
-    pub(in crate::cmu) only: Option<Name>,
+    pub(in crate::cmu) crypto_user: Option<Name>,
 }
 
 impl Inventories {
@@ -67,14 +67,14 @@ pub(in crate::cmu) fn fetch_inventories(
 
     // A CU sees only their own keys. If a CU is logged in on any server, the comparison is limited to that CU's keys on
     // all servers, even on those where a CO is logged in.
-    let only = found
+    let crypto_user = found
         .values()
         .find(|inventory| !inventory.shows_users())
         .and_then(|inventory| logged_in_crypto_user(session, inventory.number));
-    if let Some(owner) = &only {
+    if let Some(owner) = &crypto_user {
         found.values_mut().for_each(|inventory| inventory.keep_keys_of(owner));
     }
-    Ok(Inventories { compared: found.into_values().collect(), missing, only })
+    Ok(Inventories { compared: found.into_values().collect(), missing, crypto_user })
 }
 
 fn logged_in_crypto_user(session: &Session<'_>, number: usize) -> Option<Name> {

@@ -34,7 +34,8 @@ impl Labels {
         // Read only the pages from the first of the handles to the last.
         let start = SummarizeKeys { after: first.0.checked_sub(1).map(KeyHandle) };
         let next = |page: &KeySummaries| page.next().filter(|next| next.after.as_ref() < handles.last());
-        let responses = session.uncounted(async |cluster| cluster.read_pages(&scope, start, next).await);
+        let responses =
+            session.without_fault_count(async |cluster| cluster.read_pages(&scope, start, next).await);
         for (number, pages) in scope.into_iter().zip(responses.unwrap_or_default()) {
             let keys = pages.into_iter().flatten().flat_map(|page| page.keys);
             for key in keys.filter(|key| handles.contains(&key.handle)) {

@@ -121,8 +121,7 @@ pub(in crate::cmu) fn compare_settings(
     session: &mut Session<'_>,
     inventories: &mut Inventories,
 ) -> Result<SettingDifferences, Stop> {
-    // `only` is the logged-in CU, if there is one.
-    let is_officer = inventories.only.is_none();
+    let is_officer = inventories.crypto_user.is_none();
     let mut quorums = if is_officer { compare_m_values(session, inventories)? } else { Vec::new() };
     let mut certificates = compare_certificates(session, inventories)?;
 
@@ -150,8 +149,9 @@ fn compare_m_values(
     let mut found = Vec::new();
     for service in [Service::UserManagement, Service::MiscCo] {
         let scope = compared_servers(inventories);
-        let responses =
-            session.uncounted(async |cluster| send_to_each(cluster, &scope, GetMValue { service }).await)?;
+        let responses = session.without_fault_count(async |cluster| {
+            send_to_each(cluster, &scope, GetMValue { service }).await
+        })?;
 
         let replies = exclude_failed(session, inventories, responses);
         let values = replies.into_iter().map(|(number, m)| (number, m.unwrap_or_default()));

@@ -63,7 +63,7 @@ pub(in crate::cmu) fn users_of_each(
     let unknown: Vec<usize> =
         servers.iter().copied().filter(|number| !recent.by_server.contains_key(number)).collect();
     if !unknown.is_empty() {
-        let responses = session.uncounted(async |cluster| cluster.read(&unknown, PrintUsers).await);
+        let responses = session.without_fault_count(async |cluster| cluster.read(&unknown, PrintUsers).await);
         for (number, response) in unknown.into_iter().zip(responses.unwrap_or_default()) {
             let Ok(users) = response else { continue };
             let users = Rc::new(Inventory::new(number, users));

@@ -39,7 +39,7 @@ pub(in crate::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &s
         // unlikely to keep the operator waiting.
         servers.extend(members.into_iter().find(|number| done.contains(number)));
     }
-    let peers = session.uncounted(async |cluster| peers_of_each(cluster, &known, &servers).await);
+    let peers = session.without_fault_count(async |cluster| peers_of_each(cluster, &known, &servers).await);
     for (number, peers) in servers.iter().zip(peers) {
         for dial in peers.unlisted {
             session.console.warn(&format!(
@@ -73,7 +73,7 @@ pub(in crate::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str)
         let rows = members.map(
             |member| json!({ "node_id": member.node_id, "hostname": member.hostname, "port": member.port }),
         );
-        session.tally.report("unlisted_members", || rows.collect());
+        session.tally.add_json_field("unlisted_members", || rows.collect());
     }
 }
 

@@ -26,7 +26,7 @@ pub(in crate::cmu) struct CheckedShare {
 impl Share {
     /// Reads the users of each server that the command goes to, and skips a server that does not respond. Fails if an
     /// ID means different users on two servers, or if no server has a user who is given by name.
-    pub(in crate::cmu) fn check(&self, session: &mut Session<'_>) -> Result<CheckedShare, Stop> {
+    pub(in crate::cmu) fn check_users(&self, session: &mut Session<'_>) -> Result<CheckedShare, Stop> {
         let lists = UserLists::read(session, &session.scope());
         for user in self.crypto_users() {
             match user {
@@ -74,7 +74,7 @@ impl CheckedShare {
     /// The request does not count toward an injected fault such as `server 1 dies after 2`, because the numbers in
     /// existing transcripts do not include it.
     pub(super) fn check_on(&mut self, session: &mut Session<'_>, number: usize) -> Result<(), Stop> {
-        let Some(users) = session.uncounted_reply(number, ListUsers) else {
+        let Some(users) = session.reply_without_fault_count(number, ListUsers) else {
             return Err(Stop::failed(format!(
                 "server {number} has not listed its users; repeat the command"
             )));

@@ -262,7 +262,7 @@ impl ChangeSupervisor<'_, '_> {
 
         if self.is_repeated_repair(failure) {
             // Record the server as successful. It has sent no reply, so its data in the JSON output is null.
-            self.tally.known(server.number(), Value::Null);
+            self.tally.record_data(server.number(), Value::Null);
         } else {
             self.tally.failed(server.number(), &self.as_shown(failure));
         }

@@ -149,7 +149,8 @@ impl CopyRoute {
         command: &T,
     ) -> Result<Option<MaskedObject>, Stop> {
         let extract = T::Kind::extract(&[command.id()]);
-        let response = session.uncounted(async |cluster| cluster.read(&[self.source], extract).await)?.pop();
+        let response =
+            session.without_fault_count(async |cluster| cluster.read(&[self.source], extract).await)?.pop();
 
         match only_result(T::Kind::extracted(response.unwrap_or_else(not_sent), BATCH_SIZE)) {
             Ok(object) => command.check_identity(session, self).map(|()| Some(object)),

@@ -106,9 +106,9 @@ impl Action for AesWrapUnwrap {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // Record what the output depends on, so that a check of a saved session can tell whether the output may differ
         // between runs.
-        session.result.follows_from(Origin::Key(self.wrapping));
+        session.result.record_origin(Origin::Key(self.wrapping));
         if matches!(self.mode, Mode::Unwrap) {
-            session.result.follows_from(Origin::Input);
+            session.result.record_origin(Origin::Input);
         }
 
         let out = self.out.as_deref().unwrap_or_else(|| self.mode.default_file());
@@ -130,7 +130,7 @@ impl Action for AesWrapUnwrap {
 
         self.write(out, &result)?;
         // Record the printed bytes as a value that may differ between runs.
-        session.result.random("data", &hex_dump(&result));
+        session.result.record_random("data", &hex_dump(&result));
         let written = format!("\nresult written to file {out}\n");
         Ok(format!("result data:\n{}", *hex_dump(&result))
             + &written

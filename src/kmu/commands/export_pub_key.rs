@@ -33,7 +33,7 @@ const CALL: &str = "ExportPubKey";
 
 impl Action for ExportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        session.result.follows_from(Origin::Key(self.handle));
+        session.result.record_origin(Origin::Key(self.handle));
         check_writable(&self.out)?;
         // Any node's response will do, because they all hold the same key.
         let responses = session.execute(&session.node_numbers(), ReadPublicKey { handle: self.handle });

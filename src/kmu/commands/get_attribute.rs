@@ -54,7 +54,7 @@ const CALL: &str = "GetAttribute";
 
 impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        session.result.follows_from(Origin::Key(self.handle));
+        session.result.record_origin(Origin::Key(self.handle));
         let responses = session.execute(&session.node_numbers(), ReadAttributes { handle: self.handle });
         let build = session.build;
         let failed = |code| Stop::returned(code, build.returned(CALL, code));
@@ -64,7 +64,7 @@ impl Action for GetAttribute {
         // The check value and the modulus differ for each generated key. Record them as they are written, so that a
         // saved session can have wildcards in their place.
         for (name, attribute, value) in random_attributes(&attributes) {
-            session.result.random(name, &format_in_full_dump(build, &value, attribute));
+            session.result.record_random(name, &format_in_full_dump(build, &value, attribute));
         }
         let Dump { summary, file_text } = dump;
         write(&self.file, file_text.as_bytes(), Readers::Everybody)

@@ -38,7 +38,7 @@ struct GetCert {
 
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        session.result.follows_from(Origin::Cluster);
+        session.result.record_origin(Origin::Cluster);
         let responses = session.execute(&session.node_numbers(), GetCertificate { kind: self.kind });
         let certificate = first(responses).map_err(failed)?;
         // Check that the HSM has sent exactly one X.509 certificate, because users trust the file that they get.

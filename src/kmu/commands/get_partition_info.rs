@@ -24,7 +24,7 @@ impl Action for GetPartitionInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let responses = session.execute(&session.node_numbers(), DescribePartition);
         // Other programs' sessions are counted too, so record that the number after this label may differ between runs.
-        session.result.measured("SessionCount");
+        session.result.record_measurement("SessionCount");
         let mut text = String::new();
         for (node, partition) in &responses {
             if let Ok(partition) = partition {

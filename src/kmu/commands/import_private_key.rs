@@ -60,7 +60,7 @@ impl Action for ImportPrivateKey {
             }
         };
         // The length varies from key to key, so record that the number after this label may differ between runs.
-        session.result.measured("BER encoded key length is");
+        session.result.record_measurement("BER encoded key length is");
         session.print(&format!("BER encoded key length is {}\n", value.len()));
         let class = KeyClass::Private;
         let format_new_handle = session.build.imported();

@@ -32,7 +32,7 @@ struct ImportPubKey {
 
 impl Action for ImportPubKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        session.result.follows_from(Origin::Input);
+        session.result.record_origin(Origin::Input);
         let key = public_key(&self.file).map_err(|reason| read_error(&self.file, &reason))?;
         // An unsupported key is still sent, so that the output shows the HSM's error. The reason follows as a hint.
         let unsupported = UnsupportedKeyError::of_public_key(&key);

@@ -26,7 +26,7 @@ struct ListTokens;
 impl Action for ListTokens {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // A token's remaining time counts down, so record that the number after this label may differ between runs.
-        session.result.measured("Token Validity");
+        session.result.record_measurement("Token Validity");
         let responses = session.execute(&session.node_numbers(), quorum::ListTokens);
         let states = states(&responses);
         let tokens: Vec<_> =

@@ -52,7 +52,7 @@ impl Action for Sign {
         check_writable(&self.out)?;
 
         // Record what the signature depends on: the key and, for some schemes, randomness.
-        session.result.signs(mechanism.scheme, self.handle);
+        session.result.record_signing(mechanism.scheme, self.handle);
         let operation = key::Sign { handle: self.handle, mechanism, hash };
         // The request goes to the HSMs that have the key. If none has it, all get the request, so that their errors can
         // be shown.

@@ -112,7 +112,7 @@ struct WrappedKey {
 
 impl Action for UnWrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        session.result.follows_from(Origin::Input);
+        session.result.record_origin(Origin::Input);
         let Self { file, wrapping, options, format, mut template } = *self;
         let bytes = read_file(&file, MAX_FILE)?;
         let nodes = nodes_with(session, &[wrapping]);

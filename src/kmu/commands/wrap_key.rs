@@ -93,14 +93,14 @@ impl Action for WrapKey {
         let handle = self.handle;
         let wrapping = self.wrapping;
         // Record what the wrapped bytes depend on: the two keys and, for some mechanisms, randomness.
-        session.result.wraps(&mechanism, [handle, wrapping]);
+        session.result.record_wrapping(&mechanism, [handle, wrapping]);
         let wrap = Operation { handle, wrapping, mechanism: mechanism.clone() };
         let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
         let may_be_private = key_attributes.as_ref().is_none_or(|key| key.class == KeyClass::Private);
         if may_be_private {
             // A private key's DER is shorter if one of its numbers happens to be short. Record that the length in the
             // message below may differ between runs.
-            session.result.measured("\" length");
+            session.result.record_measurement("\" length");
         }
 
         let content = match (&self.format, key_attributes) {

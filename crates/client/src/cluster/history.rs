@@ -51,12 +51,13 @@ impl Cluster {
     /// Returns why a server must not use its new connection, if that leads to the wrong HSM.
     pub(super) fn misdirection(&self, server: &Server, opened: &mut OpenOutcome) -> Option<String> {
         let OpenOutcome::Trusted(link) = opened else { return None };
-        if self.pinned.is_none() && !self.are_servers_pinned {
+        if self.required_cluster.is_none() && !self.are_servers_pinned {
             return None;
         }
 
         let cluster = ClusterIdentity::of(link);
-        let is_foreign = self.pinned.as_ref().is_some_and(|pinned| pinned.differs_from(&cluster));
+        let is_foreign =
+            self.required_cluster.as_ref().is_some_and(|required| required.differs_from(&cluster));
         let foreign_cause = is_foreign.then(|| foreign(link.hsm_id()));
         if !self.are_servers_pinned {
             return foreign_cause;

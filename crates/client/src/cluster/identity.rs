@@ -58,13 +58,13 @@ impl Cluster {
         let known: Vec<(&Server, _)> =
             self.servers.iter().filter_map(|server| Some((server, server.identity()?))).collect();
         // Prefer an identity that has a cluster ID, because only the ID tells a cluster from its clones.
-        let Some((first, pinned)) = known.iter().min_by_key(|(_, identity)| identity.id.is_none()) else {
+        let Some((first, required)) = known.iter().min_by_key(|(_, identity)| identity.id.is_none()) else {
             return Ok(());
         };
-        if let Some((other, _)) = known.iter().find(|(_, other)| pinned.differs_from(other)) {
+        if let Some((other, _)) = known.iter().find(|(_, other)| required.differs_from(other)) {
             return Err(MixedClustersError(first.to_string(), other.to_string()));
         }
-        self.pinned = Some((*pinned).clone());
+        self.required_cluster = Some((*required).clone());
         Ok(())
     }
 }

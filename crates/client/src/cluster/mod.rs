@@ -125,7 +125,7 @@ pub struct Cluster {
     /// that they cannot approve the operation again.
     pub(crate) approved: Vec<Vec<u8>>,
     /// The only cluster that new connections may lead to, or `None` if there is no such restriction.
-    pub(crate) pinned: Option<ClusterIdentity>,
+    pub(crate) required_cluster: Option<ClusterIdentity>,
     /// Whether a new connection fails if it leads to the HSM or the cluster of another server: see
     /// [`pin_servers`](Self::pin_servers).
     are_servers_pinned: bool,
@@ -163,7 +163,7 @@ impl Cluster {
             timer: None,
             was_logged_out: false,
             approved: Vec::new(),
-            pinned: None,
+            required_cluster: None,
             are_servers_pinned: false,
             is_uncounted: false,
         }

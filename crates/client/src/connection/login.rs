@@ -128,7 +128,7 @@ impl Connection {
             self.cluster.interrupt().clone(),
         );
         // The password must not go to another cluster, even if the address now leads to one.
-        separate.pinned = server.identity().cloned();
+        separate.required_cluster = server.identity().cloned();
         separate.open(&[0], |_| (), |_, _| ()).await;
         let result = send_to_one(&mut separate, 0, login).await;
         if result.is_ok() {

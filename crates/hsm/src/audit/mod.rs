@@ -93,7 +93,10 @@ impl AuditRecord {
         Self { sequence: 0, ..AuditHead::default().next(command, now, 0) }
     }
 
-    /// Returns the hash that the next record holds. It covers every field, including the previous hash.
+    /// Returns the hash that the next record holds. It covers the record's text and the previous hash.
+    ///
+    /// The hash does not cover a field that the text omits: the key of a record that names a user, and the class of a key
+    /// that was shared.
     #[must_use]
     pub fn link(&self) -> [u8; 32] {
         sha256(self.hashed().as_bytes())

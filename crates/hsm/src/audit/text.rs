@@ -33,7 +33,7 @@ impl AuditRecord {
         clock(self.time)
     }
 
-    /// Returns the text that is hashed: all fields, including the sequence number and the previous hash.
+    /// Returns the text that is hashed: the lines of the record, which include its sequence number, and the previous hash.
     ///
     /// This wording can never change, or older logs would no longer verify.
     pub(super) fn hashed(&self) -> String {

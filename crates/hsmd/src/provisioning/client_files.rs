@@ -60,6 +60,8 @@ const CLIENT_CONFIG: &str = "cloudhsm_client.cfg";
 /// Writes the CA certificate and the configurations of all clients into the directory `out`. New files are readable by
 /// everyone, and the bundle still works after it is moved to another path.
 ///
+/// No program of this project calls this function. It is public, so programs that use the library may depend on it.
+///
 /// # Errors
 ///
 /// Fails if the cluster cannot be read, a file cannot be written, or `out` has the bundle of another cluster.
