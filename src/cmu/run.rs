@@ -71,7 +71,6 @@ impl Session<'_> {
         }
     }
 
-    /// Reports that a command's arguments are invalid.
     fn report_usage(&mut self, command: &Command, arguments: &str, usage: &UsageError) -> Outcome {
         let name = command.name;
         let missing_type_advice =

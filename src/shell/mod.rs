@@ -168,7 +168,6 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
     shell.console().show_state(state);
 
     match shell.read_line(prompt) {
-        // The line is a comment.
         Input::Given(line) if line.trim_start().starts_with('#') => Some(Outcome::Done),
         Input::Given(line) => {
             // `commence` and `conclude` tell the console where a command begins and ends.

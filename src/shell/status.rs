@@ -44,7 +44,6 @@ pub mod code {
     /// then all other codes by their numbers: 0, 3, 1, 2, 4, 5 and so on.
     #[must_use]
     pub fn worse(one: u8, other: u8) -> u8 {
-        // Tuples compare field by field, and `false` is less than `true`.
         let rank = |code: &u8| (*code != 0, *code != UNREACHED, *code);
         std::cmp::max_by_key(one, other, rank)
     }

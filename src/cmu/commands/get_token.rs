@@ -1,4 +1,4 @@
-//! The `getToken` command, which gets a quorum token: the data that other users sign to approve one operation.
+//! The `getToken` command, which gets a quorum token: the data that the approvers sign to allow one operation.
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, parse_service};
 use crate::cmu::failure::print_failure;

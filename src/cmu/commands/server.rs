@@ -35,8 +35,8 @@ impl Action for EnterServerMode {
             Some(server) if !server.is_connected() => {
                 return Err(Stop::failed(format!("{server} is not connected")));
             }
-            // The server has proved that it belongs to the cluster. `E2` is no misprint of `E2E`: saved
-            // sessions expect exactly this text.
+            // The server has proved that it belongs to the cluster. AWS's guide shows `E2` here, and not `E2E`, so
+            // saved sessions expect that text.
             Some(server) if server.is_trusted() => "E2",
             Some(_) | None => "Unencrypted",
         };

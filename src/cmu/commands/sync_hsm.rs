@@ -271,8 +271,8 @@ impl SyncRun<'_, '_> {
         Ok(Vec::new())
     }
 
-    /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. For a script
-    /// it is printed as a warning, which goes to standard error and cannot be turned off.
+    /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. Otherwise
+    /// the preview is printed as a warning, so that it goes to standard error even if hints are off.
     fn show_preview(&mut self, inventories: &Inventories, plans: &[CopyPlan]) {
         if !self.session.wants_diagnostics() || plans.iter().all(CopyPlan::is_empty) {
             return;

@@ -148,7 +148,7 @@ impl ChangeSupervisor<'_, '_> {
     /// Prints a server's failure, and returns what to do about it. Usually that is the operator's answer to the prompt.
     fn decide(&mut self, server: &Server, failure: &ServerError) -> Choice {
         self.print(&self.format_failure(server, failure));
-        // With `--allow-unreachable`, a server that cannot be reached is skipped without a prompt.
+        // In global mode, `--allow-unreachable` skips a server that cannot be reached, without a prompt.
         if !self.is_server_mode && self.tally.can_skip(failure) {
             return Choice::LeaveOut;
         }

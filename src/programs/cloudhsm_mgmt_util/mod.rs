@@ -109,8 +109,8 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     })
 }
 
-/// Returns the callbacks with which the console hides this tool's passwords, keeps its history, and completes its
-/// commands.
+/// Returns the callbacks with which the console hides this tool's passwords, keeps its history, completes its commands,
+/// and hints at their arguments.
 fn language(completion: &CompletionData) -> Language {
     let completion = completion.clone();
     Language {

@@ -258,7 +258,6 @@ impl Core {
         let stored = decided.iter_mut().map(|decision| mem::take(&mut decision.stored));
         let is_durable = match next {
             Some(next) => self.commit(stored.filter(|events| !events.is_empty()).collect(), next),
-            // No decision of the batch has anything to commit.
             None => true,
         };
 
