@@ -16,7 +16,10 @@ Logs a user out of all sessions except your own, on every server, or in server m
 keys of those sessions are deleted.
 
 changePswd and deleteUser fail while the user is logged in, so run this command first to lock out someone who has
-stolen a password. AWS's CMU does not have this command.",
+stolen a password. AWS's CMU does not have this command.
+
+An application that uses the OpenSSL engine or provider logs in again at its next operation. To change its password,
+stop the application first, or send closeSessions and changePswd in one script.",
     example: "closeSessions CU alice",
     permission: Some(Permission::of::<EndSessions>()),
     build: |args| {
