@@ -3,7 +3,8 @@
 use std::fs;
 
 use testutils::cluster::Cluster;
-use testutils::openssl::{expired_dates, renew, renew_script};
+use testutils::needs;
+use testutils::openssl::{expired_dates, renew, renew_in, renew_script};
 use testutils::process::{PROMPT, Process, console, hsmd, run, utf8, wait_until};
 use testutils::terminal::Session;
 
@@ -78,16 +79,29 @@ fn a_renewal_hides_the_pass_phrase_and_restores_the_terminal() {
 
 #[test]
 fn a_renewal_covers_all_members_whatever_their_names_and_no_removed_one() {
+    needs!("zsh");
+    // On Debian, `sh` is dash. Unlike the other two shells, zsh fails on a pattern that matches no file.
+    let shells: [&[&str]; 3] = [&["bash"], &["sh"], &["zsh", "-f"]];
+
     for names in [["hsm0", "hsm10", "hsm2.removed"], ["hsm-abcdefghijk", "hsm-abcdefghij2", "hsm2.removed"]] {
         let cluster = Cluster::new(3);
-        let before = fs::read(cluster.path("hsm0/cluster.crt")).unwrap();
         for (node, name) in names.iter().enumerate() {
             fs::rename(cluster.path(&format!("hsm{node}")), cluster.path(name)).unwrap();
         }
 
-        renew(&cluster.path(""), &cluster.path("owner/customerCA.key")).with_code(0);
-        let is_renewed = |name| fs::read(cluster.path(name).join("cluster.crt")).unwrap() != before;
-        assert_eq!(names.map(is_renewed), [true, true, false]);
+        let ca_key = cluster.path("owner/customerCA.key");
+        let certificates = || names.map(|name| fs::read(cluster.path(name).join("cluster.crt")).unwrap());
+        // The function takes the directory of the whole cluster, or that of a single HSM.
+        let cases = [("", [true, true, false]), (names[0], [true, false, false])];
+        for program in shells {
+            for (directory, expected) in cases {
+                let before = certificates();
+                renew_in(program, &cluster.path(directory), &ca_key).with_code(0);
+                let after = certificates();
+                let is_renewed = [0, 1, 2].map(|node: usize| after[node] != before[node]);
+                assert_eq!(is_renewed, expected, "{program:?} in {directory:?} of {names:?}");
+            }
+        }
     }
 }
 

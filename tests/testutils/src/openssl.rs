@@ -24,10 +24,17 @@ pub fn expired_dates() -> &'static str {
 
 /// Renews a stopped cluster's certificates with the shell function of docs/hsmd.md.
 pub fn renew(cluster: &Path, ca_key: &Path) -> Exited {
-    run(clean_command("sh").args(["-c", renew_script(), "renew"]).args([cluster, ca_key]), "")
+    renew_in(&["sh"], cluster, ca_key)
 }
 
-/// Returns the body of that function.
+/// Like [`renew`], in a given shell. `shell` is the program and its options, such as `["zsh", "-f"]`.
+pub fn renew_in(shell: &[&str], cluster: &Path, ca_key: &Path) -> Exited {
+    let mut command = clean_command(shell[0]);
+    command.args(&shell[1..]).args(["-c", renew_script(), "renew"]).args([cluster, ca_key]);
+    run(&mut command, "")
+}
+
+/// Returns the body of the shell function `renew` of docs/hsmd.md.
 pub fn renew_script() -> &'static str {
     let (_, rest) = include_str!("../../../docs/hsmd.md").split_once("\nrenew() (\n").unwrap();
     rest.split_once("\n)\n").unwrap().0
