@@ -63,14 +63,15 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "docker run --detach --name account --network host localhost/cloudhsm-mgmt-util:1.8.0",
+        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:1.8.0",
         "packaging/try-image does this with podman",
     ),
     ("docker exec account hsmd wait /var/lib/hsmd/account", "packaging/try-image does this with podman"),
     (
-        "docker run --detach --name account --volume /tmp/credentials:/credentials:ro --publish 127.0.0.1:4225:4225 \\",
+        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --volume /tmp/credentials:/credentials:ro \\",
         "packaging/try-image does this with podman",
     ),
+    ("    --publish 127.0.0.1:4225:4225 \\", "packaging/try-image does this with podman"),
     (
         "    --publish 127.10.1.4:2225:20000 --publish 127.10.1.5:2225:20001 --publish 127.11.1.4:2225:20100 \\",
         "packaging/try-image does this with podman",
