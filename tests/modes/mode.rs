@@ -120,5 +120,6 @@ fn end(mut session: Session) -> SessionResult {
     SessionResult { text, log: String::new(), kept, code: i32::try_from(code).unwrap() }
 }
 
-/// The possible last lines of a session.
-const LAST_LINES: [&str; 2] = ["disconnecting from servers, please wait...\r\n", "failed, exiting...\r\n"];
+/// The endings of a session's last line. If no server is reachable, that line is the advice below the error. The
+/// terminal's output may still be unread when the program has exited, so a test waits for one of these endings.
+const LAST_LINES: [&str; 2] = ["disconnecting from servers, please wait...\r\n", "rewrites it\r\n"];
