@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use cloudhsm::configure::{Files, HostPort, Update};
+use files::Text;
 use files::config::{ClientConfig, Config, blanked};
 use futures_util::FutureExt;
 use serde_json::Value;
@@ -13,10 +14,19 @@ const HOST: &str = "192.0.2.1";
 const PORT: u16 = 2226;
 
 pub(crate) fn run(bytes: &[u8]) {
-    let Ok(text) = str::from_utf8(bytes) else { return };
-    only_what_is_not_json_is_blanked(text);
-    console(text);
-    client(text);
+    let Ok(content) = str::from_utf8(bytes) else { return };
+    only_what_is_not_json_is_blanked(content);
+
+    let as_console = configured(content, |path| Files { client: None, console: Some(path.into()) });
+    let as_client = configured(content, |path| Files { client: Some(path.into()), console: None });
+    // Every program decodes a file before parsing it. Decoding refuses a NUL character, even in a comment.
+    match Text::decode(bytes) {
+        Ok(text) => {
+            check_console(&text, as_console);
+            check_client(&text, as_client);
+        }
+        Err(_) => assert_eq!((as_console, as_client), (None, None)),
+    }
 }
 
 fn only_what_is_not_json_is_blanked(text: &str) {
@@ -27,9 +37,9 @@ fn only_what_is_not_json_is_blanked(text: &str) {
 }
 
 /// Checks that a readable file can be edited: one server remains, copied from an earlier one, and nothing else changes.
-fn console(text: &str) {
+/// `changed` is the result of [`configured`].
+fn check_console(text: &str, changed: Option<String>) {
     let read = Config::from_text(Path::new(""), text);
-    let changed = configured(text, |path| Files { client: None, console: Some(path.into()) });
     let is_of_objects = |servers: &Vec<Value>| servers.iter().all(Value::is_object);
     if strict(text).is_none_or(|json| !json["servers"].as_array().is_some_and(is_of_objects)) {
         return;
@@ -53,9 +63,9 @@ fn console(text: &str) {
 }
 
 /// Checks that a readable file can be edited: two values change, and nothing else, not even whitespace.
-fn client(text: &str) {
+/// `changed` is the result of [`configured`].
+fn check_client(text: &str, changed: Option<String>) {
     let read = ClientConfig::from_text(Path::new(""), text);
-    let changed = configured(text, |path| Files { client: Some(path.into()), console: None });
     if strict(text).is_none_or(|json| !json["server"].is_object()) {
         return;
     }
@@ -80,7 +90,7 @@ fn client(text: &str) {
     assert!(other.into_iter().all(|new| new == format!("{HOST:?}") || new == PORT.to_string()));
 }
 
-/// Returns the file's text after `configure -a`, or `None` if that fails, which must leave the file unchanged.
+/// Returns the file's decoded text after `configure -a`, or `None` if that fails, which must leave the file unchanged.
 fn configured(text: &str, files: impl Fn(&Path) -> Files) -> Option<String> {
     let path = super::file("configured", text.as_bytes());
     let configure = || {
@@ -101,7 +111,7 @@ fn configured(text: &str, files: impl Fn(&Path) -> Files) -> Option<String> {
     configure().unwrap();
     assert_eq!(fs::read_to_string(&path).unwrap(), after);
     let _ = fs::remove_file(backup);
-    Some(after)
+    Some(Text::decode(after.as_bytes()).unwrap().into())
 }
 
 fn json(text: &str) -> Value {

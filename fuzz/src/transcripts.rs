@@ -27,22 +27,37 @@ pub(crate) fn run(bytes: &[u8]) {
     play(&sessions);
 }
 
-/// Checks that all input comes from the transcript, and that the session ends.
+/// Plays a session in which every command asks for a confirmation and for a password. Checks that all input comes from
+/// the transcript, and that the session ends.
 pub(crate) fn play(transcript: &str) {
     let mut player = Player::new(transcript, NullStage);
     player.read_comments();
-    for turn in 0_usize.. {
-        assert!(turn <= transcript.lines().count(), "more lines than the transcript has");
-        let input = match turn % 3 {
-            0 => player.line("aws-cloudhsm>"),
-            1 => player.answer("Do you want to continue(y/n)?"),
-            _ => player.answer("Enter password: "),
-        };
-        match input {
-            Input::Given(typed) => assert!(transcript.contains(&typed)),
-            Input::Interrupted => {}
-            Input::Ended => break,
+    loop {
+        // Each command uses up a line, so the session ends. The other prompts need not use up a line: the player
+        // cancels a prompt that the transcript does not answer.
+        let lines_left = player.rest().len();
+        if has_ended(player.line("aws-cloudhsm>"), transcript) {
+            return;
         }
+        assert!(player.rest().len() < lines_left, "a command has used up no line of the transcript");
+
+        for prompt in ["Do you want to continue(y/n)?", "Enter password: "] {
+            if has_ended(player.answer(prompt), transcript) {
+                return;
+            }
+        }
+    }
+}
+
+/// Returns whether the input ends the session. Checks that typed text comes from the transcript.
+fn has_ended(input: Input<String>, transcript: &str) -> bool {
+    match input {
+        Input::Given(typed) => {
+            assert!(transcript.contains(&typed), "{typed:?} is not in the transcript");
+            false
+        }
+        Input::Interrupted => false,
+        Input::Ended => true,
     }
 }
 
