@@ -140,7 +140,8 @@ fn body(old: &Session, new: &Translated, special: &str) -> String {
         } else if may_hold_password(&command.line) {
             Some(REDACTED_COMMENT.to_owned())
         } else {
-            Some(command.line.clone())
+            // An expect script can send a comment with a variable in it. Show the variable's name instead of its marker.
+            Some(substitute(&command.line, |variable| format!("${{{}}}", variable.name)))
         };
         let comment = comment.map(|text| escaped(&text, special));
         comment.into_iter().chain(step.new.lines().iter().map(|line| line.escaping(special)))

@@ -129,6 +129,15 @@ fn straight_line_expect() {
     assert!(new.contains("0 carl:"), "{new}");
 }
 
+#[test]
+fn a_comment_that_expect_sends_shows_the_names_of_its_variables() {
+    let old = "#!/usr/bin/expect -f\nspawn cloudhsm_mgmt_util\nsend \"loginHSM CO admin password1\\r\"\n\
+        send \"# $env(PIN) of [lindex $argv 0]\\r\"\nsend \"listUsers\\r\"\n";
+    let new = Case::new(old).translate(&[]).with_code(0).stdout;
+    // The backslashes keep the shell from putting the values into the here-document.
+    assert!(new.contains("\n# \\${PIN} of \\${1}\nuser list\n"), "{new}");
+}
+
 /// A program with a loop, a branch, a failed login, a hidden password, and a handle that it reads from the output.
 const PEXPECT: &str = r#"#!/usr/bin/env python3
 import os, pexpect
