@@ -58,7 +58,7 @@ impl Page {
                 (_, ("file", path)) => blocks.push(Block::with_input(&format!("diff - {path}"), &content)),
                 // tests/applications/pytest.rs runs the Python.
                 ("python", _) if ["docs/testing.md", "docs/pytest.md"].contains(&page.path.as_str()) => {}
-                // These would overwrite /opt/cloudhsm. tests/binaries/workflow.rs runs them in isolation.
+                // These would overwrite /opt/cloudhsm. tests/binaries/distribution/workflow.rs runs them in isolation.
                 ("bash", _) if page.path == "docs/scripts.md" => {}
                 ("rust" | "diagram", _) => {}
                 ("console", (session, _)) => blocks.push(console::block(session, &content)),

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use testutils::process::{kmu, run, utf8};
 
 use super::{ADMIN, ALICE, BOB, Fixture};
-use crate::certificates::openssl;
+use crate::daemon::certificates::openssl;
 
 #[test]
 fn keys_are_generated_shared_changed_and_deleted() {

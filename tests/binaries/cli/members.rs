@@ -7,7 +7,7 @@ use testutils::cluster::{Cluster, listed_users};
 use testutils::process::{Process, hsmd, run, utf8};
 
 use super::{ADMIN, ALICE, BOB, Fixture};
-use crate::replication::run_as_co;
+use crate::consistency::replication::run_as_co;
 
 const AES: &str = "key generate-symmetric aes --key-length-bytes 32 --label";
 

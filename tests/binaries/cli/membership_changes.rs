@@ -7,7 +7,7 @@ use testutils::environment::clean_command;
 use testutils::process::{Exited, Process, hsmd, run, utf8, wait_until};
 
 use super::{ADMIN, ALICE, Fixture};
-use crate::replication::{key_listings, keys_of, run_as_co};
+use crate::consistency::replication::{key_listings, keys_of, run_as_co};
 
 const AES: &str = "key generate-symmetric aes --key-length-bytes 32 --label";
 

@@ -23,7 +23,7 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{Process, cli, run, utf8};
 use testutils::test_keys::rsa_key;
 
-use crate::certificates::openssl;
+use crate::daemon::certificates::openssl;
 
 /// A running cluster, and the program's working directory.
 struct Fixture {

@@ -10,7 +10,7 @@ use testutils::process::{console, kmu, run, utf8};
 use testutils::test_keys::rsa_key;
 
 use super::{ADMIN, ALICE, Fixture};
-use crate::certificates::openssl;
+use crate::daemon::certificates::openssl;
 
 /// Creates a client CA as `ca.crt` and `ca.key`. Each name gets a different key.
 pub(super) fn create_ca(home: &Path, name: &str) {
@@ -166,7 +166,7 @@ fn enforcement_closes_only_the_connections_of_clients_without_a_certificate() {
     let Fixture { cluster, _daemon: first, .. } = fixture;
     drop(first);
     let _first = cluster.run_hsm(0);
-    cluster.run_hsm(1).wait_for_log(crate::replication::REPLICATED);
+    cluster.run_hsm(1).wait_for_log(crate::consistency::replication::REPLICATED);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use testutils::cluster::{Cluster, listed_users};
 use testutils::process::{Process, hsmd, kmu, run, utf8};
 
 use super::{ADMIN, ALICE, Fixture};
-use crate::zeroize::reissue;
+use crate::daemon::zeroize::reissue;
 
 const CREATE: &str = "user create --username carol --role crypto-user --password crypto12";
 

@@ -4,7 +4,7 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{run, utf8};
 
 use super::{ADMIN, ALICE, Fixture};
-use crate::storage_failures::{limit_file_size, start_ignoring_sigxfsz};
+use crate::daemon::storage_failures::{limit_file_size, start_ignoring_sigxfsz};
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()

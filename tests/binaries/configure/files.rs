@@ -9,7 +9,7 @@ use testutils::cluster::Cluster;
 use testutils::process::{Exited, configure, run, utf8};
 use testutils::test_keys::rsa_key;
 
-use crate::certificates::openssl;
+use crate::daemon::certificates::openssl;
 
 /// A valid configuration with unusual formatting.
 const ODD: &str = "{ \"comment\":\"kept\", \"servers\" :[ {\n\t\"zone\":{\"x\":[1,2.50]},\t\"name\" : \"east\",\r\n\

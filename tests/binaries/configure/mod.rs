@@ -9,7 +9,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::certificates::openssl;
+use crate::daemon::certificates::openssl;
 use files::Files;
 use testutils::cluster::{Cluster, listed_users};
 use testutils::environment::clean_command;

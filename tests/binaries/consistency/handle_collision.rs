@@ -1,0 +1,89 @@
+//! Two different keys with one handle, in a cluster of three HSMs. The repair is that of docs/recovery.md.
+
+use std::fs;
+
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Process, console, run, utf8, wait_until};
+
+use crate::consistency::replication::{key_listings, run_as_co, singlecmd};
+
+const REMARK: &str = "different keys with one handle: the manual's recovery.md has the repair";
+
+#[test]
+fn the_key_of_two_hsms_is_kept() {
+    assert_repaired(&[1, 2], &[0]);
+}
+
+#[test]
+fn the_key_of_one_hsm_is_kept() {
+    assert_repaired(&[0], &[1, 2]);
+}
+
+#[test]
+fn transcripts_with_the_earlier_remarks_pass() {
+    let (cluster, _daemons) = with_collision();
+    let config = cluster.config();
+    let with_login = |arguments: &[&str]| {
+        run(console(arguments).env("PASSWORD", CO_PASSWORD), "loginHSM CO admin -env PASSWORD\ncompareHSM\n")
+    };
+    let recorded = with_login(&["record", "--config", utf8(&config), "-"]).with_code(0).stdout;
+    assert!(with_login(&[utf8(&config), "--output", "json"]).stdout.contains("\"unordered\":true"));
+
+    let path = cluster.path("saved.transcript");
+    for (remark, code) in [
+        ("changed on both sides of a network partition: repair it with syncKey or syncHSM", 0),
+        ("changed on both sides of a cut: it stays so until syncKey or syncHSM", 0),
+        ("changed on both sides", 1),
+    ] {
+        fs::write(&path, recorded.replace(REMARK, remark)).unwrap();
+        with_login(&["check", "--config", utf8(&config), utf8(&path)]).with_code(code);
+    }
+}
+
+fn assert_repaired(holders: &[u32], others: &[u32]) {
+    let (cluster, mut daemons) = with_collision();
+    let source = holders[0];
+    let wanted = key_listings(&cluster).remove(source as usize);
+
+    daemons.retain(|(node, _)| others.contains(node));
+    singlecmd(&cluster, "deleteKey -k 6").with_code(1);
+    daemons.extend(start(&cluster, holders));
+    // The deletion must have had its chance to reach the wanted key.
+    for (_, daemon) in daemons.iter().filter(|(node, _)| holders.contains(node)) {
+        daemon.wait_for_log("changed on both HSMs: it stays as it is");
+    }
+
+    for node in others {
+        run_as_co(&cluster, &format!("server {source}\nsyncKey 6 {node}\ny")).with_code(0);
+    }
+    run_as_co(&cluster, "compareHSM").with_code(0);
+    assert_eq!(key_listings(&cluster), [wanted.as_str(); 3]);
+}
+
+/// Restores HSM 0 from an older copy, so that it gives handle 6 to a second key.
+fn with_collision() -> (Cluster, Vec<(u32, Process)>) {
+    let cluster = Cluster::activated(3);
+    cluster.set_replication_interval(Some(1));
+    let store = cluster.path("hsm0/hsm.redb");
+
+    let together = cluster.run();
+    run_as_co(&cluster, "createUser CU alice crypto12\ny").with_code(0);
+    drop(together);
+    let older = fs::read(&store).unwrap();
+
+    let together = cluster.run();
+    singlecmd(&cluster, "genSymKey -t 31 -s 32 -l first").with_code(0);
+    drop(together);
+
+    fs::write(&store, older).unwrap();
+    let mut daemons = start(&cluster, &[0]);
+    singlecmd(&cluster, "genSymKey -t 31 -s 32 -l second").with_code(1);
+    daemons.extend(start(&cluster, &[1, 2]));
+
+    wait_until(|| run_as_co(&cluster, "compareHSM").stdout.contains(REMARK));
+    (cluster, daemons)
+}
+
+fn start(cluster: &Cluster, nodes: &[u32]) -> Vec<(u32, Process)> {
+    nodes.iter().map(|node| (*node, cluster.run_hsm(*node))).collect()
+}

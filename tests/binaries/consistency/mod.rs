@@ -1,0 +1,14 @@
+//! The HSMs of a cluster stay equal, or become equal again, despite faults, copies and overlapping changes.
+
+mod compared_state;
+mod copy_warnings;
+mod drills;
+mod handle_collision;
+mod kill;
+mod new_member;
+mod overlapping;
+mod partial_change;
+pub(crate) mod replication;
+mod share_outage;
+mod single_fault;
+mod sync_hsm;

@@ -1,0 +1,17 @@
+//! The management console as a program: its start, its configuration, its scripts and its exit codes.
+
+mod commands;
+mod debug_log;
+mod exit_code;
+mod interrupt;
+mod lenient_config;
+mod lifecycle;
+mod password_files;
+mod quiet;
+mod quorum_and_mfa;
+mod request_counts;
+mod script;
+mod startup;
+mod syntax_check;
+mod tunnels;
+mod unlisted_hsms;

@@ -1,0 +1,14 @@
+//! `hsmd` and its maintenance commands: stores, backups, certificates, logs and metrics.
+
+mod audit;
+mod backup;
+pub(crate) mod certificates;
+mod data_directory;
+mod log;
+mod long_lived;
+pub(crate) mod metrics;
+mod notify;
+mod running;
+pub(crate) mod storage_failures;
+mod unlock;
+pub(crate) mod zeroize;

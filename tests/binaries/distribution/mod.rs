@@ -1,0 +1,8 @@
+//! What comes with the tools: help, completions, the installed names of the programs, and examples.
+
+mod client;
+mod generate;
+mod help;
+mod library;
+mod multicall;
+mod workflow;

@@ -1,0 +1,8 @@
+//! `key_mgmt_util`, and the keys and signatures that it exchanges with openssl.
+
+mod import_export;
+pub(crate) mod keys;
+mod kmu_options;
+mod rejected_keys;
+mod signatures;
+mod wrapped_keys;

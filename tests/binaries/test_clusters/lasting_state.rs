@@ -1,0 +1,153 @@
+//! Test runs and maintenance beside an installation, or on a cluster that lasts.
+
+use std::{env, fs};
+
+use testutils::cluster::{Cluster, unused_net};
+use testutils::environment::clean_command;
+use testutils::needs;
+use testutils::process::{Exited, console, program_path, quoted, run};
+
+use crate::hints::followed_hints::between;
+
+/// Runs a script that must succeed, in an empty directory and with the programs in `PATH`.
+#[track_caller]
+fn shell(wrapper: &[&str], script: &str) -> Exited {
+    let home = tempfile::tempdir().unwrap();
+    let path = format!("{}:{}", program_path("hsmd").parent().unwrap().display(), env::var("PATH").unwrap());
+    run(
+        clean_command("env").args(wrapper).args(["sh", "-ec", script]).env("PATH", path).current_dir(&home),
+        "",
+    )
+    .with_code(0)
+}
+
+/// Runs a script with an empty `/opt/cloudhsm/etc` of its own, and a running cluster in `$DIR`.
+#[track_caller]
+fn with_installation(script: &str) -> Exited {
+    let cluster = Cluster::activated(1);
+    let _daemon = cluster.run();
+    let directory = format!("DIR={}", cluster.path("").display());
+    let script = format!("mount -t tmpfs tmpfs /opt; mkdir -p /opt/cloudhsm/etc\n{script}");
+    shell(&[&directory, "unshare", "--map-root-user", "--mount"], &script)
+}
+
+#[test]
+fn the_key_tool_warns_only_if_it_bypasses_the_test_cluster() {
+    needs!("unshare");
+    for (line, warns) in [
+        ("key_mgmt_util", true),
+        ("key_mgmt_util \"$CLOUDHSM_CONSOLE_CONFIG\"", false),
+        ("key_mgmt_util /opt/cloudhsm/etc/cloudhsm_client.cfg", false),
+        ("key_mgmt_util --dev 1", false),
+        ("CLOUDHSM_CONSOLE_CONFIG=absent key_mgmt_util", false),
+        ("configure --cluster \"$CLOUDHSM_CLUSTER_DIR\"; key_mgmt_util", false),
+    ] {
+        let log = with_installation(&format!(
+            "configure --cluster \"$DIR\"; hsmd exec -- sh -ec '{line} singlecmd listUsers'"
+        ))
+        .stderr;
+        assert_eq!(log.contains("not to the test cluster"), warns, "{line}: {log}");
+    }
+}
+
+#[test]
+fn the_hint_of_a_tool_under_exec_works_in_the_outer_shell() {
+    needs!("unshare");
+    let template =
+        &format!("cp {} /opt/cloudhsm/etc", quoted(fs::canonicalize("config/cloudhsm_client.cfg").unwrap()));
+    for (installation, tool, arguments) in [
+        (":", "cloudhsm_mgmt_util", "-c listUsers"),
+        (":", "key_mgmt_util", "singlecmd listUsers"),
+        (template, "key_mgmt_util", "singlecmd listUsers"),
+    ] {
+        let log = with_installation(&format!("{installation}; ! hsmd exec -- {tool} {arguments}")).stderr;
+        assert_eq!(log.contains("%%HSM_IP_ADDRESS%%"), installation == template, "{log}");
+
+        let advised = between(&log, "has that variable: ", "\n").replace('…', arguments);
+        assert!(with_installation(&format!("{installation}; {advised}")).stdout.contains("app_user"));
+    }
+}
+
+#[test]
+fn configure_suggests_a_cluster_only_where_that_loses_nothing() {
+    needs!("unshare");
+    let (net, _) = unused_net();
+    for (preparation, options, suggests) in [
+        (":", "", true),
+        ("configure --template > cloudhsm_mgmt_util.cfg", "", true),
+        (":", "--cmu-config other.cfg", false),
+        ("echo > customerCA.crt", "", false),
+        ("echo > cloudhsm-jce.cfg", "", false),
+    ] {
+        let log = with_installation(&format!(
+            "cd /opt/cloudhsm/etc; {preparation}; ! configure --cmu {net}.1 {options}"
+        ))
+        .stderr;
+        assert_eq!(log.contains("of hsmd: `configure --cluster DIR`"), suggests, "{preparation}: {log}");
+    }
+}
+
+/// A source build has no `/opt/cloudhsm`. The script has a network of its own, because it uses the default addresses.
+#[test]
+fn the_first_configure_of_a_source_build_leads_to_a_working_console() {
+    needs!("ip", "unshare");
+    let isolated = |script: &str| {
+        let script = format!("mount -t tmpfs tmpfs /opt; ip link set lo up\n{script}");
+        shell(&["unshare", "--map-root-user", "--mount", "--net"], &script)
+    };
+    let log = isolated("! configure --cmu 127.0.1.1").stderr;
+    let quoted: Vec<&str> = log.split('`').skip(1).step_by(2).collect();
+    let [install, create, start, client_file, console_file] = quoted[..] else { panic!("{log}") };
+    assert_eq!(install, "configure --cluster DIR");
+    for options in ["-a 127.0.1.1", "-m"] {
+        assert_eq!(isolated(&format!("! configure {options}")).stderr, log, "{options}");
+    }
+
+    let ca_directory = between(&log, "copy its customerCA.crt to ", ".\n");
+    let by_hand = format!("{client_file}; {console_file}; cp DIR/customerCA.crt {ca_directory}");
+    for advised in [install, &by_hand] {
+        let output = isolated(&format!(
+            "{create}; {start} & trap \"kill $!\" EXIT; hsmd wait DIR\n{advised}\nconfigure --cmu 127.0.1.1\n\
+             cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c 'loginHSM PRECO admin password'"
+        ));
+        assert_eq!(output.stdout.matches("loginHSM success").count(), 3, "{}", output.stdout);
+    }
+}
+
+/// Only root can give files away. For other users, this shows that nothing is attempted, so the hosted workflow
+/// repeats this test by its name under `sudo`.
+#[test]
+fn what_is_added_to_a_cluster_belongs_to_the_owner_of_its_hsms() {
+    let script = r#"hsmd cluster init --dir c --nodes 2 >&2
+        cloudhsm-cli --dev-dir c cluster activate --password password1 >&2
+        [ "$(id -u)" -ne 0 ] || chown -R 1234:5678 c/*
+        hsmd cluster add-member --dir c >&2
+        hsmd cluster remove-member --dir c hsm0 >&2
+        id=$(hsmd zeroize c/hsm1 | grep -o 'hsm-[a-z0-9]*')
+        echo "$id" | hsmd zeroize c/hsm1 >&2
+        hsmd cluster initialize --dir c/hsm1 --member c/hsm2 >&2
+        test -e c/removed.json -a -e c/hsm2/hsmd.json -a -e c/hsm0.removed/cluster.name
+        find c/* ! -uid "$(stat -c %u c/hsm1)" -o ! -gid "$(stat -c %g c/hsm1)""#;
+    let ended = shell(&[], script);
+    assert_eq!(ended.stdout, "");
+    assert!(!ended.stderr.contains("chown"), "{}", ended.stderr);
+}
+
+#[test]
+fn a_file_that_is_both_named_and_found_runs_once() {
+    let home = tempfile::tempdir().unwrap();
+    fs::create_dir(home.path().join("steps")).unwrap();
+    let transcript = "#! cluster 1\naws-cloudhsm>server 0\nServer is in 'E2' mode...\n";
+    fs::write(home.path().join("steps/a.transcript"), transcript).unwrap();
+
+    for (arguments, summary) in [
+        ("steps/a.transcript steps", "1 transcript passed\n"),
+        ("steps/ ./steps/a.transcript", "1 transcript passed\n"),
+        (". steps/a.transcript steps", "1 transcript passed\n"),
+        ("steps steps", "2 transcripts passed\n"),
+        ("steps/a.transcript steps steps/a.transcript", "2 transcripts passed\n"),
+    ] {
+        let checked = run(console(&["check"]).args(arguments.split(' ')).current_dir(&home), "");
+        assert_eq!(checked.with_code(0).stdout, summary, "{arguments}");
+    }
+}

@@ -1,0 +1,11 @@
+//! The clusters of `--dev` and `hsmd exec`, with their setups, directives and faults.
+
+mod dev;
+mod exec;
+mod exec_net;
+mod faults;
+mod lasting_state;
+mod next_directive;
+mod setup_sessions;
+mod sign_directive;
+mod stand_in;
