@@ -5,10 +5,12 @@
 mod account;
 mod addresses;
 mod chain;
+mod cleanup;
 mod crashes;
 mod hsm_types;
 mod joining;
 mod lifecycle;
+mod program;
 mod recorded;
 mod replacement;
 mod retention;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use super::backup_files::BackupFiles;
 use super::core::{Core, blocking};
-use super::ids::generate_id;
 use super::messages::{ensure_ready, name_of, unknown_filter};
 use super::paging::{SortKey, page};
 use super::state::{self, Cluster, CopyOrigin, Phase, RESTORE_PERIOD, State};
@@ -37,7 +36,7 @@ impl Core {
         (cluster_id, cluster): (&ClusterId, &Cluster),
         hsm: &HsmId,
     ) -> Result<(BackupId, state::Backup, Backup), ApiError> {
-        let id: BackupId = generate_id(state, "backup-")?;
+        let id: BackupId = self.generate_id(state, "backup-")?;
         let directory = self.paths.hsm(cluster_id, hsm);
         let path = self.paths.backup(&id);
         let snapshot = self.supervisor.snapshot(hsm).await;
@@ -123,7 +122,7 @@ impl Core {
         }
         let tags = to_tags(input.tag_list)?.unwrap_or_else(|| source.tags.clone());
 
-        let id: BackupId = generate_id(&state, "backup-")?;
+        let id: BackupId = self.generate_id(&state, "backup-")?;
         let from = self.paths.backup(&input.backup_id);
         let to = self.paths.backup(&id);
         blocking(move || BackupFiles::read(&from)?.write(&to)).await?;

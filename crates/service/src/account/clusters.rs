@@ -11,7 +11,7 @@ use super::backups::requested_retention;
 use super::core::{Core, blocking};
 use super::directory::create_private_directory;
 use super::hsm_types::{enforced_type, validated_mode};
-use super::ids::{generate_ec2_id, generate_id};
+use super::ids::generate_ec2_id;
 use super::messages::{ensure_ready, name_of, unknown_filter};
 use super::net::free_net;
 use super::paging::{SortKey, page};
@@ -36,7 +36,7 @@ impl Core {
         input: CreateCluster,
     ) -> Result<ClusterOutput, ApiError> {
         let state = self.state();
-        let id: ClusterId = generate_id(&state, "cluster-")?;
+        let id: ClusterId = self.generate_id(&state, "cluster-")?;
         let retention_days =
             requested_retention(input.backup_retention_policy.as_ref())?.unwrap_or(RETENTION_DAYS);
         let subnets = assign_zones(&region, input.subnet_ids.into_vec(), &self.options.subnets)?;

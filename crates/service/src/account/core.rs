@@ -11,6 +11,7 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::Options;
+use super::cleanup::Cleanup;
 use super::directory::Paths;
 use super::state::{Backup, Cluster, Phase, State};
 use super::supervisor::Supervisor;
@@ -30,6 +31,7 @@ pub(super) struct Core {
     /// it finds that a cluster has been activated.
     commit_lock: tokio::sync::Mutex<()>,
     pub(super) supervisor: Supervisor,
+    pub(super) cleanup: Arc<Mutex<Cleanup>>,
     /// Cancelled when the account is closed. From then on, mutating operations and commits fail.
     pub(super) closing: CancellationToken,
     /// Keeps other processes out of the directory.
@@ -39,6 +41,7 @@ pub(super) struct Core {
 impl Core {
     pub(super) fn new(paths: Paths, options: Options, state: State, lock: File) -> Self {
         let supervisor = Supervisor::new(options.clock.clone(), options.ports);
+        let cleanup = Arc::new(Mutex::new(Cleanup::new(paths.clone())));
         Self {
             paths,
             options,
@@ -46,6 +49,7 @@ impl Core {
             operation_lock: tokio::sync::Mutex::default(),
             commit_lock: tokio::sync::Mutex::default(),
             supervisor,
+            cleanup,
             closing: CancellationToken::new(),
             lock,
         }

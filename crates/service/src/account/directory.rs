@@ -8,6 +8,7 @@
 //! clusters/CLUSTER/seed.backup                 the source of the next HSM, while the cluster has none
 //! clusters/CLUSTER/before-type-change.backup   what a rollback of the HSM type restores
 //! backups/BACKUP.backup                        a backup
+//! unlisted/                                    clusters, HSMs and backups of which the state has no record
 //! ```
 //!
 //! Each `.backup` file has its key next to it, in a `.backup.key` file. The state file is replaced atomically, so a
@@ -52,6 +53,7 @@ const FILE: &str = "account.json";
 const LOCK: &str = "lock";
 const CLUSTERS: &str = "clusters";
 const BACKUPS: &str = "backups";
+const UNLISTED: &str = "unlisted";
 
 impl Paths {
     /// Opens the directory, creating it if necessary. The returned file locks it until it is dropped.
@@ -67,9 +69,11 @@ impl Paths {
         let paths = Self(dir.canonicalize().map_err(failed)?);
         let file = paths.0.join(FILE);
         let is_new = !file.exists();
-        // A directory without a state file must be empty, except for what an interrupted first start may have left.
-        // That includes the temporary file to which the state is written, whose name begins with `.tmp`.
-        let is_foreign = |name: &str| ![LOCK, CLUSTERS, BACKUPS].contains(&name) && !name.starts_with(".tmp");
+        // A directory without a state file may have only the service's own entries, which remain if the first start was
+        // interrupted, or if the state file was lost. They include the temporary file to which the state is written,
+        // whose name begins with `.tmp`.
+        let is_foreign =
+            |name: &str| ![LOCK, CLUSTERS, BACKUPS, UNLISTED].contains(&name) && !name.starts_with(".tmp");
         let mut entries = fs::read_dir(dir).map_err(failed)?.flatten();
         if is_new && entries.any(|entry| is_foreign(&entry.file_name().to_string_lossy())) {
             return Err(OpenError::Foreign(dir.to_owned()));
@@ -96,8 +100,20 @@ impl Paths {
         replace_json(&self.0.join(FILE), state)
     }
 
+    pub(super) fn clusters(&self) -> PathBuf {
+        self.0.join(CLUSTERS)
+    }
+
+    pub(super) fn backups(&self) -> PathBuf {
+        self.0.join(BACKUPS)
+    }
+
+    pub(super) fn unlisted(&self) -> PathBuf {
+        self.0.join(UNLISTED)
+    }
+
     pub(super) fn cluster(&self, cluster: &ClusterId) -> PathBuf {
-        self.0.join(CLUSTERS).join(cluster.as_str())
+        self.clusters().join(cluster.as_str())
     }
 
     /// Returns an HSM's directory, which `hsmd run` could also open.
@@ -107,7 +123,7 @@ impl Paths {
 
     /// Returns the path of a backup, in the format of `hsmd backup`.
     pub(super) fn backup(&self, backup: &BackupId) -> PathBuf {
-        self.0.join(BACKUPS).join(backup_file(backup))
+        self.backups().join(backup_file(backup))
     }
 
     /// Returns the path of the backup from which a cluster without HSMs creates its next one.
@@ -118,34 +134,6 @@ impl Paths {
     /// Returns the path of the backup that a rollback to the previous HSM type restores.
     pub(super) fn before_type_change(&self, cluster: &ClusterId) -> PathBuf {
         self.cluster(cluster).join(BEFORE_TYPE_CHANGE)
-    }
-
-    /// Removes files that the state does not refer to: those of deleted resources and of interrupted operations.
-    pub(super) fn remove_orphans(&self, state: &State) {
-        for (name, path) in entries(&self.0.join(CLUSTERS)) {
-            let found = ClusterId::parse(&name).ok().and_then(|id| state.clusters.get(&id));
-            match found.filter(|cluster| cluster.phase != super::state::Phase::Deleted) {
-                None => remove(&path),
-                Some(cluster) => {
-                    let is_hsm =
-                        |name: &str| HsmId::parse(name).is_ok_and(|id| cluster.hsms.contains_key(&id));
-                    // Comparing only the start of the name also keeps each backup's key file.
-                    let is_backup = |name: &str| {
-                        name.starts_with(SEED)
-                            || (cluster.rollback.is_some() && name.starts_with(BEFORE_TYPE_CHANGE))
-                    };
-                    let is_known = |name: &str| is_hsm(name) || is_backup(name);
-                    entries(&path).filter(|(name, _)| !is_known(name)).for_each(|(_, path)| remove(&path));
-                }
-            }
-        }
-        for (name, path) in entries(&self.0.join(BACKUPS)) {
-            // The name is `ID.backup` or `ID.backup.key`.
-            let id = name.split('.').next().and_then(|id| BackupId::parse(id).ok());
-            if !id.is_some_and(|id| state.backups.contains_key(&id)) {
-                remove(&path);
-            }
-        }
     }
 }
 
@@ -172,20 +160,4 @@ fn read_state(file: &Path) -> Result<State, OpenError> {
 
 pub(super) fn create_private_directory(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
-}
-
-/// Returns the name and path of each entry of a directory. Whatever cannot be read is left out.
-fn entries(directory: &Path) -> impl Iterator<Item = (String, PathBuf)> {
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    entries.map(|entry| (entry.file_name().to_string_lossy().into_owned(), entry.path()))
-}
-
-/// Removes a file or directory. A failure is only logged, because the next cleanup tries again.
-fn remove(path: &Path) {
-    let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-    if let Err(error) = removed
-        && error.kind() != ErrorKind::NotFound
-    {
-        tracing::warn!(path = %path.display(), %error, "cannot remove a deleted resource");
-    }
 }

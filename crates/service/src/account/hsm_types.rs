@@ -7,7 +7,6 @@ use std::sync::Arc;
 use super::backup_files::{BackupFiles, read_backup};
 use super::backups::requested_retention;
 use super::core::{Core, blocking};
-use super::ids::generate_hsm_id;
 use super::messages::name_of;
 use super::state::{Backup, Cluster, DAY, Hsm, Phase, Rollback, State, Step};
 use crate::error::ApiError;
@@ -174,7 +173,7 @@ impl Core {
         let next_node_id = state.nodes.get(&cluster.family).copied().unwrap_or_default();
         let alive = cluster.hsms_in_creation_order().into_iter().filter(|(_, hsm)| hsm.deleted.is_none());
         let replacements = alive.zip(next_node_id..).map(|((_, hsm), node_id)| {
-            let (id, identity) = generate_hsm_id(state, node_id)?;
+            let (id, identity) = self.generate_hsm_id(state, node_id)?;
             Ok(Replacement { id, identity, record: Hsm { node_id, created: self.now(), ..hsm.clone() } })
         });
         replacements.collect()

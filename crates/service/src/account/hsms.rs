@@ -13,7 +13,7 @@ use std::sync::Arc;
 use super::backup_files::{BackupFiles, read_backup};
 use super::core::{Core, blocking};
 use super::directory::create_private_directory;
-use super::ids::{generate_ec2_id, generate_hsm_id};
+use super::ids::generate_ec2_id;
 use super::net::free_address;
 use super::state::{self, Cluster, Hsm, Phase, State};
 use crate::error::ApiError;
@@ -129,7 +129,7 @@ impl Core {
         let address = free_address(cluster, &zone, input.ip_address.as_ref(), self.options.port)?;
         // A family is a cluster and all clusters that descend from its backups. Node IDs are unique within it.
         let node_id = state.nodes.get(&cluster.family).copied().unwrap_or_default();
-        let (id, identity) = generate_hsm_id(state, node_id)?;
+        let (id, identity) = self.generate_hsm_id(state, node_id)?;
         let interface = EniId::parse(&generate_ec2_id(state, "eni-")?).map_err(ApiError::internal)?;
         let subnet = subnet.clone();
         let created = self.now();

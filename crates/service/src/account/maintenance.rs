@@ -4,11 +4,12 @@
 //! A new HSM is *joining* for as long as `--pace` says: it stays in `CREATE_IN_PROGRESS`, and does not run yet.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use tokio::time::sleep;
 
+use super::cleanup::{erase_temporary_files, move_back_listed};
 use super::core::{Core, blocking};
 use super::state::{Cluster, DAY, Phase, State};
 use crate::error::ApiError;
@@ -20,6 +21,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 impl Core {
     /// Repairs the state after a crash, and starts all HSMs. Any that fail to start are retried later.
     pub(super) async fn recover(&self) -> Result<(), ApiError> {
+        move_back_listed(&self.paths, &self.stored());
+        erase_temporary_files(&self.paths);
+
         let state = self
             .commit(|state| {
                 self.drop_missing(state);
@@ -35,12 +39,21 @@ impl Core {
     ///
     /// When writing the state file reports an error, the operation is undone and its new files are removed. The write
     /// may have reached the disk nevertheless, and the state then refers to those files.
+    ///
+    /// The files may also return, for example when a disk is mounted. Their IDs are therefore taken out of `used`, or
+    /// else the cleanup would erase the files as those of deleted resources.
     fn drop_missing(&self, state: &mut State) {
-        let paths = self.paths.clone();
+        let mut keep_if_present = |id: &str, path: &Path| {
+            let exists = exists_or_log(path);
+            if !exists {
+                state.used.remove(id);
+            }
+            exists
+        };
         for (id, cluster) in &mut state.clusters {
-            cluster.hsms.retain(|hsm, _| exists_or_log(&paths.hsm(id, hsm)));
+            cluster.hsms.retain(|hsm, _| keep_if_present(hsm.as_str(), &self.paths.hsm(id, hsm)));
         }
-        state.backups.retain(|id, _| exists_or_log(&paths.backup(id)));
+        state.backups.retain(|id, _| keep_if_present(id.as_str(), &self.paths.backup(id)));
     }
 
     /// Runs maintenance until the account is closed.
@@ -142,13 +155,13 @@ impl Core {
         Ok(())
     }
 
-    /// Removes the files that the committed state does not refer to, such as those of deleted resources. The caller
-    /// must hold the operation lock, or else the files of an operation that has not committed yet would be removed too.
+    /// Erases or sets aside the files that the committed state does not refer to. The caller must hold the operation
+    /// lock, or else the files of an operation that has not committed yet would be erased too.
     pub(super) async fn remove_orphaned_files(&self) {
-        let paths = self.paths.clone();
+        let cleanup = Arc::clone(&self.cleanup);
         let state = self.stored();
         let cleaned = blocking(move || {
-            paths.remove_orphans(&state);
+            cleanup.lock().unwrap_or_else(PoisonError::into_inner).run(&state);
             Ok(())
         });
         if let Err(error) = cleaned.await {

@@ -3,14 +3,15 @@
 //! The state file, `account.json`, lists the account's resources. To *commit* is to replace that file atomically.
 //!
 //! Each mutating operation prepares its other files first, and then takes effect in a single commit. If the operation
-//! is interrupted before the commit, the next start removes the files that the state does not refer to. After the
+//! is interrupted before the commit, the next start sets aside the files that the state does not refer to. After the
 //! commit, only cleanup remains.
 //!
-//! [`operation`] lists the API operations. `core` holds the state and the locks, `supervisor` runs the HSMs, and
-//! `maintenance` does periodic work.
+//! [`operation`] lists the API operations. `core` holds the state and the locks, `supervisor` runs the HSMs,
+//! `maintenance` does periodic work, and `cleanup` decides which files may be erased.
 
 mod backup_files;
 mod backups;
+mod cleanup;
 mod clusters;
 mod core;
 mod directory;
