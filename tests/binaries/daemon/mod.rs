@@ -8,6 +8,7 @@ mod log;
 mod long_lived;
 pub(crate) mod metrics;
 mod notify;
+mod restoration;
 mod running;
 pub(crate) mod storage_failures;
 mod unlock;

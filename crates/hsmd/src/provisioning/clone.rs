@@ -3,11 +3,10 @@
 //! The new cluster is a *clone* of the source cluster. A cluster and its clones form a *clone family*, within which
 //! users and keys can be copied.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
-use std::path::{Component, Path};
+use std::path::Path;
 
-use super::backup::Backup;
+use super::backup::{Backup, SHARED};
+use super::client_ca;
 use super::client_files::write_configs;
 use super::init::{InitError, MAX_NODES, NewCluster, Options, identity, members};
 use super::pki::{Hardware, ManufacturerPki};
@@ -109,21 +108,24 @@ fn create_clone(
     let manufacturer = certify(&hsms, backup)?;
 
     create_directory_as(options.durability, dir, |staging, destination| {
+        let ca = backup.files.get(CA).map(|ca| ca.as_slice());
+        write(&staging.join(CA), ca.unwrap_or_default())?;
+        write_configs(staging, &members, destination)?;
+
         for (number, ((member, identity), hardware)) in
             members.iter().zip(hsms).zip(&manufacturer.hardware).enumerate()
         {
-            let directory = staging.join(format!("hsm{number}"));
+            let name = format!("hsm{number}");
+            let directory = staging.join(&name);
             create_subdirectory(&directory)?;
             let listen = options.listen_address(member)?;
             let members = members.clone();
             let settings = Settings { listen, members, ..backup.settings.clone() };
             write_files(&directory, &settings, backup, &manufacturer, hardware)?;
             create_store(&directory, backup, |source| source.clone_as(identity))?;
+            client_ca::restore(&directory, &dir.join(name), &settings, backup)?;
         }
-
-        let ca = backup.files.get(CA).map(|ca| ca.as_slice());
-        write_unless_present(&staging.join(CA), ca.unwrap_or_default())?;
-        Ok(write_configs(staging, &members, destination)?)
+        Ok(())
     })
 }
 
@@ -134,9 +136,11 @@ fn certify(hsms: &[Identity], backup: &Backup) -> Result<ManufacturerPki, InitEr
     ManufacturerPki::certify(hsms, key).map_err(|error| InitError::Key(error.to_string()))
 }
 
-/// Populates the directory of an HSM that joins the cluster of the backup.
+/// Populates the directory of an HSM that joins the cluster of the backup. The directory will be renamed to
+/// `destination`.
 pub(super) fn fill_member(
     directory: &Path,
+    destination: &Path,
     identity: &Identity,
     settings: &Settings,
     backup: &Backup,
@@ -145,7 +149,8 @@ pub(super) fn fill_member(
     let hardware =
         manufacturer.hardware.first().ok_or_else(|| InitError::Key("no certificate".to_owned()))?;
     write_files(directory, settings, backup, &manufacturer, hardware)?;
-    create_store(directory, backup, |donor| donor.new_member(identity.clone()))
+    create_store(directory, backup, |donor| donor.new_member(identity.clone()))?;
+    Ok(client_ca::restore(directory, destination, settings, backup)?)
 }
 
 /// Writes a new HSM's settings, its manufacturer's certificates, and the backup's files, which the clone family shares.
@@ -158,35 +163,10 @@ fn write_files(
 ) -> Result<(), InitError> {
     write_json(&directory.join(SETTINGS), settings)?;
     write_certificates(directory, manufacturer, hardware)?;
-    for (name, bytes) in &backup.files {
-        create_parents(directory, Path::new(name))?;
-        write_unless_present(&directory.join(name), bytes)?;
+    for (name, bytes) in backup.files.iter().filter(|(name, _)| SHARED.contains(&name.as_str())) {
+        write(&directory.join(name), bytes)?;
     }
     Ok(())
-}
-
-/// Creates the directories that a backup's file needs. The file's `name` starts at the HSM's `directory`, and the
-/// setting `client_ca` can make it a path, such as `certs/ca.crt` or `../certs/ca.crt`.
-///
-/// A name with more than one `..` may lead out of the cluster's directory, so no directory is created for that name.
-fn create_parents(directory: &Path, name: &Path) -> Result<(), WriteError> {
-    let steps_up = name.components().filter(|step| *step == Component::ParentDir).count();
-    let path = directory.join(name);
-    match path.parent() {
-        Some(parent) if steps_up <= 1 => {
-            let created = DirBuilder::new().recursive(true).mode(0o700).create(parent);
-            created.map_err(|error| WriteError::Unwritable(parent.to_owned(), error))
-        }
-        Some(_) | None => Ok(()),
-    }
-}
-
-/// Writes a new file, unless the file exists with exactly these bytes. Fails if the file has other contents.
-///
-/// If `client_ca` is a path such as `../ca.crt`, all HSMs of a cluster share that file, and only the first writes it.
-fn write_unless_present(path: &Path, bytes: &[u8]) -> Result<(), WriteError> {
-    let existing = files::read_regular(path, files::limit::CONFIG);
-    if existing.is_ok_and(|existing| existing == bytes) { Ok(()) } else { write(path, bytes) }
 }
 
 /// Writes a new master key, and a store with the keys encrypted under it. `copy` makes the new HSM from the backup's.

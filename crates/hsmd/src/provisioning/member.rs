@@ -60,7 +60,7 @@ pub fn joining(
     let own_entry = own_entry.ok_or(InitError::FirstNode(identity.node_id))?;
     let settings =
         Settings { listen: listen_address(own_entry)?, members: members.to_vec(), ..backup.settings.clone() };
-    create_directory(dir, |staging, _| fill_member(staging, identity, &settings, backup))
+    create_directory(dir, |staging, _| fill_member(staging, dir, identity, &settings, backup))
 }
 
 /// Writes the list of members to an HSM's settings. A running HSM reads it at its next start.

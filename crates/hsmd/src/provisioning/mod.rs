@@ -12,6 +12,7 @@
 //! * [`client_files`] writes the files that clients need.
 
 pub mod backup;
+mod client_ca;
 pub mod client_files;
 pub mod clone;
 pub mod donor;

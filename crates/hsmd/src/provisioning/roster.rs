@@ -289,7 +289,7 @@ fn create(
     let settings = Settings { listen, members: read_settings(sibling)?.members, ..donor.settings.clone() };
     let name = read_cluster_name(sibling)?;
     create_directory(directory, |staging, _| {
-        fill_member(staging, &identity, &settings, donor)?;
+        fill_member(staging, directory, &identity, &settings, donor)?;
         set_cluster_name(staging, &name)?;
         HsmOwner::of(sibling).give(staging);
         Ok(())

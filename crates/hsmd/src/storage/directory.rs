@@ -159,7 +159,7 @@ pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, Director
 }
 
 /// Returns the N of a directory name `hsmN`.
-fn member_number(name: &str) -> Option<u32> {
+pub(crate) fn member_number(name: &str) -> Option<u32> {
     name.strip_prefix("hsm")?.parse().ok()
 }
 

@@ -31,7 +31,8 @@ pub struct Backup {
     pub hsm: Hsm,
     pub settings: Settings,
     /// The files that a clone shares with its source, by name: the cluster's key and certificates, and the key of the
-    /// clone family, which consists of a cluster and all its clones.
+    /// clone family, which consists of a cluster and all its clones. If the setting `client_ca` is a relative path,
+    /// that file is here too.
     pub files: BTreeMap<String, Zeroizing<Vec<u8>>>,
     /// The master key that encrypts the keys in `hsm`. A clone gets a new master key.
     master: Zeroizing<Vec<u8>>,
@@ -82,7 +83,7 @@ const MAGIC: &[u8; 8] = b"CHSMBAK2";
 const ANY_MAGIC: &[u8; 7] = b"CHSMBAK";
 
 /// The files that a clone shares with its source.
-const SHARED: [&str; 4] = [KEY, CERTIFICATE, CA, FAMILY];
+pub(super) const SHARED: [&str; 4] = [KEY, CERTIFICATE, CA, FAMILY];
 
 /// Returns the default path of a backup's key.
 #[must_use]
@@ -133,11 +134,7 @@ impl Backup {
         }
         let settings = read_settings(directory)?;
         let read = |name: &str| read(&directory.join(name), limit::CONFIG);
-        // The settings may name a CA for client certificates. A relative path starts at the HSM's directory, and a
-        // clone's settings will have the same path, so include that file.
-        let client_ca =
-            settings.client_ca.as_ref().filter(|file| file.is_relative()).and_then(|file| file.to_str());
-        let names: BTreeSet<&str> = SHARED.into_iter().chain(client_ca).collect();
+        let names = file_names(&settings);
         let files = names.into_iter().map(|name| Ok((name.to_owned(), read(name)?)));
         let files = files.collect::<Result<_, BackupError>>()?;
         Ok(Self { hsm, settings, files, master: read(MASTER)? })
@@ -180,6 +177,9 @@ impl Backup {
         let plaintext = vault::open_with(&secret, magic, sealed).ok_or_else(undecryptable)?;
         // The contents are authentic, so if they cannot be decoded, a later release wrote them.
         let content = decode(&plaintext).ok_or_else(|| with_path(BackupError::Newer))?;
+        if content.files.keys().any(|name| !file_names(&content.settings).contains(name.as_str())) {
+            return Err(with_path(BackupError::NotABackup));
+        }
         let unusable = || BackupError::Keys(backup.to_owned());
         let vault = content.vault().ok_or_else(unusable)?;
         // `rewrapped` serves only to visit every key and decrypt it. The HSM that it returns is discarded.
@@ -226,6 +226,12 @@ impl Backup {
         Ok(self.hsm_under(&master)?)
     }
 
+    /// Returns the setting `client_ca` and the contents of that file, if the backup has the file.
+    pub(super) fn client_ca(&self) -> Option<(&Path, &[u8])> {
+        let name = relative_client_ca(&self.settings)?;
+        Some((Path::new(name), self.files.get(name)?.as_slice()))
+    }
+
     fn family(&self) -> Option<Family> {
         Family::from_bytes(self.files.get(FAMILY)?)
     }
@@ -233,6 +239,17 @@ impl Backup {
     fn vault(&self) -> Option<Vault> {
         Vault::new(&master_key(&self.master)?, &self.family()?).ok()
     }
+}
+
+/// Returns the names of the files in the backup of an HSM with these settings.
+fn file_names(settings: &Settings) -> BTreeSet<&str> {
+    SHARED.into_iter().chain(relative_client_ca(settings)).collect()
+}
+
+/// Returns the path of the CA for client certificates, if that path is relative. A relative path starts at the HSM's
+/// directory, so a clone needs a copy of the file.
+fn relative_client_ca(settings: &Settings) -> Option<&str> {
+    settings.client_ca.as_ref().filter(|file| file.is_relative())?.to_str()
 }
 
 /// Reads the backup key, creating it on first use. If several backups race, all use the key that was written

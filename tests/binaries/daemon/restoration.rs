@@ -1,0 +1,104 @@
+//! A backup that `hsmd` accepts can be restored, and its restoration writes only into the new cluster.
+
+use std::fs;
+
+use hsmd::provisioning::backup::Backup;
+use hsmd::storage::directory::read_settings;
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, hsmd, run, utf8};
+
+const BACK_UP: &str = "backup cluster/hsm0 --out backup";
+const RESTORE: &str = "cluster init --from-backup backup --nodes 2 --dir far/clone";
+
+/// Runs `hsmd` in the parent of the cluster's directory, whose name is `cluster`.
+fn beside(cluster: &Cluster, line: &str) -> Exited {
+    run(hsmd(&[]).args(line.split(' ')).current_dir(cluster.path("..")), "")
+}
+
+/// Sets the first HSM's `client_ca`, backs the HSM up, and returns the CA. A clone has no equal file of its own.
+fn back_up_with_client_ca(cluster: &Cluster, setting: &str) -> Vec<u8> {
+    let ca = fs::read(cluster.path("hsm0/manufacturerRoot.crt")).unwrap();
+    let file = cluster.path("hsm0").join(setting);
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    fs::write(file, &ca).unwrap();
+    cluster.set(0, |settings| settings["client_ca"] = setting.into());
+    beside(cluster, BACK_UP).with_code(0);
+    ca
+}
+
+/// Checks that an HSM has this `client_ca`, and that the setting leads to the CA.
+#[track_caller]
+fn assert_client_ca(cluster: &Cluster, hsm: &str, setting: &str, ca: &[u8]) {
+    let directory = cluster.path(hsm);
+    assert_eq!(read_settings(&directory).unwrap().client_ca, Some(setting.into()));
+    assert_eq!(fs::read(directory.join(setting)).unwrap(), ca);
+}
+
+#[test]
+fn a_client_ca_whose_path_cannot_be_kept_moves_into_the_hsm() {
+    for setting in [
+        "../../ca.crt",
+        "../../certs/ca.crt",
+        "../hsm1/ca.crt",
+        "../hsm2/ca.crt",
+        "../hsm-wffhqemmhsy/ca.crt",
+        "../customerCA.crt",
+        "manufacturerRoot.crt",
+    ] {
+        let cluster = Cluster::new(1);
+        let ca = back_up_with_client_ca(&cluster, setting);
+
+        let log = beside(&cluster, RESTORE).with_code(0).stderr;
+
+        assert_eq!(fs::read_dir(cluster.path("../far")).unwrap().count(), 1, "{setting}");
+        assert!(!cluster.path("../far/clone/hsm2").exists());
+        assert_client_ca(&cluster, "../far/clone/hsm0", "clientCA.crt", &ca);
+        assert!(log.contains("far/clone/hsm0: client_ca is now clientCA.crt"), "{setting}: {log}");
+        Cluster::clone_of(&cluster.path("../backup"), 2).run();
+    }
+}
+
+#[test]
+fn a_client_ca_keeps_an_absolute_path_or_the_path_of_an_equal_file() {
+    let elsewhere = tempfile::tempdir().unwrap();
+    for setting in ["../../ca.crt", "../hsm0/ca.crt", utf8(&elsewhere.path().join("ca.crt"))] {
+        let cluster = Cluster::new(1);
+        let ca = back_up_with_client_ca(&cluster, setting);
+
+        beside(&cluster, "cluster init --from-backup backup --dir clone").with_code(0);
+        beside(&cluster, "cluster add-member --dir cluster").with_code(0);
+
+        for hsm in ["../clone/hsm0", "../clone/hsm1", "hsm1"] {
+            assert_client_ca(&cluster, hsm, setting, &ca);
+        }
+    }
+}
+
+#[test]
+fn a_new_member_gets_a_client_ca_that_has_the_name_of_its_own_file() {
+    let cluster = Cluster::new(1);
+    let ca = back_up_with_client_ca(&cluster, "manufacturerRoot.crt");
+
+    let log = beside(&cluster, "cluster add-member --dir cluster").with_code(0).stderr;
+
+    assert!(log.contains("cluster/hsm1: client_ca is now clientCA.crt"), "{log}");
+    assert_client_ca(&cluster, "hsm1", "clientCA.crt", &ca);
+}
+
+#[test]
+fn a_backup_with_any_other_file_is_refused() {
+    let elsewhere = tempfile::tempdir().unwrap();
+    let absolute = elsewhere.path().join("file");
+    for name in [utf8(&absolute), "../../file", "cluster.name"] {
+        let cluster = Cluster::new(1);
+        let mut backup = Backup::of(&cluster.path("hsm0")).unwrap();
+        backup.settings.client_ca = Some(absolute.clone());
+        backup.files.insert(name.to_owned(), b"text".to_vec().into());
+        backup.write(&cluster.path("../backup"), &cluster.path("../backup.key")).unwrap();
+
+        beside(&cluster, "check-backup backup").with_code(1);
+        beside(&cluster, RESTORE).with_code(1);
+
+        assert!(!absolute.exists() && !cluster.path("../far").exists(), "{name}");
+    }
+}
