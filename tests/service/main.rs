@@ -7,6 +7,7 @@ mod addresses;
 mod chain;
 mod cleanup;
 mod crashes;
+mod damaged;
 mod hsm_types;
 mod joining;
 mod lifecycle;

@@ -331,6 +331,11 @@ impl Hsm {
         }
     }
 
+    /// Returns the encrypted value of each token key.
+    pub fn token_key_materials(&self) -> impl Iterator<Item = &Material> {
+        self.keys.tokens().map(|(_, key)| &key.material)
+    }
+
     /// Returns the HSM with every key's value re-encrypted by `rewrap`.
     ///
     /// # Errors

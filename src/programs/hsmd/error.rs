@@ -7,7 +7,7 @@ use files::{ReadError, os_error_text};
 use hsmd::auditing::log::LogError;
 use hsmd::auditing::segment::SegmentError;
 use hsmd::faults::{FaultSpec, InjectError};
-use hsmd::provisioning::backup::BackupError;
+use hsmd::provisioning::backup::{BackupDefect, BackupError};
 use hsmd::provisioning::client_files::BundleError;
 use hsmd::provisioning::init::InitError;
 use hsmd::provisioning::initialize::InitializeError;
@@ -28,6 +28,8 @@ use crate::testbed::{FAULTS, TestbedError};
 pub(super) enum HsmdError {
     #[error("{0}\nIf the backup's key is elsewhere, name it with --key-file")]
     NoBackupKey(ReadError),
+    #[error("{path}: this backup cannot be restored: {1}", path = .0.display())]
+    Unrestorable(PathBuf, BackupDefect),
     #[error("not zeroized: that is not {hsm_id}")]
     NotConfirmed { hsm_id: String },
     #[error("{}: does not start where the previous file ends; name all files, oldest first", .0.display())]

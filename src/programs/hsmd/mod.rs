@@ -304,8 +304,11 @@ fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), H
 
 fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(), HsmdError> {
     let key_file = key_file.unwrap_or_else(|| backup::key_file(out));
-    Backup::of(dir).and_then(|backup| backup.write(out, &key_file))?;
-    print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))
+    let backup = Backup::of(dir)?;
+    // Write even a backup that cannot be restored, because it may become the last copy of a damaged HSM.
+    backup.write(out, &key_file)?;
+    print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))?;
+    backup.verify().map_err(|defect| HsmdError::Unrestorable(out.to_owned(), defect))
 }
 
 fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), HsmdError> {

@@ -7,6 +7,8 @@ use hsmd::storage::directory::read_settings;
 use testutils::cluster::Cluster;
 use testutils::process::{Exited, hsmd, run, utf8};
 
+use crate::consistency::replication::{singlecmd, start_two_hsms};
+
 const BACK_UP: &str = "backup cluster/hsm0 --out backup";
 const RESTORE: &str = "cluster init --from-backup backup --nodes 2 --dir far/clone";
 
@@ -100,5 +102,39 @@ fn a_backup_with_any_other_file_is_refused() {
         beside(&cluster, RESTORE).with_code(1);
 
         assert!(!absolute.exists() && !cluster.path("../far").exists(), "{name}");
+    }
+}
+
+/// Checks that the first HSM's backup is written, and that no command takes it for a good one.
+#[track_caller]
+fn assert_unrestorable(cluster: &Cluster, reason: &str) {
+    let log = beside(cluster, BACK_UP).with_code(1).stderr;
+    assert!(log.contains("cannot be restored") && log.contains(reason), "{log}");
+    beside(cluster, "check-backup backup").with_code(1);
+    beside(cluster, RESTORE).with_code(1);
+    fs::remove_file(cluster.path("../backup")).unwrap();
+}
+
+#[test]
+fn the_master_key_of_another_hsm_is_reported_at_the_start_and_by_a_backup() {
+    const REASON: &str = "master.key does not decrypt";
+    let (cluster, first, second) = start_two_hsms();
+    singlecmd(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
+    first.kill();
+    second.kill();
+    fs::copy(cluster.path("hsm1/master.key"), cluster.path("hsm0/master.key")).unwrap();
+    assert_unrestorable(&cluster, REASON);
+
+    let daemon = cluster.run();
+    assert_eq!(daemon.log().matches(REASON).count(), 1, "{}", daemon.log());
+    assert_unrestorable(&cluster, REASON);
+}
+
+#[test]
+fn a_backup_with_an_empty_key_file_is_reported() {
+    for name in ["cluster.key", "master.key", "family.key"] {
+        let cluster = Cluster::new(1);
+        fs::write(cluster.path("hsm0").join(name), "").unwrap();
+        assert_unrestorable(&cluster, name);
     }
 }

@@ -11,9 +11,7 @@ use super::client_files::write_configs;
 use super::init::{InitError, MAX_NODES, NewCluster, Options, identity, members};
 use super::pki::{Hardware, ManufacturerPki};
 use crate::engine::clock::Clock;
-use crate::storage::directory::{
-    CA, HARDWARE, HARDWARE_SIGNED, KEY, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE,
-};
+use crate::storage::directory::{CA, HARDWARE, HARDWARE_SIGNED, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE};
 use crate::storage::private_files::{
     Durability, WriteError, create_directory_as, create_subdirectory, write, write_json,
 };
@@ -131,8 +129,8 @@ fn create_clone(
 
 /// Issues the manufacturer's certificates for new HSMs that share the backup's cluster key.
 fn certify(hsms: &[Identity], backup: &Backup) -> Result<ManufacturerPki, InitError> {
-    let key = backup.files.get(KEY).and_then(|pem| std::str::from_utf8(pem).ok());
-    let key = key.ok_or_else(|| InitError::Key("the backup has no cluster key".to_owned()))?;
+    let key =
+        backup.cluster_key().ok_or_else(|| InitError::Key("the backup has no cluster key".to_owned()))?;
     ManufacturerPki::certify(hsms, key).map_err(|error| InitError::Key(error.to_string()))
 }
 

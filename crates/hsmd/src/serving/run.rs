@@ -23,10 +23,11 @@ use crate::engine::attester::Attester;
 use crate::engine::clock::Clock;
 use crate::engine::worker::Worker;
 use crate::replication::{Replication, replicate};
-use crate::storage::directory::{DirectoryError, HsmDirectory, read_cluster_name};
+use crate::storage::directory::{DirectoryError, HsmDirectory, MASTER, STORE, read_cluster_name};
 use crate::storage::password::{HashCostError, Hasher};
 use crate::storage::settings::Settings;
 use crate::storage::store::{Store, StoreError};
+use crate::storage::vault::Vault;
 use files::os_error_text;
 use hsm::LostObject;
 use protocol::Refusal;
@@ -143,6 +144,7 @@ impl RunningHsm {
 
         let hsm_id = hsm.identity().hsm_id.clone();
         warn_if_unmanageable(&hsm, &certificates);
+        warn_of_undecryptable_keys(&hsm, &vault);
 
         let Settings { members, max_connections, without_login, max_idle_seconds, .. } = settings;
         let max_connections = descriptor_limit.map_or(max_connections, |limit| limit.min(max_connections));
@@ -310,5 +312,19 @@ fn warn_if_unmanageable(hsm: &hsm::Hsm, certificates: &hsm::Certificates) {
     }
     if hsm.is_every_officer_locked_out() {
         tracing::warn!(%hsm_id, "every CO is locked out: nobody can manage users; see `hsmd unlock`");
+    }
+}
+
+/// Logs a warning if the store and the master key do not belong together, as after one of the two files was copied from
+/// another HSM.
+fn warn_of_undecryptable_keys(hsm: &hsm::Hsm, vault: &Vault) {
+    let keys = vault.count_undecryptable(hsm);
+    if keys > 0 {
+        tracing::warn!(
+            hsm_id = %hsm.identity().hsm_id,
+            keys,
+            "{STORE} has keys that {MASTER} does not decrypt: they cannot be used, and a backup of this HSM cannot be \
+             restored; copy back the two files that belong together"
+        );
     }
 }

@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 use super::signing_key_cache::SigningKeyCache;
 use crate::cryptography::keys::{self, PlaintextKey};
 use crate::cryptography::signing::SigningKey;
-use hsm::{CopiedKey, CopiedObject, Material, NewKey, PasswordHash, Wrapped};
+use hsm::{CopiedKey, CopiedObject, Hsm, Material, NewKey, PasswordHash, Wrapped};
 use protocol::Refusal;
 use protocol::compare::Fingerprint;
 use protocol::key::{KeyHandle, KeySpec, SignMechanism, SignScheme};
@@ -251,6 +251,11 @@ impl Vault {
     /// Fails if another HSM encrypted the value.
     pub fn value(&self, material: &Material) -> Result<Zeroizing<Vec<u8>>, CryptoError> {
         open(&self.master, VALUE_AAD, &material.wrapped.0).ok_or(CryptoError)
+    }
+
+    /// Counts the token keys of an HSM that this vault's master key does not decrypt.
+    pub(crate) fn count_undecryptable(&self, hsm: &Hsm) -> usize {
+        hsm.token_key_materials().filter(|material| self.value(material).is_err()).count()
     }
 
     /// Encrypts a key's value under this HSM's master key.

@@ -48,6 +48,9 @@ impl Core {
             };
             let backup = result.map_err(ApiError::internal)?;
             backup.write(&path, &key_file(&path)).map_err(ApiError::internal)?;
+            if let Err(defect) = backup.verify() {
+                tracing::error!(path = %path.display(), "this backup cannot be restored: {defect}");
+            }
             Ok(backup)
         });
         let backup = result.await?;

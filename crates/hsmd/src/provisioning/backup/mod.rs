@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use super::pki::ManufacturerPki;
 use crate::serving::control::{self, ControlRequest};
 use crate::storage::directory::{
     CA, CERTIFICATE, CSR, DirectoryError, FAMILY, KEY, MASTER, STORE, hsm_directories, read_settings,
@@ -74,6 +75,19 @@ pub enum BackupError {
     Keys(PathBuf),
     #[error(transparent)]
     Crypto(#[from] CryptoError),
+}
+
+/// The reason why a backup cannot be restored.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
+pub enum BackupDefect {
+    #[error("the HSM's {STORE} has keys that its {MASTER} does not decrypt")]
+    UndecryptableKeys,
+    #[error("the HSM's {0} is not a valid key file")]
+    InvalidKeyFile(&'static str),
+    #[error("the backup has the file {0:?}, which belongs in no backup")]
+    UnexpectedFile(String),
 }
 
 /// The magic bytes of a backup. The digit is the format version.
@@ -156,11 +170,11 @@ impl Backup {
         Ok(write_new(backup, &[MAGIC.as_slice(), &sealed].concat())?)
     }
 
-    /// Reads a backup, and decrypts every key in it to verify that it can be restored.
+    /// Reads a backup, and [verifies](Self::verify) that it can be restored.
     ///
     /// # Errors
     ///
-    /// Fails if the file is not a backup, was altered, or has a key that cannot be decrypted.
+    /// Fails if the file is not a backup, was altered, or cannot be restored.
     pub fn read(backup: &Path, key: &Path) -> Result<Self, BackupError> {
         let file = read(backup, limit::STATE)?;
         let secret = read(key, limit::CONFIG)?;
@@ -177,17 +191,39 @@ impl Backup {
         let plaintext = vault::open_with(&secret, magic, sealed).ok_or_else(undecryptable)?;
         // The contents are authentic, so if they cannot be decoded, a later release wrote them.
         let content = decode(&plaintext).ok_or_else(|| with_path(BackupError::Newer))?;
-        if content.files.keys().any(|name| !file_names(&content.settings).contains(name.as_str())) {
-            return Err(with_path(BackupError::NotABackup));
+        match content.verify() {
+            Ok(()) => Ok(content),
+            Err(BackupDefect::UndecryptableKeys | BackupDefect::InvalidKeyFile(MASTER | FAMILY)) => {
+                Err(with_path(BackupError::Keys))
+            }
+            Err(defect) => Err(unreadable(backup)(io::Error::new(io::ErrorKind::InvalidData, defect)).into()),
         }
-        let unusable = || BackupError::Keys(backup.to_owned());
-        let vault = content.vault().ok_or_else(unusable)?;
-        // `rewrapped` serves only to visit every key and decrypt it. The HSM that it returns is discarded.
-        content
-            .hsm
-            .rewrapped(|material| vault.value(material).map(|_| material.clone()))
-            .map_err(|_| unusable())?;
-        Ok(content)
+    }
+
+    /// Checks that the backup can be restored, which includes decrypting every key in it.
+    ///
+    /// Creating and writing a backup do not check this, because even a damaged HSM is backed up before it is deleted.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first defect that is found.
+    pub fn verify(&self) -> Result<(), BackupDefect> {
+        let expected = file_names(&self.settings);
+        if let Some(name) = self.files.keys().find(|name| !expected.contains(name.as_str())) {
+            return Err(BackupDefect::UnexpectedFile(name.clone()));
+        }
+
+        self.family().ok_or(BackupDefect::InvalidKeyFile(FAMILY))?;
+        let vault = self.vault().ok_or(BackupDefect::InvalidKeyFile(MASTER))?;
+        if vault.count_undecryptable(&self.hsm) > 0 {
+            return Err(BackupDefect::UndecryptableKeys);
+        }
+
+        // A restoration issues certificates for the cluster's key. Without any HSMs, that step only tries the key.
+        match self.cluster_key() {
+            Some(key) if ManufacturerPki::certify(&[], key).is_ok() => Ok(()),
+            Some(_) | None => Err(BackupDefect::InvalidKeyFile(KEY)),
+        }
     }
 
     fn encode(&self) -> Option<Zeroizing<Vec<u8>>> {
@@ -230,6 +266,11 @@ impl Backup {
     pub(super) fn client_ca(&self) -> Option<(&Path, &[u8])> {
         let name = relative_client_ca(&self.settings)?;
         Some((Path::new(name), self.files.get(name)?.as_slice()))
+    }
+
+    /// Returns the cluster's private key in PEM.
+    pub(super) fn cluster_key(&self) -> Option<&str> {
+        std::str::from_utf8(self.files.get(KEY)?).ok()
     }
 
     fn family(&self) -> Option<Family> {
