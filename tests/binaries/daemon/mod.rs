@@ -10,6 +10,7 @@ pub(crate) mod metrics;
 mod notify;
 mod restoration;
 mod running;
+mod several_hosts;
 pub(crate) mod storage_failures;
 mod unlock;
 pub(crate) mod zeroize;

@@ -18,6 +18,7 @@ pub mod clone;
 pub mod donor;
 pub mod init;
 pub mod initialize;
+mod local_hsms;
 pub mod member;
 pub mod pki;
 pub mod rejoin;

@@ -12,6 +12,7 @@ use super::backup::Backup;
 use super::clone::{MAX_FIRST_NODE, fill_member};
 use super::donor::{self, DonorError};
 use super::init::{InitError, MAX_NODES, Names, Options, identity};
+use super::local_hsms::LocalHsms;
 use super::member::{MembersError, set_cluster_name, set_members};
 use super::server_lists::{Change, EditError, edit_configs};
 use crate::serving::control::{self, ControlRequest};
@@ -95,6 +96,12 @@ pub enum RosterError {
     NodeId(u32),
     #[error("the files are changed, but the running HSM of {} keeps its old list of members until it restarts: {}", .0.display(), .1)]
     NotTold(PathBuf, String),
+    #[error(
+        "cannot tell which member {1} is: it cannot be read here, and a member seems to have been removed on another \
+         host; nothing was changed; copy that host's removed.json into {cluster}, and try again",
+        cluster = .0.display()
+    )]
+    UnidentifiedMember(PathBuf, String),
 }
 
 /// Creates a member with the users and keys of an existing one, without starting it.
@@ -135,9 +142,11 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
 ///
 /// # Errors
 ///
-/// Fails if the HSM is not a member, is the last one or is running, or if a file cannot be written.
+/// Fails if the HSM is not a member, cannot be identified, is the last one or is running, or if a file cannot be
+/// written.
 pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterError> {
     let mut roster = Roster::open(cluster)?;
+    roster.pair_by_node_id(name)?;
     let directory = cluster.join(name);
     // If the member is already recorded as removed, this call repeats an earlier removal, which may have been
     // interrupted.
@@ -201,6 +210,26 @@ impl Roster {
         let entry = |(directory, member)| MemberEntry { directory, member };
         let entries = removed.directories().zip(members).map(entry).collect();
         Ok(Self { cluster: cluster.to_owned(), entries, removed, _lock: lock })
+    }
+
+    /// Corrects the entries, which `open` has paired by position, if the node IDs of the local HSMs contradict them.
+    /// Fails if it is then unknown which member has the directory with the name `target`.
+    fn pair_by_node_id(&mut self, target: &str) -> Result<(), RosterError> {
+        let local = LocalHsms::read(&self.cluster, &self.removed)?;
+        if !local.contradict(&self.entries) {
+            return Ok(());
+        }
+        if !local.is_identified(target) && self.removed.find(target).is_none() {
+            return Err(RosterError::UnidentifiedMember(self.cluster.clone(), target.to_owned()));
+        }
+
+        local.pair(&mut self.entries, &self.removed);
+        tracing::warn!(
+            "{}: removed.json seems to lack a removal on another host, so the HSMs that are not here may have other \
+             names than those shown",
+            self.cluster.display()
+        );
+        Ok(())
     }
 
     fn directories(&self) -> impl Iterator<Item = PathBuf> {

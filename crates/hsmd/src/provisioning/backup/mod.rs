@@ -121,20 +121,7 @@ impl Backup {
         if directory.join(CSR).exists() {
             return Err(BackupError::NotInitialized(directory.to_owned()));
         }
-        let no_response = |error| BackupError::Running(directory.to_owned(), error);
-        let hsm =
-            match control::request::<Vec<u8>>(directory, &ControlRequest::Snapshot).map_err(no_response)? {
-                Some(snapshot) => Hsm::read_snapshot(&Zeroizing::new(snapshot))
-                    .map_err(|_| no_response(io::ErrorKind::InvalidData.into()))?,
-                None => {
-                    // The HSM is not running, so read its store directly.
-                    let path = directory.join(STORE);
-                    let (_, hsm) =
-                        Store::open_to_read(&path).map_err(|error| DirectoryError::Store(path, error))?;
-                    hsm
-                }
-            };
-        Self::with(directory, hsm)
+        Self::with(directory, read_hsm(directory)?)
     }
 
     /// Creates a backup from the files in an HSM's directory and from `hsm`, the state of that HSM.
@@ -280,6 +267,21 @@ impl Backup {
     fn vault(&self) -> Option<Vault> {
         Vault::new(&master_key(&self.master)?, &self.family()?).ok()
     }
+}
+
+/// Reads the state of a running or stopped HSM, and changes no file.
+pub(super) fn read_hsm(directory: &Path) -> Result<Hsm, BackupError> {
+    let no_response = |error| BackupError::Running(directory.to_owned(), error);
+    let snapshot = control::request::<Vec<u8>>(directory, &ControlRequest::Snapshot).map_err(no_response)?;
+    if let Some(snapshot) = snapshot {
+        return Hsm::read_snapshot(&Zeroizing::new(snapshot))
+            .map_err(|_| no_response(io::ErrorKind::InvalidData.into()));
+    }
+
+    // The HSM is not running, so read its store directly.
+    let path = directory.join(STORE);
+    let (_, hsm) = Store::open_to_read(&path).map_err(|error| DirectoryError::Store(path, error))?;
+    Ok(hsm)
 }
 
 /// Returns the names of the files in the backup of an HSM with these settings.

@@ -1,0 +1,76 @@
+//! `hsmd cluster remove-member` removes the right member, even if an earlier removal was made on another host.
+
+use std::fs;
+
+use hsmd::storage::directory::read_settings;
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, hsmd, run, utf8};
+
+/// Returns the host that has `hsm2` and `hsm3`, after `hsm1` was removed on the other host, which is `../other`.
+fn second_host() -> Cluster {
+    let cluster = Cluster::new(4);
+    let other = cluster.path("../other");
+    fs::create_dir(&other).unwrap();
+    for name in ["hsm0", "hsm1"] {
+        fs::rename(cluster.path(name), other.join(name)).unwrap();
+    }
+
+    run(&mut hsmd(&["cluster", "remove-member", "--dir", utf8(&other), "hsm1"]), "").with_code(0);
+    for node in [2, 3] {
+        cluster.set(node, |settings| drop(settings["members"].as_array_mut().unwrap().remove(1)));
+    }
+    cluster
+}
+
+fn remove(cluster: &Cluster, name: &str) -> Exited {
+    run(&mut hsmd(&["cluster", "remove-member", "--dir", utf8(&cluster.path("")), name]), "")
+}
+
+fn node_ids(cluster: &Cluster, hsm: &str) -> Vec<u32> {
+    read_settings(&cluster.path(hsm)).unwrap().members.iter().map(|member| member.node_id).collect()
+}
+
+#[test]
+fn a_readable_directory_is_removed_by_its_node_id() {
+    for (target, kept) in [(2, 3), (3, 2)] {
+        let cluster = second_host();
+        let daemon = cluster.run_hsm(kept);
+
+        // The second call repeats the removal, as after an interruption.
+        for _ in 0..2 {
+            let printed = remove(&cluster, &format!("hsm{target}")).with_code(0).stdout;
+            assert!(printed.contains(&cluster.address(target)), "{printed}");
+            assert_eq!(node_ids(&cluster, &format!("hsm{kept}")), [0, kept]);
+        }
+        daemon.wait_for_log("the members have changed");
+    }
+}
+
+#[test]
+fn an_unreadable_directory_needs_the_record_of_the_other_host() {
+    for lost in [&["hsm2"][..], &["hsm2/hsm.redb"], &["hsm2/hsm.redb", "hsm3/hsm.redb"]] {
+        let cluster = second_host();
+        for name in lost {
+            fs::rename(cluster.path(name), cluster.path("../lost")).unwrap();
+        }
+
+        let log = remove(&cluster, "hsm2").with_code(1).stderr;
+        assert!(log.contains("copy that host's removed.json"), "{log}");
+        assert_eq!(node_ids(&cluster, "hsm3"), [0, 2, 3]);
+        assert!(!cluster.path("removed.json").exists());
+
+        fs::copy(cluster.path("../other/removed.json"), cluster.path("removed.json")).unwrap();
+        remove(&cluster, "hsm2").with_code(0);
+        assert_eq!(node_ids(&cluster, "hsm3"), [0, 3]);
+    }
+}
+
+#[test]
+fn a_copy_of_another_members_store_does_not_remove_that_member() {
+    let cluster = Cluster::new(3);
+    fs::copy(cluster.path("hsm0/hsm.redb"), cluster.path("hsm1/hsm.redb")).unwrap();
+
+    remove(&cluster, "hsm1").with_code(0);
+
+    assert_eq!(node_ids(&cluster, "hsm0"), [0, 2]);
+}
