@@ -224,13 +224,13 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
     }
 }
 
-/// Corrects the tip in clap's usage error. `clone` and `restore` are not subcommands, so the tip names the command that
-/// does their job.
+/// Corrects the tip in clap's usage error. `clone` and `restore` are not subcommands, so the tip names the commands
+/// that do their job.
 fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
     // A clone runs beside its source, and so needs other addresses than the default ones. A restored cluster takes the
     // addresses of the lost one.
-    const CLONE: &str =
-        "to clone a cluster, run `hsmd cluster init --dir DIR --from-backup FILE --net 127.0.2.0`";
+    const CLONE: &str = "to clone a cluster, run `hsmd backup SOURCE/hsm0 --out FILE`, and then \
+                         `hsmd cluster init --dir DIR --from-backup FILE --net 127.0.2.0`";
     const RESTORE: &str = "to restore a cluster, run `hsmd cluster init --dir DIR --from-backup FILE`";
 
     match usage.get(ContextKind::InvalidSubcommand).map(ToString::to_string).as_deref() {
