@@ -6,6 +6,7 @@ use serde_json::json;
 use service::account::operation::Operation;
 
 use crate::account::Fixture;
+use crate::program::stop;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_hsm_is_deleted_even_if_its_backup_cannot_be_restored() {
@@ -19,6 +20,30 @@ async fn an_hsm_is_deleted_even_if_its_backup_cannot_be_restored() {
     let backups = fixture.call(Operation::DescribeBackups, json!({})).await;
     assert_eq!(backups["Backups"][0]["ClusterId"], cluster);
     fixture.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_damaged_hsm_stops_no_daily_backup_of_another_cluster() {
+    let mut fixture = Fixture::open().await;
+    let mut clusters = [fixture.active_cluster().await, fixture.active_cluster().await];
+    // The service backs clusters up in the order of their IDs.
+    clusters.sort();
+    let [damaged, healthy] = &clusters;
+    let hsm = first_hsm(&fixture, damaged).await;
+    fixture.close().await;
+    let store = fixture.path(&format!("clusters/{damaged}/{hsm}/hsm.redb"));
+    fs::rename(&store, fixture.path("../store")).unwrap();
+    for cluster in &clusters {
+        fixture.edit_state(|state| state["clusters"][cluster]["created"] = 0.into());
+    }
+
+    let service = fixture.start_service();
+    service.wait_for_log(&format!("daily backup cluster={healthy}"));
+    fs::rename(fixture.path("../store"), store).unwrap();
+    service.wait_for_log(&format!("daily backup cluster={damaged}"));
+
+    let log = stop(service);
+    assert!(log.contains(&format!("the daily backup failed and will be retried cluster={damaged}")), "{log}");
 }
 
 async fn first_hsm(fixture: &Fixture, cluster: &str) -> String {

@@ -3,6 +3,7 @@
 //! The sibling modules implement the API operations as methods of [`Core`]. An operation changes the state by a
 //! *commit*, which writes the whole state to the account's state file.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::future::Future;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -32,6 +33,8 @@ pub(super) struct Core {
     commit_lock: tokio::sync::Mutex<()>,
     pub(super) supervisor: Supervisor,
     pub(super) cleanup: Arc<Mutex<Cleanup>>,
+    /// The clusters whose daily backup failed in the last maintenance, each with the reason.
+    pub(super) daily_backup_failures: tokio::sync::Mutex<BTreeMap<ClusterId, String>>,
     /// Cancelled when the account is closed. From then on, mutating operations and commits fail.
     pub(super) closing: CancellationToken,
     /// Keeps other processes out of the directory.
@@ -50,6 +53,7 @@ impl Core {
             commit_lock: tokio::sync::Mutex::default(),
             supervisor,
             cleanup,
+            daily_backup_failures: tokio::sync::Mutex::default(),
             closing: CancellationToken::new(),
             lock,
         }

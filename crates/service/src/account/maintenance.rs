@@ -79,7 +79,8 @@ impl Core {
             self.commit(|state| self.complete_initializations(state)).await?;
         }
         self.remove_orphaned_files().await;
-        self.back_up_daily(&state).await
+        self.back_up_daily(&state).await;
+        Ok(())
     }
 
     /// Starts the HSMs that have just finished joining, without waiting for the next maintenance, so that a caller who
@@ -140,19 +141,31 @@ impl Core {
         }
     }
 
-    /// Backs up each initialized or active cluster whose last backup, or else its creation, is more than a day ago.
-    async fn back_up_daily(&self, state: &State) -> Result<(), ApiError> {
+    /// Backs up each initialized or active cluster whose last backup, or else its creation, is more than a day ago. A
+    /// failure is only logged, so that the other clusters still get their backups.
+    async fn back_up_daily(&self, state: &State) {
         let now = self.now();
         let is_due = |(id, cluster): &(&ClusterId, &Cluster)| {
             let last = state.last_backup(id).map_or(cluster.created, |(_, backup)| backup.created);
             matches!(cluster.phase, Phase::Initialized | Phase::Active) && now > last.saturating_add(DAY)
         };
+
+        let mut failures = self.daily_backup_failures.lock().await;
+        let earlier_failures = std::mem::take(&mut *failures);
         for (id, cluster) in state.clusters.iter().filter(is_due) {
-            if let Some(backup) = self.back_up_cluster(id, cluster).await? {
-                tracing::info!(cluster = %id, %backup, "daily backup");
+            match self.back_up_cluster(id, cluster).await {
+                Ok(Some(backup)) => tracing::info!(cluster = %id, %backup, "daily backup"),
+                Ok(None) => {}
+                Err(error) => {
+                    // The maintenance retries every second, so log a failure only when its reason changes.
+                    let reason = error.to_string();
+                    if earlier_failures.get(id) != Some(&reason) {
+                        tracing::error!(cluster = %id, reason, "the daily backup failed and will be retried");
+                    }
+                    failures.insert(id.clone(), reason);
+                }
             }
         }
-        Ok(())
     }
 
     /// Erases or sets aside the files that the committed state does not refer to. The caller must hold the operation
