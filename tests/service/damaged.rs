@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::json;
 use service::account::operation::Operation;
+use testutils::process::{hsmd, run, utf8};
 
 use crate::account::Fixture;
 use crate::program::stop;
@@ -19,6 +20,26 @@ async fn an_hsm_is_deleted_even_if_its_backup_cannot_be_restored() {
 
     let backups = fixture.call(Operation::DescribeBackups, json!({})).await;
     assert_eq!(backups["Backups"][0]["ClusterId"], cluster);
+    fixture.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_on_demand_that_cannot_be_restored_is_kept_but_fails() {
+    let mut fixture = Fixture::open().await;
+    let cluster = fixture.active_cluster().await;
+    let hsm = first_hsm(&fixture, &cluster).await;
+    fixture.close().await;
+    fs::write(fixture.path(&format!("clusters/{cluster}/{hsm}/cluster.key")), "").unwrap();
+
+    let service = fixture.start_service();
+    let exited = run(&mut hsmd(&["service", "backup", "--dir", utf8(&fixture.path("")), &cluster]), "");
+    let log = exited.with_code(1).stderr;
+    stop(service);
+
+    fixture.reopen().await;
+    let backups = fixture.call(Operation::DescribeBackups, json!({})).await;
+    let backup = backups["Backups"][0]["BackupId"].as_str().unwrap();
+    assert!(log.contains(backup) && log.contains("cannot be restored: the HSM's cluster.key"), "{log}");
     fixture.close().await;
 }
 

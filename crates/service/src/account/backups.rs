@@ -77,17 +77,17 @@ impl Core {
         Ok((id, record, backup))
     }
 
-    /// Backs up a cluster from the HSM that has the latest audit record, and commits the backup's record. Returns
-    /// `None` if the cluster has no HSM.
+    /// Backs up a cluster from the HSM that has the latest audit record, and commits the backup's record. Returns the
+    /// backup's ID and contents, or `None` if the cluster has no HSM.
     pub(super) async fn back_up_cluster(
         &self,
         id: &ClusterId,
         cluster: &Cluster,
-    ) -> Result<Option<BackupId>, ApiError> {
+    ) -> Result<Option<(BackupId, Backup)>, ApiError> {
         let Some(hsm) = self.most_recently_managed(id, cluster).await else { return Ok(None) };
-        let (backup_id, record, _) = self.back_up(&self.state(), (id, cluster), &hsm).await?;
+        let (backup_id, record, contents) = self.back_up(&self.state(), (id, cluster), &hsm).await?;
         self.commit(|state| state.add_backup(Some((backup_id.clone(), record)))).await?;
-        Ok(Some(backup_id))
+        Ok(Some((backup_id, contents)))
     }
 
     pub(super) async fn back_up_on_demand(self: Arc<Self>, id: ClusterId) -> Result<BackupId, ApiError> {
@@ -99,12 +99,19 @@ impl Core {
         if cluster.phase == Phase::Uninitialized {
             return Err(ApiError::InvalidRequest(format!("Cluster {id} is not initialized.")));
         }
-        let result = self.back_up_cluster(&id, cluster).await?;
-        result.ok_or_else(|| {
+        let Some((backup_id, contents)) = self.back_up_cluster(&id, cluster).await? else {
             let reason =
                 format!("Cluster {id} has no HSM; the backup of its last one is in DescribeBackups.");
-            ApiError::InvalidRequest(reason)
+            return Err(ApiError::InvalidRequest(reason));
+        };
+
+        blocking(move || match contents.verify() {
+            Ok(()) => Ok(backup_id),
+            Err(defect) => Err(ApiError::Service(format!(
+                "Backup {backup_id} was taken, but cannot be restored: {defect}."
+            ))),
         })
+        .await
     }
 
     pub(super) async fn copy_backup_to_region(

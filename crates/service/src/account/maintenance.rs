@@ -154,7 +154,7 @@ impl Core {
         let earlier_failures = std::mem::take(&mut *failures);
         for (id, cluster) in state.clusters.iter().filter(is_due) {
             match self.back_up_cluster(id, cluster).await {
-                Ok(Some(backup)) => tracing::info!(cluster = %id, %backup, "daily backup"),
+                Ok(Some((backup, _))) => tracing::info!(cluster = %id, %backup, "daily backup"),
                 Ok(None) => {}
                 Err(error) => {
                     // The maintenance retries every second, so log a failure only when its reason changes.

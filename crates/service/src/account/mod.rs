@@ -160,7 +160,8 @@ impl Account {
     ///
     /// # Errors
     ///
-    /// Fails if the cluster does not exist, is not initialized, or has no HSM.
+    /// Fails if the cluster does not exist, is not initialized, or has no HSM. Also fails if the backup cannot be
+    /// restored, although the account keeps that backup.
     pub async fn back_up(&self, cluster: ClusterId) -> Result<BackupId, ApiError> {
         self.0.exclusively(Arc::clone(&self.0).back_up_on_demand(cluster)).await
     }

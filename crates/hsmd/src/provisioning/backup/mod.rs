@@ -206,7 +206,8 @@ impl Backup {
             return Err(BackupDefect::UndecryptableKeys);
         }
 
-        // A restoration issues certificates for the cluster's key. Without any HSMs, that step only tries the key.
+        // A restoration calls `certify` for its new HSMs, which fails if the cluster's key is invalid. An empty list of
+        // HSMs is enough to check the key in the same way.
         match self.cluster_key() {
             Some(key) if ManufacturerPki::certify(&[], key).is_ok() => Ok(()),
             Some(_) | None => Err(BackupDefect::InvalidKeyFile(KEY)),
