@@ -151,6 +151,9 @@ async fn a_resource_whose_name_is_taken_stays_with_one_warning() {
         "backups/backup-aaaaaaaaaaa.backup",
         "backups/backup-aaaaaaaaaaa.backup.key",
         "unlisted/backup-aaaaaaaaaaa.backup",
+        "backups/backup-ccccccccccc.backup",
+        "backups/backup-ccccccccccc.backup.key",
+        "unlisted/backup-ccccccccccc.backup.key",
     ];
     for name in kept {
         plant(&fixture, name);

@@ -99,12 +99,8 @@ impl Cleanup {
         let present: Vec<_> = files.iter().filter(|file| is_present(file)).collect();
         let Some(&first) = present.first() else { return };
 
-        let unlisted = self.paths.unlisted();
-        let moved = create_private_directory(&unlisted)
-            .and_then(|()| present.iter().try_for_each(|file| move_new(file, &namesake_in(&unlisted, file))));
-
         let path = first.display();
-        match moved {
+        match move_into(&self.paths.unlisted(), &present) {
             Ok(()) => tracing::warn!(
                 %path,
                 "is not in account.json, and was moved into unlisted/; see \"Unlisted HSMs and backups\" in the \
@@ -142,8 +138,8 @@ fn move_back(unlisted: &Path, place: &Path) {
         return;
     }
 
-    let parent_created = place.parent().map_or(Ok(()), create_private_directory);
-    match parent_created.and_then(|()| move_new(&source, place)) {
+    let Some(directory) = place.parent() else { return };
+    match move_into(directory, &[&source]) {
         Ok(()) => tracing::info!(path = %place.display(), "is in account.json again, and was moved back"),
         Err(error) => tracing::warn!(path = %source.display(), %error, "cannot be moved back"),
     }
@@ -199,12 +195,14 @@ fn is_present(path: &Path) -> bool {
     path.symlink_metadata().is_ok()
 }
 
-/// Moves a file or directory. Fails if the destination exists.
-fn move_new(source: &Path, destination: &Path) -> io::Result<()> {
-    if is_present(destination) {
+/// Moves files or directories into `directory`, which is created if necessary. If any of their names is taken there,
+/// nothing is moved, so that a backup stays with its key.
+fn move_into(directory: &Path, sources: &[&PathBuf]) -> io::Result<()> {
+    if sources.iter().any(|source| is_present(&namesake_in(directory, source))) {
         return Err(ErrorKind::AlreadyExists.into());
     }
-    fs::rename(source, destination)
+    create_private_directory(directory)?;
+    sources.iter().try_for_each(|source| fs::rename(source, namesake_in(directory, source)))
 }
 
 fn erase_backup(backup: &Path) {
