@@ -74,3 +74,13 @@ fn a_copy_of_another_members_store_does_not_remove_that_member() {
 
     assert_eq!(node_ids(&cluster, "hsm0"), [0, 2]);
 }
+
+#[test]
+fn a_member_with_the_store_of_another_cluster_stays_removable() {
+    let cluster = Cluster::new(2);
+    fs::copy(Cluster::new(3).path("hsm2/hsm.redb"), cluster.path("hsm1/hsm.redb")).unwrap();
+
+    remove(&cluster, "hsm1").with_code(0);
+
+    assert_eq!(node_ids(&cluster, "hsm0"), [0]);
+}

@@ -10,6 +10,7 @@ use std::path::Path;
 use super::backup::read_hsm;
 use crate::storage::directory::{DirectoryError, numbered_directories, read_settings};
 use crate::storage::removed::{MemberEntry, Removed};
+use crate::storage::settings::Settings;
 use protocol::device::Member;
 
 /// The HSM directories in a cluster's directory, except for those of removed members.
@@ -17,9 +18,23 @@ pub(super) struct LocalHsms(Vec<LocalHsm>);
 
 struct LocalHsm {
     name: String,
-    /// The node ID in the store or, if the store is unreadable, the node ID that the settings suggest.
     node_id: Option<u32>,
-    is_store_readable: bool,
+    /// Whether the node ID is the store's. Otherwise the settings only suggest that ID.
+    is_id_from_store: bool,
+}
+
+impl LocalHsm {
+    fn read(name: String, directory: &Path) -> Self {
+        let stored = read_hsm(directory).ok().map(|hsm| hsm.identity().node_id);
+        let node_id = match read_settings(directory) {
+            // The store is unreadable, or belongs to no member, as when it was copied from a clone.
+            Ok(settings) if settings.members.iter().all(|member| Some(member.node_id) != stored) => {
+                node_id_by_address(&settings).or(stored)
+            }
+            Ok(_) | Err(_) => stored,
+        };
+        Self { name, node_id, is_id_from_store: stored.is_some() && node_id == stored }
+    }
 }
 
 impl LocalHsms {
@@ -28,9 +43,7 @@ impl LocalHsms {
         for directory in numbered_directories(cluster)? {
             let name = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
             if removed.find(&name).is_none() {
-                let stored = read_hsm(&directory).ok().map(|hsm| hsm.identity().node_id);
-                let node_id = stored.or_else(|| node_id_by_address(&directory));
-                hsms.push(LocalHsm { name, node_id, is_store_readable: stored.is_some() });
+                hsms.push(LocalHsm::read(name, &directory));
             }
         }
         Ok(Self(hsms))
@@ -56,7 +69,7 @@ impl LocalHsms {
     pub(super) fn is_identified(&self, name: &str) -> bool {
         self.0
             .iter()
-            .any(|hsm| hsm.name == name && hsm.is_store_readable && self.unique_node_id(hsm).is_some())
+            .any(|hsm| hsm.name == name && hsm.is_id_from_store && self.unique_node_id(hsm).is_some())
     }
 
     /// Gives each entry the directory that has the entry's node ID.
@@ -86,9 +99,8 @@ impl LocalHsms {
     }
 }
 
-/// Returns the node ID of the member whose address is exactly the one on which the HSM in `directory` listens.
-fn node_id_by_address(directory: &Path) -> Option<u32> {
-    let settings = read_settings(directory).ok()?;
+/// Returns the node ID of the member whose address is exactly the one on which the HSM with these settings listens.
+fn node_id_by_address(settings: &Settings) -> Option<u32> {
     let address = |member: &Member| Some(SocketAddr::new(member.hostname.parse().ok()?, member.port));
     settings
         .members
