@@ -68,6 +68,35 @@ fn a_full_disk_blocks_only_changes_and_only_until_there_is_space() {
     run(&mut hsmd(&["audit", utf8(&hsm)]), "").with_code(0);
 }
 
+#[test]
+fn an_hsm_recovers_without_a_client_after_unlocking_has_failed() {
+    assert_recovers_without_a_client(&["unlock", "hsm0", "CO", "admin"]);
+}
+
+#[test]
+fn an_hsm_recovers_without_a_client_after_pruning_has_failed() {
+    assert_recovers_without_a_client(&["audit", "prune", "hsm0", "exported"]);
+}
+
+/// Runs `hsmd` with these arguments on a full disk, and again once the HSM has noticed by itself that there is space.
+fn assert_recovers_without_a_client(arguments: &[&str]) {
+    let cluster = Cluster::activated(1);
+    let operate = |arguments: &[&str]| run(hsmd(arguments).current_dir(cluster.path("")), "");
+    operate(&["audit", "export", "hsm0", "exported"]).with_code(0);
+    let daemon = start_ignoring_sigxfsz(&["run", utf8(&cluster.path(""))]);
+
+    limit_file_size(&daemon, Some(0));
+    operate(arguments).with_code(1);
+    // The log becomes readable when the first attempt to reopen the store for writing has failed.
+    wait_until(|| operate(&["audit", "hsm0"]).code == Some(0));
+
+    limit_file_size(&daemon, None);
+    // Without the colon, this would also match "no more changes until the store works again".
+    daemon.wait_for_log(": the store works again");
+    operate(arguments).with_code(0);
+    operate(&["audit", "verify", "exported", "hsm0"]).with_code(0);
+}
+
 /// Simulates a power failure some time after a failed sync, with or without a restart of `hsmd` in between.
 #[test]
 fn no_change_is_acknowledged_that_is_only_in_the_page_cache() {

@@ -108,8 +108,9 @@ impl Core {
         while batch.decided.len() < MAX_BATCH
             && let Some(job) = jobs.next()
         {
-            if matches!(job, Job::StoreReopened(_)) {
-                // This job may replace the HSM on which the batch was decided, so finish the batch first.
+            if matches!(job, Job::StoreFailed(_) | Job::StoreReopened(_)) {
+                // These jobs close the store, or replace the HSM on which the batch was decided. So finish the batch
+                // first.
                 self.finish(mem::take(&mut batch));
             }
             self.serve_one(job, &mut batch);
@@ -118,12 +119,18 @@ impl Core {
 
         let due = self.unauthenticated.take_due(self.published.clock.now());
         self.write_audit(due);
+        if let Some(recovery) = &mut self.recovery {
+            recovery.retry_if_due();
+        }
     }
 
-    /// Returns the time until the requests of unauthenticated clients must be audited. Returns `None` if there
-    /// are no such requests, and while the store has failed.
-    pub(super) fn time_until_audit(&self) -> Option<Duration> {
-        self.unauthenticated.wait(self.published.clock.now()).filter(|_| self.recovery.is_none())
+    /// Returns the time until [`serve`](Self::serve) has work to do even without a job: reopening a store that has
+    /// failed, or else auditing the requests of unauthenticated clients. Returns `None` if no such work is pending.
+    pub(super) fn time_until_due(&self) -> Option<Duration> {
+        match &self.recovery {
+            Some(recovery) => recovery.time_until_retry(),
+            None => self.unauthenticated.wait(self.published.clock.now()),
+        }
     }
 
     /// Writes the remaining audit records, and closes the store.
@@ -154,9 +161,6 @@ impl Core {
                 let _ = sender.send(self.hsm.clone());
             }
             Job::Status(sender) => {
-                if let Some(recovery) = &mut self.recovery {
-                    recovery.retry_if_due();
-                }
                 // The caller may have stopped waiting.
                 let _ = sender.send(self.status());
             }
@@ -169,6 +173,13 @@ impl Core {
             Job::Store(work) => {
                 self.write_deferred();
                 self.store.spawn(work);
+            }
+            Job::StoreFailed(error) => {
+                // The recovery continues from the stored state, so no deferred decision may be left for later.
+                self.write_deferred();
+                if self.recovery.is_none() {
+                    self.start_recovery(&error);
+                }
             }
             Job::StoreReopened(stored) => self.reopened(stored, batch),
         }

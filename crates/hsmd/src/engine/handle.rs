@@ -32,8 +32,8 @@ pub struct Engine {
     core: Arc<Mutex<Core>>,
     /// The task's queue.
     jobs: mpsc::Sender<Job>,
-    /// Wakes the task, so that it sets its timer for the next audit record of unauthenticated requests.
-    audit_due: Arc<Notify>,
+    /// Wakes the task, so that it sets its timer again.
+    work_due: Arc<Notify>,
     published: Arc<PublishedState>,
     pub(crate) reservations: Arc<Reservations>,
 }
@@ -77,9 +77,9 @@ impl Engine {
         let published = Arc::new(PublishedState::new(&hsm, &members, max_connections, certificates, clock));
         let core = Core::start(store, hsm, members, Arc::clone(&published), sender.downgrade())?;
         let core = Arc::new(Mutex::new(core));
-        let audit_due = Arc::new(Notify::new());
-        let task = task::spawn(run(Arc::clone(&core), jobs, Arc::clone(&audit_due)));
-        Ok((Self { core, jobs: sender, audit_due, published, reservations: Arc::default() }, task))
+        let work_due = Arc::new(Notify::new());
+        let task = task::spawn(run(Arc::clone(&core), jobs, Arc::clone(&work_due)));
+        Ok((Self { core, jobs: sender, work_due, published, reservations: Arc::default() }, task))
     }
 
     /// Returns a view of the trust anchors for clients. Unlike a handle, it does not keep the HSM running.
@@ -203,14 +203,21 @@ impl Engine {
         done.await.ok()
     }
 
+    /// Starts the recovery of the store after a write in [`with_store`](Self::with_store) has failed. The database
+    /// refuses all further writes until it is reopened, even if the disk works again.
+    pub(crate) async fn report_store_failure(&self, error: &StoreError) {
+        // A stopped engine needs no recovery.
+        let _ = self.serve(Job::StoreFailed(error.to_string())).await;
+    }
+
     /// Serves a job on this thread if the HSM is idle, and otherwise queues it. Returns `None` if the HSM is stopping.
     async fn serve(&self, job: Job) -> Option<()> {
         if let Ok(mut core) = self.core.try_lock()
             && !self.jobs.is_closed()
         {
             core.serve([job]);
-            if core.time_until_audit().is_some() {
-                self.audit_due.notify_one();
+            if core.time_until_due().is_some() {
+                self.work_due.notify_one();
             }
             return Some(());
         }

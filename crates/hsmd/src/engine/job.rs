@@ -28,6 +28,8 @@ pub(super) enum Job {
     Members(Vec<Member>),
     /// Runs a function on the store.
     Store(StoreTask),
+    /// A function that ran on the store could not write to it, for this reason.
+    StoreFailed(String),
     /// The result of reopening a failed store: the stored HSM, if the store accepts writes again.
     StoreReopened(Option<Box<Hsm>>),
 }

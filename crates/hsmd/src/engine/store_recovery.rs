@@ -1,8 +1,8 @@
 //! Recovery of a store that has failed, as on a full disk. The store is reopened on another thread, so that the engine
 //! keeps serving reads.
 //!
-//! There is no timer. The first attempt to reopen the store starts at once, and each later attempt is started by a
-//! client's change or by a status request.
+//! The first attempt to reopen the store starts at once. If an attempt fails, the timer of the HSM's task starts the
+//! next one after a pause. A client's change does not wait for that timer, and starts an attempt itself.
 
 use std::panic::catch_unwind;
 use std::path::PathBuf;
@@ -25,6 +25,7 @@ pub(super) struct StoreRecovery {
     /// The queue on which an attempt reports its result.
     jobs: mpsc::WeakSender<Job>,
     is_reopening: bool,
+    /// When the last attempt failed, or when it began if it is still running.
     last_attempt: Instant,
     waiting: Vec<WaitingChange>,
 }
@@ -32,7 +33,7 @@ pub(super) struct StoreRecovery {
 /// A change, and the channel for its outcome.
 pub(super) type WaitingChange = (Box<Attempt>, oneshot::Sender<Verdict>);
 
-/// A status request starts an attempt only if the last attempt began at least this long ago.
+/// The time from a failed attempt until the next attempt is due.
 const PAUSE: Duration = Duration::from_secs(5);
 
 impl StoreRecovery {
@@ -59,6 +60,15 @@ impl StoreRecovery {
         } else {
             refuse(sender);
         }
+    }
+
+    /// Returns the time until the next attempt is due. Returns `None` while an attempt is running, and for a store that
+    /// is never reopened.
+    pub(super) fn time_until_retry(&self) -> Option<Duration> {
+        if self.is_reopening || self.path.is_none() {
+            return None;
+        }
+        Some(PAUSE.saturating_sub(self.last_attempt.elapsed()))
     }
 
     /// Starts an attempt unless the last one was recent.
@@ -93,6 +103,7 @@ impl StoreRecovery {
     /// Refuses the changes that waited for an attempt that has failed.
     pub(super) fn attempt_failed(&mut self) {
         self.is_reopening = false;
+        self.last_attempt = Instant::now();
         self.waiting.drain(..).for_each(|(_, sender)| refuse(sender));
     }
 }

@@ -19,7 +19,8 @@ use super::shared::Shared;
 use super::socket::{self, Socket, encode};
 use crate::engine::Engine;
 use crate::storage::directory::read_settings;
-use crate::storage::store;
+use crate::storage::store::audit::PruneError;
+use crate::storage::store::{self, StoreError};
 use hsm::Unlock;
 use hsm::audit::AuditHead;
 
@@ -119,13 +120,18 @@ async fn handle(
                 .await;
             encode(&part.unwrap_or_else(store_failed))
         }
-        ControlRequest::Prune(from, to) => {
-            let pruned = engine
-                .with_store(move |store| store.prune(&from, &to).map_err(|error| error.to_string()))
-                .await;
-            encode(&pruned.unwrap_or_else(store_failed))
-        }
+        ControlRequest::Prune(from, to) => encode(&prune(engine, from, to).await),
     }
+}
+
+async fn prune(engine: &Engine, from: AuditHead, to: AuditHead) -> Result<(), String> {
+    let Some(pruned) = engine.with_store(move |store| store.prune(&from, &to)).await else {
+        return store_failed();
+    };
+    if let Err(PruneError::Store(error @ StoreError::Failed(_))) = &pruned {
+        engine.report_store_failure(error).await;
+    }
+    pruned.map_err(|error| error.to_string())
 }
 
 async fn reload_members(hsm: &Shared, directory: &Path) -> Result<(), String> {
