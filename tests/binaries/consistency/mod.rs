@@ -1,5 +1,6 @@
 //! The HSMs of a cluster stay equal, or become equal again, despite faults, copies and overlapping changes.
 
+mod blocked_keys;
 mod compared_state;
 mod copy_warnings;
 mod drills;

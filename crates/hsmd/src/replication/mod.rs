@@ -9,12 +9,14 @@
 //! * A `view` is a hash tree of an HSM's keys. Two HSMs with equal keys have equal root digests.
 //! * [`deletions`] tracks each deletion until it is *settled*, which means that every member has seen it.
 //! * [`peers`] records what an HSM knows of the other members.
+//! * `blocked` remembers the keys that an HSM could not take, so that it does not fetch them in every exchange.
 //!
 //! No clock orders the versions of a key; its history does. If two HSMs have changed a key independently, the merged
 //! key allows only what both versions allow, so deletion and revocation win. Only a deliberate restoration and a
 //! deletion are ordered by their times. The crate [`hsm`] makes these decisions. This module adds the rule that no copy
 //! of a key is merged while a client changes that key; the engine's `reservations` explain why.
 
+mod blocked;
 pub mod deletions;
 mod membership;
 mod message;

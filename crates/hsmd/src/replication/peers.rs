@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::blocked::BlockedKeys;
 use super::deletions::{DeletionTracker, SettledDeletions};
 use super::view::{Digest, View};
 use protocol::Refusal;
@@ -35,8 +36,10 @@ pub struct PeerTable {
 #[derive(Default)]
 pub(super) struct Peer {
     /// The two sides' views in the last exchange that took no key. While both views stay the same, another exchange is
-    /// pointless.
+    /// pointless, unless the obstacle of a blocked key has changed.
     pub(super) compared: Option<ComparedViews>,
+    /// The keys that this HSM has fetched from the member, but could not take.
+    pub(super) blocked: BlockedKeys,
     /// The error of the last exchange.
     pub(super) failure: Option<PeerFailure>,
     /// The keys that the member has in a newer version, each with the reason why this HSM has not taken it, if known.

@@ -5,20 +5,23 @@
 //! seen it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
+use tokio::task;
 use tokio::time::sleep;
 
 use super::PeerGroup;
 use super::Replica;
+use super::blocked::{BlockedKeys, Obstacle};
 use super::membership::EXPORTER;
 use super::message::{PEER, PeerRejectedError, PeerRequest, PeerResponse, ProofResponse};
 use super::view::{BUCKETS, Digest, View};
 use crate::engine::reservations::ChangeWatch;
-use hsm::{CopiedKey, CopiedObject, Hsm, OfferedKey, ReplicationOutcome, VersionOrder};
+use hsm::{CopiedKey, CopiedObject, Hsm, OfferedKey, Version, VersionOrder};
 use protocol::Refusal;
 use protocol::device::Member;
 use protocol::key::KeyHandle;
@@ -80,6 +83,21 @@ pub(super) struct ExchangeOutcome {
     pub(super) behind: BTreeMap<KeyHandle, Option<Refusal>>,
     /// The handles under which the two HSMs have different keys, which cannot be merged.
     pub(super) unordered: BTreeSet<KeyHandle>,
+}
+
+impl ExchangeOutcome {
+    fn add_blocked(&mut self, blocked: &BlockedKeys) {
+        for (handle, obstacle) in blocked.obstacles() {
+            match obstacle {
+                Obstacle::Refused(refusal) => {
+                    self.behind.insert(handle, Some(refusal));
+                }
+                Obstacle::Unordered => {
+                    self.unordered.insert(handle);
+                }
+            }
+        }
+    }
 }
 
 /// An exchange in progress.
@@ -162,14 +180,16 @@ impl Exchange<'_> {
     ) -> Result<Option<ExchangeOutcome>, ExchangeError> {
         if their_root == view.root {
             self.group.peers().deletions.all_seen_by(self.peer, view.all());
+            self.group.peers().peer(self.peer).blocked = BlockedKeys::default();
             self.forget_settled().await;
             return Ok(Some(ExchangeOutcome::default()));
         }
+        self.recheck_blocked_keys().await?;
         if self.group.peers().is_compared(self.peer, view, their_root) {
             return Ok(None);
         }
         let wanted = self.outdated_keys(view).await?;
-        let outcome = self.pull_keys(wanted).await?;
+        let outcome = self.pull_keys(&wanted).await?;
         if outcome.taken == 0 && !self.has_deferred {
             self.group.peers().peer(self.peer).compared = Some((view.number, their_root));
         }
@@ -177,9 +197,34 @@ impl Exchange<'_> {
         Ok(Some(outcome))
     }
 
+    /// Forgets the blocked keys whose obstacles are gone, so that this exchange fetches those keys again.
+    async fn recheck_blocked_keys(&self) -> Result<(), ExchangeError> {
+        let before = mem::take(&mut self.group.peers().peer(self.peer).blocked);
+        if before.is_empty() {
+            return Ok(());
+        }
+
+        // A session key can be the obstacle, and the view is not renewed when a session key ends. So use a snapshot.
+        let hsm = self.replica.engine.snapshot().await.ok_or(ExchangeError::Stopping)?;
+        let rechecked = task::spawn_blocking(move || {
+            let blocked = before.still_blocked_in(&hsm);
+            let has_changed = blocked.obstacles().ne(before.obstacles());
+            (blocked, has_changed)
+        });
+        let (blocked, has_changed) = rechecked.await.map_err(|_| ExchangeError::Stopping)?;
+
+        let mut peers = self.group.peers();
+        let peer = peers.peer(self.peer);
+        peer.blocked = blocked;
+        if has_changed {
+            peer.compared = None;
+        }
+        Ok(())
+    }
+
     /// Returns the keys that the other member has in a version that this HSM never had. Along the way, this pulls newer
     /// certificates, and tells the member which deletions this HSM has.
-    async fn outdated_keys(&mut self, view: &View) -> Result<Vec<KeyHandle>, ExchangeError> {
+    async fn outdated_keys(&mut self, view: &View) -> Result<BTreeMap<KeyHandle, Version>, ExchangeError> {
         let PeerResponse::Buckets(theirs) = self.send(&PeerRequest::Buckets).await? else {
             return Err(MessageError.into());
         };
@@ -187,7 +232,7 @@ impl Exchange<'_> {
         if theirs.len() > BUCKETS as usize && theirs.last() != view.buckets.last() {
             self.pull_certificates(view).await?;
         }
-        let mut wanted = Vec::new();
+        let mut wanted = BTreeMap::new();
         for (number, (own, theirs)) in (0..BUCKETS).zip(view.buckets.iter().zip(theirs)) {
             if *own == theirs {
                 continue;
@@ -201,7 +246,7 @@ impl Exchange<'_> {
                 view.hsm.order(*handle, *version, None) != VersionOrder::Known
                     && !peers.deletions.is_forgotten(*handle, *version)
             };
-            wanted.extend(versions.into_iter().filter(is_new).map(|(handle, _)| handle));
+            wanted.extend(versions.into_iter().filter(is_new));
         }
         Ok(wanted)
     }
@@ -230,24 +275,35 @@ impl Exchange<'_> {
         Ok(())
     }
 
-    async fn pull_keys(&mut self, wanted: Vec<KeyHandle>) -> Result<ExchangeOutcome, ExchangeError> {
+    /// Fetches and merges the wanted keys, except those that are blocked in the wanted version.
+    async fn pull_keys(
+        &mut self,
+        wanted: &BTreeMap<KeyHandle, Version>,
+    ) -> Result<ExchangeOutcome, ExchangeError> {
         let mut outcome = ExchangeOutcome::default();
-        outcome.behind.extend(wanted.iter().map(|handle| (*handle, None)));
-        for batch in wanted.chunks(BATCH) {
+        let to_fetch: Vec<_> = {
+            let mut peers = self.group.peers();
+            let blocked = &mut peers.peer(self.peer).blocked;
+            blocked.retain_wanted(wanted);
+            outcome.add_blocked(blocked);
+            wanted.keys().copied().filter(|handle| !blocked.contains(*handle)).collect()
+        };
+        outcome.behind.extend(to_fetch.iter().map(|handle| (*handle, None)));
+
+        for batch in to_fetch.chunks(BATCH) {
             // Publish the keys that are still to be taken, so that monitoring shows the progress.
             self.group.peers().peer(self.peer).set_behind(&outcome.behind);
             let watch = self.replica.engine.reservations.watch();
             let PeerResponse::Keys(offered) = self.send(&PeerRequest::Keys(batch.to_vec())).await? else {
                 return Err(MessageError.into());
             };
-            let BatchOutcome { decided, taken, waiting, unordered } =
-                self.merge_batch(offered, watch).await?;
+            let BatchOutcome { decided, taken, blocked } = self.merge_batch(offered, watch).await?;
             self.has_deferred |= decided < batch.len();
             outcome.behind.retain(|handle, _| !batch.contains(handle));
             self.group.peers().count_replicated(taken);
             outcome.taken = outcome.taken.saturating_add(taken);
-            outcome.behind.extend(waiting.into_iter().map(|(handle, refusal)| (handle, Some(refusal))));
-            outcome.unordered.extend(unordered);
+            outcome.add_blocked(&blocked);
+            self.group.peers().peer(self.peer).blocked.extend(blocked);
             sleep(PAUSE).await;
         }
         Ok(outcome)
@@ -282,10 +338,11 @@ impl Exchange<'_> {
             // offer without a key is a deletion. It is taken regardless, because a deletion wins over any change.
             offered.retain(|offered| offered.key.is_none() || !watch.has_seen(Resource::Key(offered.handle)));
             let decided = offered.len();
-            let ReplicationOutcome { events, taken, waiting, unordered } = hsm.replicate_keys(offered, now);
+            let outcome = hsm.replicate_keys(offered.clone(), now);
+            let blocked = BlockedKeys::among(offered, &outcome);
             // Sending fails only if the exchange has been cancelled.
-            let _ = sender.send(BatchOutcome { decided, taken: taken.len(), waiting, unordered });
-            Ok(events)
+            let _ = sender.send(BatchOutcome { decided, taken: outcome.taken.len(), blocked });
+            Ok(outcome.events)
         };
 
         self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
@@ -325,7 +382,6 @@ struct BatchOutcome {
     /// The number of keys that this HSM has decided on. The other keys of the batch are left for a later exchange.
     decided: usize,
     taken: usize,
-    /// The newer keys that cannot be taken yet, for example because a user is missing.
-    waiting: Vec<(KeyHandle, Refusal)>,
-    unordered: Vec<KeyHandle>,
+    /// The keys that cannot be taken yet, for example because a user is missing.
+    blocked: BlockedKeys,
 }
