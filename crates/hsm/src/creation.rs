@@ -75,7 +75,10 @@ impl Hsm {
             }
             // `m` is the number of the key's users who must approve. `Quorum` sets it for management and use, and a
             // later `UseQuorum` sets another number for use.
-            Property::Quorum(m) if key.can_take_quorum(*m) => key.m_value = *m,
+            Property::Quorum(m) if key.can_take_quorum(*m) => {
+                key.m_value = *m;
+                self.keys.inherit_approved_changes(key);
+            }
             Property::UseQuorum(m) if key.m_value > 1 && key.has_users_for(*m) => {
                 // `None` means that use needs as many approvals as management.
                 key.properties.use_quorum = Some(*m).filter(|m| *m != key.m_value);

@@ -64,7 +64,8 @@ pub struct Key {
     /// [`KeyProperties::use_quorum`] is set. Both 0 and 1 mean that no approval is needed.
     pub m_value: u8,
     /// The number of changes to the key that a quorum has approved. A copy with a lower number is older, and would
-    /// undo such a change. The HSM refuses to insert that copy if the copy's M value is at least 2.
+    /// undo such a change. The HSM refuses to insert that copy if the copy's M value is at least 2. A key that gets
+    /// a quorum starts at the highest number that the HSM knows for the key's value.
     ///
     /// The two highest bits are not part of the number. They are the key's [marks](protocol::compare::MARKS), which
     /// record that the key may protect other keys.
@@ -263,7 +264,8 @@ impl Decide for SetKeyQuorum {
         if !key.can_take_quorum(self.m) {
             return Err(Refusal::InvalidInput.into());
         }
-        let key = Key { m_value: self.m, ..Key::clone(key) };
+        let mut key = Key { m_value: self.m, ..Key::clone(key) };
+        context.hsm.keys.inherit_approved_changes(&mut key);
         // No event sets only the M value, so this event replaces the whole key.
         Ok(Accepted::with_event(Event::KeyCreated { handle, key, session: None }))
     }

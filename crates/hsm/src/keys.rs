@@ -16,7 +16,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::handles::NextIndex;
-use super::key_mark::KeyMark;
+use super::key_mark::{self, KeyMark};
 use super::related_keys::RelatedKeys;
 use super::{Key, Material, SessionId};
 use protocol::Refusal;
@@ -138,7 +138,8 @@ impl Keys {
     /// Removes a key, but remembers its approved changes and its trust by its value.
     pub(super) fn remove(&mut self, handle: KeyHandle) {
         let Ok(key) = self.get(handle).cloned() else { return };
-        if key.approved_changes() > 0 {
+        // The removal of a provisional key is not stored, so it must not change what the HSM remembers.
+        if key.approved_changes() > 0 && self.token.contains_key(&handle) {
             let approved = self.approved(&key.material.fingerprint);
             self.marks.entry(key.material.fingerprint).or_default().set_approved(approved);
         }
@@ -153,6 +154,15 @@ impl Keys {
     pub(super) fn approved(&self, fingerprint: &[u8; 32]) -> u32 {
         let of_existing_keys = self.decided(fingerprint).map(Key::approved_changes).max().unwrap_or_default();
         of_existing_keys.max(self.marks.get(fingerprint).map(|mark| mark.approved()).unwrap_or_default())
+    }
+
+    /// Starts a key that has just got a quorum at the number of [approved](Self::approved) changes of its value. An
+    /// imported value may have had such changes as an earlier key. If the new key counted from 0, the HSMs would take
+    /// its copies for outdated copies of the earlier key, and refuse them.
+    pub(super) fn inherit_approved_changes(&self, key: &mut Key) {
+        if key.m_value > 1 {
+            key.approved = key_mark::merged(key.approved, self.approved(&key.material.fingerprint));
+        }
     }
 
     /// Returns whether this value is marked as trusted, for example because a key with it was once trusted on this HSM.

@@ -69,10 +69,11 @@ impl Context<'_> {
             [(key, template)] if is_transport_key(key, template) => self.own_handles(1)?,
             _ => self.new_handles(new.len())?,
         };
-        let created = |(handle, (new, template)): (&KeyHandle, (NewKey, Template))| Event::KeyCreated {
-            handle: *handle,
-            session: (template.lifetime == Lifetime::Session).then_some(self.caller),
-            key: build_key(&new, &template, owner),
+        let created = |(handle, (new, template)): (&KeyHandle, (NewKey, Template))| {
+            let mut key = build_key(&new, &template, owner);
+            self.hsm.keys.inherit_approved_changes(&mut key);
+            let session = (template.lifetime == Lifetime::Session).then_some(self.caller);
+            Event::KeyCreated { handle: *handle, key, session }
         };
         let events = handles.iter().zip(new).map(created).collect();
         let first = handles.first().copied();
