@@ -1,6 +1,7 @@
 //! `hsmd` and its maintenance commands: stores, backups, certificates, logs and metrics.
 
 mod audit;
+mod audit_interrupted;
 mod backup;
 pub(crate) mod certificates;
 mod data_directory;

@@ -76,7 +76,8 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// Returns the first error of `visit`, or else the first break in the chain.
+    /// Returns the first error of `visit`, or else the first break in the chain. Also fails if a running HSM stops, or
+    /// prunes unread records, before the end of its log is reached.
     pub fn read<E: From<LogError>>(
         &self,
         mut visit: impl FnMut(&AuditRecord) -> Result<(), E>,
@@ -110,12 +111,24 @@ impl Log {
     /// Returns the next batch of records after a sequence number. The batch is empty at the end of the log.
     fn records_after(&self, after: u64) -> Result<Vec<AuditRecord>, LogError> {
         let part = match &self.source {
-            Source::Running => request_records(&self.directory, after)?.unwrap_or_default(),
+            Source::Running => self.part_of_running_hsm(after)?,
             Source::Stopped(store, _) => {
                 store.audit_part(after).map_err(|error| LogError::Store(self.directory.clone(), error))?
             }
         };
         part.records().map_err(|error| LogError::Store(self.directory.clone(), error))
+    }
+
+    /// Requests the records after a sequence number. An empty part means the end of the log, so this fails if the
+    /// records are unavailable for any other reason.
+    fn part_of_running_hsm(&self, after: u64) -> Result<AuditPart, LogError> {
+        let cause = match request_records(&self.directory, after)? {
+            None => "the HSM stopped",
+            Some(part) if part.pruned.sequence > after => "records were pruned",
+            Some(part) => return Ok(part),
+        };
+        let reason = format!("{cause} while the audit log was being read; run the command again");
+        Err(LogError::Refused(self.directory.clone(), reason))
     }
 
     /// Checks that a stopped HSM's log, which was read up to `end`, ends where the HSM's state says. A running HSM's
