@@ -3,8 +3,13 @@
 use std::fs;
 use std::path::PathBuf;
 
+use protocol::Operation;
+use protocol::flags::Flags;
+use protocol::key::{Curve, GenerateByTemplate, KeySpec, KeyTemplate, Lifetime};
+use protocol::user::UserType;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{Exited, hsmd, kmu, run, utf8};
+use testutils::raw_client::{LONG_TIMEOUTS, connect, dial, login, send};
 
 fn audit(arguments: &[&str]) -> Exited {
     run(&mut hsmd(&[&["audit"], arguments].concat()), "")
@@ -100,6 +105,9 @@ fn altered_and_foreign_exports_are_refused() {
     altered.push(whole.replacen("\"user\":\"admin\"", "\"user\":\"bdmin\"", 1));
     altered.push(format!("{whole}{}\n", lines[1]));
     altered.push(String::new());
+    for handles in ["7", r#"7,"private_key":7,"public_key":0"#, r#"6,"private_key":7,"public_key":6"#] {
+        altered.push(whole.replacen(r#""admin","key":null"#, &format!(r#""admin","key":{handles}"#), 1));
+    }
     for (number, content) in altered.iter().enumerate() {
         assert_ne!(*content, whole, "{number}");
         fs::write(&bad, content).unwrap();
@@ -136,6 +144,29 @@ fn records_can_be_printed_as_json_lines() {
     assert_eq!(record["strangers"]["count"], 1);
     assert!(record["strangers"]["from"][0].as_str().unwrap().starts_with("127."), "{record}");
     assert!(record["result"].as_str().unwrap().contains("This user doesn't exist"));
+}
+
+#[tokio::test]
+async fn a_pair_from_templates_is_logged_with_both_handles() {
+    let cluster = Cluster::activated(1);
+    let _daemon = cluster.run();
+    cluster.logged_in().command("createUser CU alice crypto12\ny");
+    let template = KeyTemplate {
+        label: String::new(),
+        id: String::new(),
+        flags: Flags::default(),
+        extractable: false,
+        lifetime: Lifetime::Token,
+    };
+    let generate = GenerateByTemplate { spec: KeySpec::Ec(Curve::P256), templates: vec![template; 2] };
+
+    let link = connect(&dial(&cluster, 0), &LONG_TIMEOUTS).await.unwrap();
+    let (link, _) = send(link, login(UserType::Cu, "alice", "crypto12")).await.unwrap();
+    let (_, response) = send(link, generate.into_request()).await.unwrap();
+    assert!(response.is_ok());
+
+    let log = audit(&[utf8(&cluster.path("hsm0"))]).with_code(0).stdout;
+    assert!(log.contains("Priv/Secret Key Handle : 7\nPublic Key Handle : 6\n"), "{log}");
 }
 
 /// The records have the same lines as in AWS's audit log.

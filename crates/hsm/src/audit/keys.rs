@@ -67,8 +67,10 @@ impl Context<'_> {
         };
         let created: Vec<_> = events.iter().filter_map(created_key).collect();
         // If one of these requests creates two keys, they are a pair with the public key first. One record shows both.
-        if let (Request::GenerateKey(_) | Request::CreateKeys(_), [_public, (private, _)]) =
-            (request, created.as_slice())
+        if let (
+            Request::GenerateKey(_) | Request::GenerateByTemplate(_) | Request::CreateKeys(_),
+            [_public, (private, _)],
+        ) = (request, created.as_slice())
         {
             return KeyField::PublicOf(*private);
         }

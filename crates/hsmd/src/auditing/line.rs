@@ -107,6 +107,10 @@ pub fn read(text: &str) -> Option<AuditRecord> {
     if Some(line.opcode) == ShareKey::OPCODE && matches!(field, Some(KeyField::PublicOf(_))) {
         return None;
     }
+    // The hash of a record that names a user covers no handle at all. No command names both a user and a key.
+    if user.is_some() && line.key.is_some() {
+        return None;
+    }
 
     let record = AuditRecord {
         sequence: line.sequence,
@@ -157,9 +161,9 @@ mod tests {
             session: SessionId(0),
             refusal: Some(Refusal::NoSuchUser),
             user: Some((UserType::Co, "bi\u{202e}ll\u{9b}\n\"😀".to_owned())),
-            key: Some(KeyHandle(6)),
+            key: None,
             previous: [7; 32],
-            field: Some(KeyField::PublicOf(KeyHandle(7))),
+            field: None,
             tally: Some(CommandCount {
                 count: 3,
                 addresses: [IpAddr::from([192, 0, 2, 1])].into(),
@@ -168,17 +172,21 @@ mod tests {
         }
     }
 
+    fn of_key(field: Option<KeyField>) -> AuditRecord {
+        AuditRecord { user: None, key: Some(KeyHandle(6)), field, ..record() }
+    }
+
     #[test]
     fn records_round_trip_and_altered_lines_are_rejected() {
         let line = write(&record());
         assert!(line.bytes().all(|byte| (b' '..=b'~').contains(&byte)), "{line}");
         assert_eq!(read(&line), Some(record()));
-        let plain =
-            AuditRecord { refusal: None, user: None, key: None, field: None, tally: None, ..record() };
+        let plain = AuditRecord { refusal: None, user: None, tally: None, ..record() };
         assert_eq!(read(&write(&plain)), Some(plain));
-        for field in [None, Some(KeyField::Private), Some(KeyField::Public)] {
-            let of_key = AuditRecord { field, ..record() };
-            assert_eq!(read(&write(&of_key)), Some(of_key));
+        for field in
+            [None, Some(KeyField::Private), Some(KeyField::Public), Some(KeyField::PublicOf(KeyHandle(7)))]
+        {
+            assert_eq!(read(&write(&of_key(field))), Some(of_key(field)));
         }
         for (from, to) in
             [("CN_LOGIN", "CN_LOGOUT"), ("11/14/23", "11/15/23"), (":18,", ": 18,"), ("07", "7")]
@@ -189,7 +197,7 @@ mod tests {
 
     #[test]
     fn a_line_about_sharing_cannot_name_a_pair() {
-        let sharing = |field| AuditRecord { opcode: Opcode(0x12), user: None, field, ..record() };
+        let sharing = |field| AuditRecord { opcode: Opcode(0x12), ..of_key(field) };
         for field in [None, Some(KeyField::Private), Some(KeyField::Public)] {
             assert_eq!(read(&write(&sharing(field))), Some(sharing(field)));
         }
