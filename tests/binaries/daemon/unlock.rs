@@ -1,5 +1,9 @@
-//! `hsmd unlock` recovers an HSM whose only CO is locked out.
+//! `hsmd unlock` recovers an HSM whose only CO is locked out. Only wrong passwords cause that.
 
+use std::fs;
+
+use hsmd::storage::settings::HashCost;
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{hsmd, run, utf8};
 
@@ -50,4 +54,26 @@ fn the_only_officer_is_unlocked_on_a_running_hsm_and_on_a_stopped_one() {
     let record = "Opcode : CN_UNLOCK_USER (0x1008)\nSession Handle : 0x0\nResponse : 0:HSM Return: SUCCESS\n\
         Log type : MGMT_USER_DETAILS_LOG (2)\nUser Name : admin\n";
     assert_eq!(audit.matches(record).count(), 2, "{audit}");
+}
+
+#[test]
+fn lack_of_memory_locks_nobody_out() {
+    const HASH_KIB: u32 = 128 * 1024;
+    let cluster = Cluster::activated_with(1, HashCost { memory_kib: HASH_KIB, ..HashCost::LEAST });
+    let daemon = cluster.run();
+    let limit_memory = |bytes| {
+        let limit = Rlimit { current: bytes, maximum: None };
+        prlimit(Pid::from_raw(daemon.id().cast_signed()), Resource::Data, limit).unwrap();
+    };
+    let status = fs::read_to_string(format!("/proc/{}/status", daemon.id())).unwrap();
+    let used_kib: u64 =
+        status.split_once("VmData:").unwrap().1.split_whitespace().next().unwrap().parse().unwrap();
+
+    // This leaves room for everything but the hash.
+    limit_memory(Some((used_kib + u64::from(HASH_KIB) / 2) * 1024));
+    let refused = cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n").repeat(6)).with_code(1).stdout;
+    assert_eq!(refused.matches("The HSM is out of resources").count(), 6, "{refused}");
+
+    limit_memory(None);
+    assert_unlocked(&cluster);
 }

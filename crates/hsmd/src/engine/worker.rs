@@ -13,7 +13,7 @@ use tokio::task;
 use super::attester::Attester;
 use super::compute::{compute, is_quick};
 use super::hash_queue::{HASH_QUEUE, HashPermit, RecentHashes, Requester};
-use crate::storage::password::Hasher;
+use crate::storage::password::{Hasher, verify};
 use crate::storage::vault::{Vault, random_key};
 use hsm::{Work, WorkOutput};
 use protocol::{Request, Secret};
@@ -120,7 +120,7 @@ impl Worker {
             }
             Work::CheckPassword(hash) => {
                 let (password, _) = password_and_salt?;
-                let right = self.hasher.matches(&hash, password, hash_permit?.memory());
+                let right = verify(&hash, password, hash_permit?.memory())?;
                 Some(WorkOutput::Checked { hash, right })
             }
             Work::Generate(spec) => self.vault.generate(spec).ok().map(WorkOutput::Generated),

@@ -56,21 +56,34 @@ impl Hasher {
         Some(PasswordHash(hash.to_string()))
     }
 
-    /// Returns whether a password matches a hash.
+    /// Returns whether a password matches a hash. The result is also `false` if there is not enough memory to find out.
     #[must_use]
     pub fn matches(&self, hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> bool {
-        rehash_and_compare(hash, password, memory).unwrap_or(false)
+        verify(hash, password, memory).unwrap_or(false)
     }
+}
+
+/// Returns whether a password matches a hash, or `None` if there is not enough memory to find out. A malformed hash
+/// matches no password.
+pub(crate) fn verify(hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> Option<bool> {
+    let Ok(hash) = phc::PasswordHash::new(&hash.0) else { return Some(false) };
+    let Ok(params) = Params::try_from(&hash) else { return Some(false) };
+    // Once the memory is reserved, only a malformed hash can make the comparison fail.
+    memory.reserve(params.block_count())?;
+    Some(rehash_and_compare(&hash, &params, password, memory).unwrap_or(false))
 }
 
 /// Hashes a password with the parameters of `hash`, and compares the result with `hash`. Returns `None` if hashing
 /// fails.
-fn rehash_and_compare(hash: &PasswordHash, password: &Secret, memory: &mut Memory) -> Option<bool> {
-    let hash = phc::PasswordHash::new(&hash.0).ok()?;
+fn rehash_and_compare(
+    hash: &phc::PasswordHash,
+    params: &Params,
+    password: &Secret,
+    memory: &mut Memory,
+) -> Option<bool> {
     let algorithm = Algorithm::try_from(hash.algorithm.as_str()).ok()?;
     let version = hash.version.map_or(Ok(Version::default()), Version::try_from).ok()?;
-    let params = Params::try_from(&hash).ok()?;
-    let computed = memory.hash(algorithm, version, &params, password, hash.salt.as_ref()?)?;
+    let computed = memory.hash(algorithm, version, params, password, hash.salt.as_ref()?)?;
     // `Output` compares in constant time.
     Some(computed == hash.hash?)
 }
