@@ -6,4 +6,5 @@ mod kmu_options;
 mod quorum_keys;
 mod rejected_keys;
 mod signatures;
+mod trusted_keys;
 mod wrapped_keys;
