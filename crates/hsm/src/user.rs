@@ -293,8 +293,8 @@ impl Hsm {
     }
 
     pub(super) fn forget_failures(&mut self, id: UserId) {
-        // After `get_mut`, `has_keys_and_users_of` reports a change, and replication hashes all keys again. Most logins
-        // have no failures to forget, and must not cost that.
+        // Any call of `get_mut` makes `has_keys_and_users_of` report a change, so that replication hashes all keys
+        // again. Most logins have no failures to forget, so check that first.
         let has_failures = self.users.get(&id).is_some_and(|user| user.failures > 0);
         if has_failures && let Some(user) = self.users.get_mut(&id) {
             user.failures = 0;

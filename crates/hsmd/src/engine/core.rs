@@ -175,7 +175,8 @@ impl Core {
                 self.store.spawn(work);
             }
             Job::StoreFailed(error) => {
-                // The recovery continues from the stored state, so no deferred decision may be left for later.
+                // The recovery replaces the HSM with the stored one, so deferred decisions must be written before it
+                // starts. If that write fails, it starts the recovery itself.
                 self.write_deferred();
                 if self.recovery.is_none() {
                     self.start_recovery(&error);

@@ -4,8 +4,8 @@
 //! be merged with this HSM's key. The member writes an audit record each time that it sends a key, so fetching a blocked
 //! key in every exchange would flood that member's log.
 //!
-//! This HSM therefore keeps the member's offer in memory, only to test whether the obstacle is gone. It then fetches the
-//! key again, because a client may have changed the key meanwhile.
+//! This HSM therefore keeps the member's offer in memory, and uses it only to test whether the obstacle is gone. Once
+//! the obstacle is gone, this HSM fetches the key again, because a client may have changed the key meanwhile.
 
 use std::collections::BTreeMap;
 
@@ -42,8 +42,8 @@ impl BlockedKeys {
         Self(blocked)
     }
 
-    /// Returns the keys that are still blocked in this state of the HSM. If a full HSM now has room for one key, only
-    /// one key is left out.
+    /// Returns the keys that are still blocked in this state of the HSM. If a full HSM now has room for one key, all
+    /// but one of the keys that wait for capacity stay blocked.
     pub(super) fn still_blocked_in(&self, hsm: &Hsm) -> Self {
         // The time is only for the audit records among the events, and the events are dropped.
         const ANY_TIME: u64 = 0;
@@ -52,7 +52,8 @@ impl BlockedKeys {
         Self::among(offers, &outcome)
     }
 
-    /// Forgets the keys that are no longer wanted, or that are wanted in another version.
+    /// Forgets the offers that are outdated. `wanted` has the member's current version of each key that this HSM still
+    /// has to take from the member.
     pub(super) fn retain_wanted(&mut self, wanted: &BTreeMap<KeyHandle, Version>) {
         self.0.retain(|handle, (offer, _)| wanted.get(handle) == Some(&offer.version));
     }
