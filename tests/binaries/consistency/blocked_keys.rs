@@ -2,6 +2,9 @@
 
 use std::fs;
 
+use hsm::{Event, MAX_KEYS, OfferedKey};
+use hsmd::storage::directory::HsmDirectory;
+use protocol::key::{HANDLES_PER_NODE, KeyHandle};
 use serde_json::Value;
 use testutils::cluster::Cluster;
 use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
@@ -19,11 +22,11 @@ fn a_key_that_waits_for_a_user_is_sent_once_in_each_version() {
         cluster.play(&format!("loginHSM CU alice {password}\n")).with_code(code);
         replicate_another_key(&cluster, 0, &second);
     }
-    assert_eq!(times_sent(&cluster, 0), 1);
+    assert_eq!(times_sent(&cluster, 0, 6), 1);
     assert_eq!(second.log().matches("a newer key waits").count(), 1);
 
     cluster.play("server 0\nloginHSM CU alice crypto12\nsetAttribute 6 3 renamed\ny\n").with_code(0);
-    wait_until(|| times_sent(&cluster, 0) == 2);
+    wait_until(|| times_sent(&cluster, 0, 6) == 2);
 
     run_as_co(&cluster, "server 0\nsyncUser 4 1").with_code(0);
     wait_until(|| run_as_co(&cluster, "compareHSM").code == Some(0));
@@ -32,17 +35,32 @@ fn a_key_that_waits_for_a_user_is_sent_once_in_each_version() {
 #[test]
 fn a_key_that_waits_for_a_handle_arrives_when_the_session_key_ends() {
     let (cluster, first) = start_hsm_that_has_forgotten_key_6();
-    let servers = cluster.servers();
-    cluster.write_servers(&servers[..1]);
-    let mut session = Process::start(&mut kmu(&[utf8(&cluster.config())]));
-    session.send("loginHSM -u CU -s alice -p crypto12\ngenSymKey -t 31 -s 32 -l brief -sess\n");
-    session.wait_for("Key Handle: 6");
+    let session = hold_session_key(&cluster, 0);
     let _second = cluster.run_hsm(1);
     first.wait_for_log("a newer key waits");
 
     session.kill();
     first.wait_for_log(REPLICATED);
-    assert_eq!(times_sent(&cluster, 1), 2);
+    assert_eq!(times_sent(&cluster, 1, 6), 2);
+}
+
+#[test]
+fn a_full_hsm_fetches_only_the_keys_for_which_it_gets_room() {
+    let cluster = cluster_with_room_for_two_keys();
+    let _first = cluster.run_hsm(0);
+    let second = cluster.run_hsm(1);
+    let [one_session, other_session] = [hold_session_key(&cluster, 1), hold_session_key(&cluster, 1)];
+    run_on(&cluster, 0, "genECCKeyPair -i 2 -l pair");
+    wait_until(|| second.log().matches("a newer key waits").count() == 2);
+    let times_pair_sent = || [7, 8].map(|handle| times_sent(&cluster, 0, handle));
+
+    one_session.kill();
+    second.wait_for_log(REPLICATED);
+    assert_eq!(times_pair_sent(), [2, 1]);
+
+    other_session.kill();
+    wait_until(|| second.log().matches(REPLICATED).count() == 2);
+    assert_eq!(times_pair_sent(), [2, 2]);
 }
 
 #[test]
@@ -53,7 +71,7 @@ fn a_key_that_cannot_be_merged_is_sent_once() {
     first.wait_for_log("changed on both HSMs");
 
     replicate_another_key(&cluster, 1, &first);
-    assert_eq!(times_sent(&cluster, 1), 1);
+    assert_eq!(times_sent(&cluster, 1, 6), 1);
 }
 
 /// Starts HSM 0 from an older copy of its store, so that it assigns handle 6 again. HSM 1 has key 6, and is stopped.
@@ -72,6 +90,40 @@ fn start_hsm_that_has_forgotten_key_6() -> (Cluster, Process) {
     (cluster, first)
 }
 
+/// Returns two stopped HSMs that are almost full of copies of key 6. The copies are written directly to the stores,
+/// because a client would take too long to create them.
+fn cluster_with_room_for_two_keys() -> Cluster {
+    let cluster = Cluster::activated(2);
+    let daemon = cluster.run();
+    run_as_co(&cluster, "createUser CU alice crypto12\ny").with_code(0);
+    singlecmd(&cluster, "genSymKey -t 31 -s 32 -l filler").with_code(0);
+    drop(daemon);
+
+    for name in ["hsm0", "hsm1"] {
+        let HsmDirectory { mut store, hsm, .. } = HsmDirectory::open(&cluster.path(name)).unwrap();
+        let original = hsm.offer(&[KeyHandle(6)]).remove(0);
+        // Neither HSM assigns the handles of node 2.
+        let handles = (2 * HANDLES_PER_NODE..).map(KeyHandle).take(MAX_KEYS - 3);
+        let copies = handles.map(|handle| OfferedKey { handle, ..original.clone() });
+        let mut events = hsm.replicate_keys(copies.collect(), 0).events;
+        events.retain(|event| matches!(event, Event::KeyFollowed { .. }));
+        store.commit(&[&events]).unwrap();
+    }
+    cluster.set_replication_interval(Some(1));
+    cluster
+}
+
+/// Creates a session key on only one HSM. The key lasts as long as the returned process.
+fn hold_session_key(cluster: &Cluster, node: usize) -> Process {
+    let servers = cluster.servers();
+    cluster.write_servers(&servers[node..=node]);
+    let mut session = Process::start(&mut kmu(&[utf8(&cluster.config())]));
+    session.send("loginHSM -u CU -s alice -p crypto12\ngenSymKey -t 31 -s 32 -l brief -sess\n");
+    session.wait_for("Key Handle: ");
+    cluster.write_servers(&servers);
+    session
+}
+
 /// Creates a key on one HSM, and waits for the end of the exchange in which the `receiver` takes the key.
 fn replicate_another_key(cluster: &Cluster, node: usize, receiver: &Process) {
     let exchanges = || receiver.log().matches(REPLICATED).count();
@@ -88,11 +140,11 @@ fn run_on(cluster: &Cluster, node: usize, command: &str) {
     cluster.write_servers(&servers);
 }
 
-/// Returns how often an HSM has sent key 6 to the other HSM. The audit records of replication have session 0.
-fn times_sent(cluster: &Cluster, node: usize) -> usize {
+/// Returns how often an HSM has sent a key to the other HSM. The audit records of replication have session 0.
+fn times_sent(cluster: &Cluster, node: usize, handle: u32) -> usize {
     let directory = cluster.path(&format!("hsm{node}"));
     let log = run(&mut hsmd(&["audit", "--json", utf8(&directory)]), "").with_code(0).stdout;
     let records = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let exports = records.filter(|record| record["command"] == "CN_EXTRACT_MASKED_OBJECT_USER");
-    exports.filter(|record| record["key"] == 6 && record["session"] == 0).count()
+    exports.filter(|record| record["key"] == handle && record["session"] == 0).count()
 }
