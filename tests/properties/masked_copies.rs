@@ -3,7 +3,7 @@
 use hsm::{CopiedKey, CopiedObject, CopiedUser, Event, FingerprintCache, Key, MAX_KEYS, PasswordHash};
 use protocol::Refusal;
 use protocol::attribute::Attribute;
-use protocol::key::{DeleteKey, GenerateKey, KeyHandle, Template};
+use protocol::key::{DeleteKey, GenerateKey, KeyHandle, SetKeyQuorum, Template};
 use protocol::masked::{
     Difference, ExtractUser, HandleChoice, InsertKey, InsertOutcome, InsertUser, MaskedObject, OnConflict,
 };
@@ -93,6 +93,23 @@ fn a_copy_with_fewer_approvals_is_older() {
         );
         assert!(insert(&mut sim, &with(1, 0), OnConflict::Compare).is_ok());
     }
+}
+
+#[test]
+fn a_key_that_gets_its_quorum_later_starts_at_the_approvals_of_its_value() {
+    let mut sim = Simulation::new();
+    let key = sim.generate_aes(ALICE);
+    sim.share(ALICE, key, &[BOB]);
+    let plain = sim.mask(ALICE, key).unwrap();
+    let with = |approved| altered(&plain, |copied| (copied.m_value, copied.approved) = (2, approved));
+    insert(&mut sim, &with(3), OnConflict::Replace).unwrap();
+    sim.send(ALICE, DeleteKey { handle: key }).unwrap();
+
+    insert(&mut sim, &plain, OnConflict::Compare).unwrap();
+    sim.send(ALICE, SetKeyQuorum { handle: key, m: 2 }).unwrap();
+    let copy = sim.mask(OFFICER, key).unwrap();
+    assert_eq!(insert(&mut sim, &copy, OnConflict::Compare), Ok(InsertOutcome::Equal(key)));
+    assert_eq!(insert(&mut sim, &with(2), OnConflict::Compare), Err(Refusal::CopyIsOlder));
 }
 
 /// The owner inserts the copy, because an officer may lift the guard.
