@@ -6,12 +6,13 @@
 
 use super::line::Line;
 use super::source::Command;
-use super::state::{Origin, PasswordUse, State, User, identity, is_same_user};
+use super::state::{Origin, PasswordUse, State};
+use super::users::{Place, User, identity, is_same_user};
 use super::words::{Words, attribute, role};
 use super::{Rewrite, no_translation_reason};
 use crate::command_log::is_masked;
 use hsm::FIRST_PASSWORD;
-use protocol::user::UserType;
+use protocol::user::{UserId, UserType};
 
 /// A `--max-items` value above any HSM's capacity, because the old commands list all keys.
 pub(super) const ALL_KEYS: &str = "20000";
@@ -166,7 +167,7 @@ fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut St
     let line = |command| Line::new(command).with("--username", user_name).with("--role", role);
     if name == "deleteUser" {
         state.assume_exists(&user, None);
-        state.users.retain(|_, known| !is_same_user(known, &user));
+        state.users.forget(&state.place(), &user);
         return vec![line("user delete")];
     }
 
@@ -248,6 +249,11 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
         let Some(role) = role(user_type) else {
             return state.record_gap("cloudhsm-cli has no role for this type of user");
         };
+        // The copy has the same ID, and replaces the user who had that ID on the destination.
+        if let Ok(id) = words.required("user-id").parse() {
+            let place = Place { server: Some(destination), ..state.place() };
+            state.users.record(UserId(id), place, (user_type, user_name.clone()));
+        }
         Line::new("user replicate").with("--username", &user_name).with("--role", role)
     };
     let line = line.with("--source-cluster-id", &state.setting(Origin::Cluster(source)));

@@ -142,9 +142,13 @@ const PRIVATE_QUORUM: [&str; 2] = ["--manage-private-key-quorum-value", "--use-p
 
 /// Returns the attributes of a new key, with each of the `uses` set to true. The uses are spelled out because the old
 /// tool allows them by default, and `cloudhsm-cli` does not.
-fn attributes(uses: &[&str], class: &str, words: &Words<'_>) -> Vec<String> {
+fn attributes(uses: &[&str], class: &str, words: &Words<'_>, state: &mut State) -> Vec<String> {
     let mut attributes: Vec<String> = uses.iter().map(|name| format!("{name}=true")).collect();
-    attributes.extend(words.value("-id").map(id_attribute));
+    if let Some(id) = words.value("-id") {
+        attributes.push(id_attribute(id));
+        state.note =
+            Some("cloudhsm-cli accepts an id that is in use, so a second run creates a duplicate key");
+    }
     if class != PUBLIC && words.has("-nex") {
         attributes.push("extractable=false".to_owned());
     }
@@ -166,7 +170,7 @@ fn symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     };
     let line = Line::new("key generate-symmetric").and([kind]).with("--label", words.text("-l"));
     let line = line.with("--key-length-bytes", words.required("-s")).and(["--attributes"]);
-    with_key_options(line.and(attributes(uses, SECRET, words)), words, state, QUORUM)
+    with_key_options(line.and(attributes(uses, SECRET, words, state)), words, state, QUORUM)
 }
 
 /// Completes a line that generates a key pair, with the labels, attributes and options of both keys.
@@ -177,9 +181,9 @@ fn pair(
     state: &mut State,
 ) -> Vec<Line> {
     let line = line.with("--public-label", words.text("-l")).with("--private-label", words.text("-l"));
-    let line = line.and(["--public-attributes"]).and(attributes(public_uses, PUBLIC, words));
+    let line = line.and(["--public-attributes"]).and(attributes(public_uses, PUBLIC, words, state));
     with_key_options(
-        line.and(["--private-attributes"]).and(attributes(private_uses, PRIVATE, words)),
+        line.and(["--private-attributes"]).and(attributes(private_uses, PRIVATE, words, state)),
         words,
         state,
         PRIVATE_QUORUM,
@@ -234,7 +238,11 @@ fn import(words: &Words<'_>, state: &mut State) -> Vec<Line> {
         }
     };
     let line = Line::new("key import pem").with("--path", file).with("--label", words.text("-l"));
-    vec![line.with("--key-type-class", class).and(["--attributes"]).and(attributes(uses, PUBLIC, words))]
+    vec![
+        line.with("--key-type-class", class)
+            .and(["--attributes"])
+            .and(attributes(uses, PUBLIC, words, state)),
+    ]
 }
 
 /// Starts a wrap or unwrap line with the mechanism and its options.
@@ -294,7 +302,7 @@ fn unwrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     };
     let line = state.with_key(line, "--filter", words.text("-w")).with("--data-path", words.text("-f"));
     let line = line.with("--label", words.text("-l")).with("--key-type-class", kind).and(["--attributes"]);
-    with_key_options(line.and(attributes(uses, class, words)), words, state, QUORUM)
+    with_key_options(line.and(attributes(uses, class, words, state)), words, state, QUORUM)
 }
 
 /// Translates `sign` or `verify`, whose `-m` selects both the scheme and the hash function.

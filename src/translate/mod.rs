@@ -14,6 +14,7 @@ pub mod proof;
 mod source;
 mod state;
 mod status;
+mod users;
 mod variable;
 mod words;
 
@@ -75,6 +76,12 @@ pub struct Step {
     pub new: Rewrite,
     /// The marker of the variable that holds the command's password.
     password: Option<String>,
+    /// The server that the old command goes to, in server mode.
+    server: Option<usize>,
+    /// How the new lines differ from the old command, if that needs only a comment in the new script.
+    note: Option<&'static str>,
+    /// What the translation has assumed, for standard error.
+    warnings: Vec<String>,
 }
 
 /// The replacement for an old command.
@@ -133,7 +140,8 @@ impl Translation {
             sources.iter().flat_map(|source| source.text.split(|character| !is_name_character(character)));
         // The new script's variables must not collide with the old scripts' variables, so they avoid every word.
         let names = words.map(str::to_owned).collect();
-        let mut state = State { names, setup, users: options.users.clone(), ..State::default() };
+        let mut state = State { names, setup, ..State::default() };
+        state.users.on_hsms.clone_from(&options.users);
         let mut translated =
             |source: &Source| source.sessions.iter().map(|item| translate(item, &mut state)).collect();
         Self { sessions: sources.iter().map(&mut translated).collect(), sources, state }
@@ -158,6 +166,17 @@ impl Translation {
         found
     }
 
+    /// Returns the assumptions that the user should verify, in the form of [`Self::unresolved`].
+    pub(crate) fn warnings(&self) -> Vec<(usize, usize, &str)> {
+        let mut found = Vec::new();
+        for (script, _, session) in self.all_sessions() {
+            for step in &session.steps {
+                found.extend(step.warnings.iter().map(|warning| (script, step.number, warning.as_str())));
+            }
+        }
+        found
+    }
+
     /// Iterates over all sessions, each with its script's index and its translation.
     fn all_sessions(&self) -> impl Iterator<Item = (usize, &Session, &Translated)> {
         let scripts = self.sources.iter().zip(&self.sessions).enumerate();
@@ -169,6 +188,7 @@ impl Translation {
 
 fn translate(session: &Session, state: &mut State) -> Translated {
     state.login = None;
+    state.config.clone_from(&session.config);
     state.selected_server = None;
     state.servers = servers(session);
     let config = session.config.clone().map(|path| state.setting(Origin::Config(path)));
@@ -177,7 +197,8 @@ fn translate(session: &Session, state: &mut State) -> Translated {
     let step = |command: &Command| {
         let name = session.tool.command(&command.line);
         let earlier_passwords = state.passwords.len();
-        state.users.extend(command.observed.users.clone());
+        let server = state.selected_server;
+        state.learn_users(&command.observed);
         let new = match session.tool {
             _ if command.is_comment() => Rewrite::Same(Vec::new()),
             _ if has_quit => Rewrite::Needless("the session has ended before it"),
@@ -191,6 +212,9 @@ fn translate(session: &Session, state: &mut State) -> Translated {
             name,
             new,
             password: state.passwords.get(earlier_passwords).map(|(_, marker)| marker.clone()),
+            server,
+            note: state.note.take(),
+            warnings: std::mem::take(&mut state.warnings),
         }
     };
     let steps = session.commands.iter().map(step).collect();

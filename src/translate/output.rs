@@ -18,21 +18,37 @@ const STOP: &str =
 
 const REDACTED_COMMENT: &str = "# (a comment that may hold a password)";
 
+/// The shell code that replaces one old script.
+struct Rendered {
+    text: String,
+    /// Whether the code contains an `exit`, which would also skip the scripts that follow.
+    has_exit: bool,
+}
+
 impl Translation {
     /// Returns the translation as a shell script.
     #[must_use]
     pub fn shell_script(&self) -> String {
-        let bodies = self.sources.iter().zip(&self.sessions).map(|(source, sessions)| match &source.shell {
-            Some(shell) => spliced(source, shell, sessions),
-            None => plain(source, sessions),
-        });
-        let body: String = bodies.collect();
-        let (shebang, body) = match body.split_once('\n') {
-            Some((first, rest)) if first.starts_with("#!") => (first, rest),
-            _ => ("#!/bin/sh", body.as_str()),
-        };
+        let mut shebang = "#!/bin/sh".to_owned();
+        let mut body = String::new();
+        for (index, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
+            let Rendered { mut text, has_exit } = match &source.shell {
+                Some(shell) => Rendered { text: spliced(source, shell, sessions), has_exit: shell.has_exit },
+                None => plain(source, sessions),
+            };
+            if index == 0
+                && let Some((first_line, rest)) = text.split_once('\n')
+                && first_line.starts_with("#!")
+            {
+                shebang = first_line.to_owned();
+                text = rest.to_owned();
+            }
+            let is_followed = index + 1 < self.sources.len();
+            body += &if has_exit && is_followed { in_subshell(&text) } else { text };
+        }
+
         let stop = if self.unresolved().is_empty() { "" } else { STOP };
-        format!("{shebang}\n{stop}{}{body}", self.prelude(body))
+        format!("{shebang}\n{stop}{}{body}", self.prelude(&body))
     }
 
     /// Returns the lines that check the required variables and define the functions that `body` uses.
@@ -63,25 +79,47 @@ impl Variable {
     }
 }
 
-/// Renders a script that consists only of the sessions.
-fn plain(source: &Source, sessions: &[Translated]) -> String {
-    let todos = source.marked.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
-    let calls = source.sessions.iter().zip(sessions).map(|(old, new)| {
-        let has_only_comments = new.steps.iter().all(|step| step.new == Rewrite::Same(Vec::new()));
-        if has_only_comments { body(old, new, "") } else { call(old, new, "") }
-    });
-    todos.chain(calls).collect()
+/// Wraps a script so that its `exit` ends only that script. If the script fails, no later script runs.
+fn in_subshell(script: &str) -> String {
+    // The shorter `( … ) || exit` would turn off a `set -e` inside the parentheses.
+    format!("(\n{script})\ncli_status=$?\n[ \"$cli_status\" -eq 0 ] || exit \"$cli_status\"\n")
 }
 
-/// Renders the statement that runs a session, without the surrounding shell code. `sudo` is `"sudo "` or empty.
-pub(super) fn call(old: &Session, new: &Translated, sudo: &str) -> String {
+/// Renders a script that consists only of the sessions.
+///
+/// A shell script exits with the status of its last command. So a script with several calls remembers a failure, goes
+/// on as the old tools do, and exits with that failure's status.
+fn plain(source: &Source, sessions: &[Translated]) -> Rendered {
+    let needs_call = |new: &Translated| new.steps.iter().any(|step| step.new != Rewrite::Same(Vec::new()));
+    let has_several_calls = sessions.iter().filter(|new| needs_call(new)).count() > 1;
+    let on_failure = if has_several_calls { " || cli_status=$?" } else { "" };
+
+    let todos = source.marked.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
+    let calls = source
+        .sessions
+        .iter()
+        .zip(sessions)
+        .map(|(old, new)| if needs_call(new) { call(old, new, on_failure) } else { body(old, new, "") });
+    let mut text: String = todos.chain(calls).collect();
+    if has_several_calls {
+        text = format!("cli_status=0\n{text}exit \"$cli_status\"\n");
+    }
+    Rendered { text, has_exit: has_several_calls }
+}
+
+/// Renders the statement that runs a session, without `sudo` and the surrounding shell code. `on_failure` is empty, or
+/// has the form ` || COMMAND`.
+pub(super) fn call(old: &Session, new: &Translated, on_failure: &str) -> String {
+    let without_sudo = "";
     let end = match &old.call {
-        Some(ToolCall { document: None, .. }) => return format!("{}\n", pipeline(new, sudo)),
+        Some(ToolCall { document: None, .. }) => {
+            return format!("{}{on_failure}\n", pipeline(new, without_sudo));
+        }
         Some(ToolCall { document: Some(document), .. }) => document.delimiter.as_str(),
         // The session does not come from a shell script.
         None => "END",
     };
-    format!("{} <<{end}\n{}{end}\n", program(new, sudo), body(old, new, IN_HERE_DOCUMENT))
+    format!("{} <<{end}{on_failure}\n{}{end}\n", program(new, without_sudo), body(old, new, IN_HERE_DOCUMENT))
 }
 
 /// Renders the old shell script with each call replaced in place.
@@ -161,10 +199,10 @@ fn pipeline(new: &Translated, sudo: &str) -> String {
 }
 
 /// Returns the comment that explains a step. It cites the old line by number, because the line may contain a password.
-fn comment(Step { number, name, new, .. }: &Step) -> Option<String> {
+fn comment(Step { number, name, new, note, .. }: &Step) -> Option<String> {
     let name = name.map(|name| format!("{name}: ")).unwrap_or_default();
     match new {
-        Rewrite::Same(_) => None,
+        Rewrite::Same(_) => note.map(|note| format!("# line {number}: {name}{note}")),
         Rewrite::Needless(reason) => Some(format!("# line {number}: {name}{reason}")),
         Rewrite::Lost(_, reason) => Some(todo(*number, &format!("{name}{reason}"))),
     }

@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::line::Line;
-use super::source::Command;
+use super::source::{Command, Observed};
+use super::users::{KnownUsers, Lookup, Place, User, identity, is_same_user};
 use super::variable::{
     expansions, has_variable, is_identifier, is_name_character, marker, pieces, substitute,
 };
@@ -35,9 +36,6 @@ pub(super) enum Origin {
     /// The ID of this server's cluster.
     Cluster(usize),
 }
-
-/// A user's type and name. The name may contain variables.
-pub(super) type User = (UserType, String);
 
 /// What a command does with its password.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -67,7 +65,7 @@ pub(super) struct State {
     /// The text of the setup scripts, plus the labels that the scripts give to existing keys. If a label is a word of
     /// this text, an existing key may have that label.
     pub(super) setup: String,
-    pub(super) users: BTreeMap<UserId, User>,
+    pub(super) users: KnownUsers,
     pub(super) variables: Vec<Variable>,
     /// The names of reusable variables, by the [identity](Origin::identity) of their origins.
     pub(super) by_origin: BTreeMap<String, String>,
@@ -83,12 +81,18 @@ pub(super) struct State {
     /// The [`identity`] of each user who has already been created or assumed.
     pub(super) known_users: BTreeSet<String>,
     pub(super) login: Option<User>,
+    /// The session's configuration file, or `None` for the default.
+    pub(super) config: Option<String>,
     /// The server that the old script has selected with `server N`, to which its commands then go.
     pub(super) selected_server: Option<usize>,
     /// The servers that the session copies from or to. If there are any, each line names its cluster.
     pub(super) servers: Vec<usize>,
     /// The reasons why the current command's translation is incomplete.
     pub(super) gaps: Vec<String>,
+    /// The comment for the current command's translation.
+    pub(super) note: Option<&'static str>,
+    /// The assumptions behind the current command's translation.
+    pub(super) warnings: Vec<String>,
     /// Whether a trial run of the old script on a development cluster could resolve a gap.
     pub(super) needs_trial_run: bool,
 }
@@ -202,20 +206,46 @@ impl State {
         }
     }
 
-    /// Looks up a user by ID, and records a gap if it is unknown.
+    /// Returns the HSMs that the current command goes to.
+    pub(super) fn place(&self) -> Place {
+        Place { config: self.config.clone(), server: self.selected_server }
+    }
+
+    /// Records the users that were seen with the current command.
+    pub(super) fn learn_users(&mut self, observed: &Observed) {
+        self.users.on_hsms.extend(observed.users_in_trial.clone());
+        for row in &observed.listed_users {
+            let place = Place { server: row.server.or(self.selected_server), ..self.place() };
+            self.users.record(row.id, place, row.user.clone());
+        }
+    }
+
+    /// Looks up a user by ID, and records a gap if the ID is unknown or means several users.
     pub(super) fn user(&mut self, id: &str) -> Option<User> {
         let Ok(id) = id.trim().parse().map(UserId) else {
             self.record_gap("a user must be given by id");
             return None;
         };
-        let known = self.users.get(&id).cloned();
-        if known.is_none() {
-            self.needs_trial_run = true;
-            self.record_gap(format!(
-                "the name of user {id} is not known: pass --config FILE, {HOW_TO_RESOLVE}"
-            ));
+        match self.users.find(id, &self.place()) {
+            Lookup::Known(user) => Some(user),
+            Lookup::ListedElsewhere((user_type, name)) => {
+                self.warnings.push(format!(
+                    "user {id} is taken to be {user_type} {name}, from the listing of another server or configuration"
+                ));
+                Some((user_type, name))
+            }
+            Lookup::Ambiguous => {
+                self.record_gap(format!("the servers list different users with the ID {id}"));
+                None
+            }
+            Lookup::Unknown => {
+                self.needs_trial_run = true;
+                self.record_gap(format!(
+                    "the name of user {id} is not known: pass --config FILE, {HOW_TO_RESOLVE}"
+                ));
+                None
+            }
         }
-        known
     }
 
     /// Resolves the comma-separated IDs of the CUs that a key is shared with to their names.
@@ -293,16 +323,6 @@ impl State {
             handle.parse::<u32>().map_or_else(|_| handle.to_owned(), |handle| format!("{handle:#x}"));
         line.and([option.to_owned(), format!("key-reference={reference}")])
     }
-}
-
-pub(super) fn is_same_user(one: &User, other: &User) -> bool {
-    identity(one) == identity(other)
-}
-
-/// Returns a text that is equal for two mentions of the same user. Names are compared without letter case, unless they
-/// contain a variable.
-pub(super) fn identity((user_type, name): &User) -> String {
-    format!("{user_type} {}", if has_variable(name) { name.clone() } else { name.to_ascii_lowercase() })
 }
 
 impl Origin {

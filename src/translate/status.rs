@@ -3,12 +3,14 @@
 //! For example, `findSingleKey` fails for a missing key, whereas its translation `key list` succeeds.
 
 use super::source::{Command, Session};
-use super::state::{State, is_same_user};
+use super::state::State;
+use super::users::is_same_user;
 use super::words::Words;
 use protocol::user::UserType;
 
 /// The commands that never fail, or fail for the same reasons as their translations. Any other command needs an arm in
-/// [`hidden_failure`].
+/// [`hidden_failure`]. There is one exception, which gets a comment in the new script: only the old commands refuse to
+/// create a second key with the same `-id`.
 const SAME_FAILURES: &str = "changePswd createUser deleteKey deleteUser enable_e2e exportPubKey findKey genECCKeyPair \
     genRSAKeyPair genSymKey getCaviumPrivKey getHSMInfo importPubKey listAttributes listECCCurveIds listTokens listUsers \
     loginStatus logoutHSM quit setAttribute setMValue shareKey syncKey syncUser unWrapKey verify wrapKey";

@@ -76,6 +76,9 @@ impl TranslateArguments {
         };
         let texts: Vec<&str> = scripts.iter().map(|script| script.saved.text.as_str()).collect();
         let translation = Translation::new(&texts, &options)?;
+        for (script, number, warning) in translation.warnings() {
+            report_line(&scripts, script, number, &format!("warning: {warning}"));
+        }
         let unresolved = translation.unresolved();
         unresolved
             .iter()

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::preparation::PreparedCluster;
-use crate::translate::state::is_same_user;
+use crate::translate::users::is_same_user;
 use hsm::{Hsm, Key, User};
 use hsmd::storage::password::{Hasher, Memory};
 use hsmd::storage::settings::HashCost;

@@ -85,7 +85,7 @@ pub(super) fn retranslate(mut first: Translation, options: &Options) -> Result<T
             if command.observed.handles.is_empty() {
                 command.observed.handles = run.handles;
             }
-            command.observed.users = run.users.into_iter().chain(command.observed.users.clone()).collect();
+            command.observed.users_in_trial = run.users;
         }
         Ok(Translation::of_sources(first.sources, options))
     })

@@ -50,8 +50,8 @@ pub(super) fn run(
         values.chain(config_variables.map(|variable| (variable.name.as_str(), &config))).chain(overrides);
     let assignments: String = values.map(|(name, value)| format!("{name}={}\n", quoted(value))).collect();
 
-    let without_sudo = "";
-    let call = call(session, translated, without_sudo);
+    let on_failure = "";
+    let call = call(session, translated, on_failure);
     let mut script = NamedTempFile::new()?;
     write!(
         script,

@@ -13,7 +13,7 @@ use crate::outcome::Outcome;
 use crate::shell::{self, Shell, Tool};
 use crate::testbed::{SessionOptions, Site};
 use crate::translate::source::{Command, Session};
-use crate::translate::state::User;
+use crate::translate::users::User;
 use crate::translate::{Step, Translated, Translation};
 use hsm::FIRST_PASSWORD;
 use protocol::user::UserId;
@@ -24,7 +24,7 @@ pub(super) struct Run {
     pub(super) failure: Option<String>,
     /// The handles of the keys that the command created.
     pub(super) handles: Vec<u32>,
-    /// The users that existed before the command.
+    /// The users that the command's server had before the command. Outside server mode, that is server 0.
     pub(super) users: BTreeMap<UserId, User>,
 }
 
@@ -55,8 +55,10 @@ fn run_session(
 
     // `shell` is the command loop of the tool. Once the tool has quit, the remaining commands do not run.
     let run_commands = |mut shell: Option<&mut dyn Shell>| {
-        let mut run_next = || {
-            let hsm = prepared.testbed.snapshots().into_iter().next()?;
+        let mut run_next = |step: &Step| {
+            let hsms = prepared.testbed.snapshots();
+            // If the test cluster lacks the server, `server N` has failed, and the tool is not in server mode.
+            let hsm = step.server.and_then(|server| hsms.get(server)).or(hsms.first())?;
             let users =
                 hsm.users().map(|(id, user)| (id, (user.user_type, user.name.as_str().to_owned()))).collect();
             let result = shell::next_result(*shell.as_mut()?)?;
@@ -72,7 +74,8 @@ fn run_session(
         let runs = session
             .commands
             .iter()
-            .map(|command| should_run(command).then(&mut run_next).flatten())
+            .zip(&translated.steps)
+            .map(|(command, step)| if should_run(command) { run_next(step) } else { None })
             .collect();
         shell.into_iter().for_each(Shell::say_goodbye);
         runs

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::str::Chars;
 
+use super::command_line::session_with;
 use super::{MAX_VALUE, Session, Source, USE_COMMAND_LOG, numbered};
 use crate::shell::Tool;
 use crate::transcript::line::PROMPTS;
@@ -88,7 +89,7 @@ impl Interpreter {
                 if !variables.all(|variable| is_identifier(variable.name)) {
                     return None;
                 }
-                let session = Session::new(tool, config.first().copied());
+                let session = session_with(tool, config);
                 self.sessions.push(Session { returns_status: false, ..session });
                 self.typed.clear();
             }

@@ -6,6 +6,7 @@
 //!
 //! In the parsed text, a variable of the script appears as a *marker*: its name between the two characters of `MARKS`.
 
+mod command_line;
 mod expect;
 mod saved;
 mod shell;
@@ -43,6 +44,8 @@ pub(super) struct Shell {
     pub(super) constants: BTreeMap<String, String>,
     /// Whether some session may run several times, or not at all.
     pub(super) has_branches: bool,
+    /// Whether the script contains the shell's command `exit`.
+    pub(super) has_exit: bool,
     /// The byte ranges of comments that may contain a password.
     pub(super) redacted_comments: Vec<Range<usize>>,
 }
@@ -100,8 +103,18 @@ pub(super) struct Observed {
     pub(super) has_failed: bool,
     /// The handles of the keys that the command created.
     pub(super) handles: Vec<u32>,
-    /// The type and name of each user whose ID was seen with this command.
-    pub(super) users: BTreeMap<UserId, (UserType, String)>,
+    /// The users that the command's saved output shows.
+    pub(super) listed_users: Vec<ListedUser>,
+    /// The users that the command's server had in a trial run.
+    pub(super) users_in_trial: BTreeMap<UserId, (UserType, String)>,
+}
+
+/// A row of a saved `listUsers`, or a user that a command log names.
+pub(super) struct ListedUser {
+    /// The server in the heading above the row. `key_mgmt_util` and command logs have no such heading.
+    pub(super) server: Option<usize>,
+    pub(super) id: UserId,
+    pub(super) user: (UserType, String),
 }
 
 /// Whether other scripts run after a script.

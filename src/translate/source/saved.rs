@@ -1,17 +1,20 @@
 //! Parses saved sessions, which are copies of a terminal's text, and the command logs that the old tools write in the
 //! same form. The text after each prompt is a command, and the output below it shows what the command did.
 
-use super::{Command, RECONFIGURED, Session, Source, numbered};
+use super::command_line::session_started_by;
+use super::{Command, ListedUser, RECONFIGURED, Session, Source, numbered};
 use crate::command_log::{OVERLAP, PARTIAL, handles};
 use crate::shell::Tool;
 use crate::transcript::line::{answer, command, is_password_prompt, tool_of};
 use protocol::user::{UserId, UserType, is_name};
 
-/// Evidence of success and failure in the last command's output.
+/// What the last command's output has shown so far.
 #[derive(Default)]
 struct Evidence {
     success: bool,
     failure: bool,
+    /// The server whose users are being listed.
+    server: Option<usize>,
 }
 
 /// Adds the sessions in `text` to `source`, and flags the lines that prevent a translation.
@@ -93,19 +96,6 @@ fn is_reconfiguration(line: &str) -> bool {
     words.windows(2).any(is_call)
 }
 
-/// Returns the session that a shell line starts, if any.
-fn session_started_by(line: &str) -> Option<Session> {
-    let mut words = line
-        .split_ascii_whitespace()
-        .filter(|_| !line.starts_with("# "))
-        .skip_while(|word| Tool::named(word).is_none());
-    let tool = Tool::named(words.next()?)?;
-    match words.next() {
-        Some(config) if !config.starts_with('-') => Some(Session::new(tool, Some(config))),
-        _ => Some(Session::new(tool, None)),
-    }
-}
-
 impl Evidence {
     /// Reads one line of the output of `command`. Records the answers, users and handles that the line shows, and
     /// whether it reports success or failure.
@@ -119,7 +109,11 @@ impl Evidence {
             }
             return;
         }
-        command.observed.users.extend(user(line));
+        if let Some(server) = server_in_heading(line) {
+            self.server = Some(server);
+        } else if let Some((id, user)) = user(line) {
+            command.observed.listed_users.push(ListedUser { server: self.server, id, user });
+        }
         if line.starts_with('#') {
             return;
         }
@@ -132,6 +126,12 @@ impl Evidence {
         command.observed.handles.extend(new_handles);
         command.observed.has_failed = self.failure;
     }
+}
+
+/// Returns the number in a heading such as `Users on server 1(10.0.2.9):`.
+fn server_in_heading(line: &str) -> Option<usize> {
+    let rest = line.trim_start().strip_prefix("Users on server ")?;
+    rest.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
 }
 
 /// Parses a row of `listUsers`, or a log line such as `# user 4 is CU bob`.

@@ -5,6 +5,8 @@ mod generated;
 mod marked;
 mod proof;
 mod rule;
+mod status;
+mod targets;
 
 use std::collections::BTreeSet;
 use std::path::Path;

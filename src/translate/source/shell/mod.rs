@@ -98,6 +98,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     };
 
     shell.has_branches = !calls.iter().all(|(command, _)| runs_exactly_once(*command));
+    shell.has_exit = script.named("exit").next().is_some();
     shell.constants = script
         .assigned
         .iter()

@@ -1,0 +1,49 @@
+//! A translation runs all of its scripts, and hides no failure.
+
+use testutils::process::{Exited, hsmd};
+
+use super::{CMU, Case};
+
+const LOGIN: &str = "loginHSM -u CU -s alice -p crypto123";
+
+fn run_translation(case: &Case, further_scripts: &[&str]) -> Exited {
+    let new = case.translate(further_scripts).with_code(0).stdout;
+    case.run(&mut hsmd(&["exec", "--setup", "setup", "--", "sh", "-c", &new]))
+}
+
+#[test]
+fn an_exit_ends_only_its_own_script_unless_that_fails() {
+    for (ending, code) in [("exit 0", 0), ("exit 7", 7), ("set -e; false; exit 0", 1), ("false", 0)] {
+        let case = Case::new(&format!("#!/bin/bash\necho listUsers | {CMU}\n{ending}\n"))
+            .file("second", &format!("{LOGIN}\ngenSymKey -t 31 -s 16 -l second\n"));
+        assert!(case.translate(&["second"]).stdout.starts_with("#!/bin/bash\n"));
+
+        let output = run_translation(&case, &["second"]).with_code(code).stdout;
+        assert_eq!(output.contains("\"second\""), code == 0, "{ending}: {output}");
+    }
+}
+
+#[test]
+fn a_failure_above_a_change_of_tool_reaches_the_exit_code() {
+    for (user, code) in [("bob", 0), ("nobody", 1)] {
+        let case = Case::new(&format!(
+            "loginHSM CO admin password1\ndeleteUser CU {user}\n\
+             #! tool key_mgmt_util\n{LOGIN}\ngenSymKey -t 31 -s 16 -l below\n"
+        ));
+        assert!(run_translation(&case, &[]).with_code(code).stdout.contains("\"below\""));
+        run_translation(&case.file("second", "listUsers\n"), &["second"]).with_code(code);
+    }
+}
+
+#[test]
+fn a_comment_says_that_an_id_prevents_no_duplicate() {
+    let case = Case::new(&format!(
+        "{LOGIN}\ngenSymKey -t 31 -s 16 -l a -id one\nfindKey -id one\ngenECCKeyPair -i 2 -l b -id two\n"
+    ));
+    let new = case.translate(&[]).with_code(0).stdout;
+    let comments: Vec<_> = new.lines().filter(|line| line.contains("duplicate")).collect();
+
+    assert_eq!(comments.len(), 2, "{new}");
+    assert!(comments[0].starts_with("# line 2: ") && comments[1].starts_with("# line 4: "), "{new}");
+    run_translation(&case, &[]).with_code(0);
+}

@@ -1,0 +1,85 @@
+//! A translation addresses the user and the cluster that the old script did.
+
+use cloudhsm::programs::cloudhsm_mgmt_util;
+
+use super::Case;
+
+const SHARE: &str = "aws-cloudhsm>shareKey 6 4 1\nDo you want to continue(y/n)?y\n";
+
+/// Returns the start of a saved session. It lists the users of one server for each name, which is that of user 4.
+fn session(arguments: &str, names: &[&str]) -> String {
+    let mut text = format!(
+        "$ cloudhsm_mgmt_util {arguments}\naws-cloudhsm>loginHSM CU alice ********\naws-cloudhsm>listUsers\n"
+    );
+    for (server, name) in names.iter().enumerate() {
+        text +=
+            &format!("Users on server {server}(127.0.1.{server}):\n    4    CU    {name}    NO    0    NO\n");
+    }
+    text
+}
+
+#[test]
+fn an_id_means_the_user_of_the_selected_server() {
+    for (server, name) in [(0, "bob"), (1, "carol")] {
+        let copy = format!("aws-cloudhsm>server {server}\nserver{server}>syncUser 4 2\n");
+        let new = Case::new(&(session("", &["bob", "carol"]) + &copy)).translate(&[]).with_code(0);
+        assert!(new.stdout.contains(&format!("user replicate --username {name} ")), "{}", new.stdout);
+        assert_eq!(new.stderr, "");
+    }
+}
+
+#[test]
+fn a_trial_run_takes_the_users_of_the_selected_server() {
+    let setup = "createUser CU alice crypto123\n#! clone 2\ndeleteUser CU alice\n";
+    let case = Case::new("loginHSM CO admin password1\nserver 2\nsyncUser 3 0\n").file("setup", setup);
+    let new = case.translate(&["--setup", "setup"]).with_code(0).stdout;
+    assert!(new.contains("user replicate --username alice "), "{new}");
+}
+
+#[test]
+fn an_id_means_the_user_of_the_sessions_configuration() {
+    let old = session("east.cfg", &["bob"]) + &session("west.cfg", &["carol"]) + &session("east.cfg", &[]);
+    let new = Case::new(&(old + SHARE)).translate(&[]).with_code(0);
+    assert!(new.stdout.contains("--username bob "), "{}", new.stdout);
+    assert_eq!(new.stderr, "");
+}
+
+#[test]
+fn a_name_from_another_listing_is_used_with_a_warning() {
+    let old = session("west.cfg", &["carol"]) + &session("east.cfg", &[]) + SHARE;
+    let new = Case::new(&old).translate(&[]).with_code(0);
+    assert!(new.stdout.contains("--username carol ") && !new.stdout.contains("TODO"), "{}", new.stdout);
+    assert!(new.stderr.starts_with("old:9: warning: user 4 is taken to be CU carol"), "{}", new.stderr);
+}
+
+#[test]
+fn an_id_that_means_two_users_is_not_translated() {
+    Case::new(&(session("", &["bob", "bob"]) + SHARE)).translate(&[]).with_code(0);
+    let new = Case::new(&(session("", &["bob", "carol"]) + SHARE)).translate(&[]).with_code(4);
+    assert!(new.stderr.contains("the servers list different users with the ID 4"), "{}", new.stderr);
+}
+
+#[test]
+fn no_option_hides_the_configuration_of_a_saved_session() {
+    let mut all = ["--timeout=5", "-yf users.txt", "< users.txt 2>log"].map(str::to_owned).to_vec();
+    for option in cloudhsm_mgmt_util::command().get_arguments() {
+        let value = if option.get_action().takes_values() { "'a value'" } else { "" };
+        all.extend(option.get_long().map(|name| format!("--{name} {value}")));
+        all.extend(option.get_short().map(|name| format!("-{name} {value}")));
+    }
+
+    for options in all {
+        let new = Case::new(&session(&format!("{options} staging.cfg"), &[])).translate(&[]).with_code(0);
+        assert!(new.stdout.contains("--config \"$CLI_CONFIG_STAGING\""), "{options}: {}", new.stdout);
+    }
+}
+
+#[test]
+fn no_other_word_is_taken_for_a_configuration() {
+    for arguments in
+        ["--dev 2", "--dev --setup s.txt", "--dev < in | tee out", "-y \"$CLOUDHSM_CONSOLE_CONFIG\" # test"]
+    {
+        let new = Case::new(&session(arguments, &[])).translate(&[]).with_code(0).stdout;
+        assert!(new.contains("\ncloudhsm-cli interactive"), "{arguments}: {new}");
+    }
+}
