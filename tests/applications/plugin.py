@@ -53,3 +53,60 @@ def test_markers_override_the_configuration_and_variables_are_restored(pytester:
             assert os.environ["CLOUDHSM_CONFIG_FILENAME"] == cloudhsm_session.env["CLOUDHSM_CONFIG_FILENAME"]
     """)
     pytester.runpytest_subprocess("-p", "pytest_cloudhsm").assert_outcomes(passed=3)
+
+
+def test_the_most_specific_marker_wins(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("""
+        import pytest
+
+        winner = pytest.mark.cloudhsm(nodes=1)
+        pytestmark = loser = pytest.mark.cloudhsm(nodes=3)
+
+        def check(cluster):
+            output = cluster.run("cloudhsm_mgmt_util", cluster.console_config, input="quit")
+            assert output.count("Connected to server") == 1
+
+        class Base:
+            pytestmark = loser
+
+            def test_inherited(self, cloudhsm):
+                check(cloudhsm)
+
+        @loser
+        @winner
+        class TestSubclass(Base):
+            pass
+
+        @loser
+        @pytest.mark.parametrize("unused", [pytest.param(0, marks=winner)])
+        def test_parameter(cloudhsm, unused):
+            check(cloudhsm)
+
+        @loser
+        @winner
+        def test_inner_decorator(cloudhsm):
+            check(cloudhsm)
+    """)
+    pytester.runpytest_subprocess("-p", "pytest_cloudhsm").assert_outcomes(passed=3)
+
+
+def test_a_marker_that_the_session_cluster_does_not_meet_is_a_warning(pytester: pytest.Pytester) -> None:
+    pytester.makeini("[pytest]\ncloudhsm_hsm_type = hsm2m.medium\ncloudhsm_mode = NON_FIPS")
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.mark.cloudhsm(hsm_type="hsm2m.medium", mode="FIPS")
+        def test_differs(cloudhsm_session):
+            pass
+
+        @pytest.mark.cloudhsm(nodes=2, mode="NON_FIPS")
+        def test_agrees(cloudhsm_session):
+            pass
+
+        @pytest.mark.cloudhsm(nodes=1)
+        def test_has_both(cloudhsm, cloudhsm_session):
+            pass
+    """)
+    result = pytester.runpytest_subprocess("-p", "pytest_cloudhsm")
+    result.assert_outcomes(passed=3, warnings=1)
+    result.stdout.fnmatch_lines(["*::test_differs", "*ignores the marker's mode='FIPS': *"])

@@ -35,7 +35,7 @@ class ClusterError(Exception):
 
 
 class ClusterWarning(UserWarning):
-    """What `hsmd exec` reported, such as requests that AWS CloudHSM would have rejected."""
+    """What `hsmd exec` reported, such as requests that AWS CloudHSM would have rejected, or an ignored marker."""
 
 
 @dataclass(frozen=True)
