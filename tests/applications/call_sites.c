@@ -1,4 +1,4 @@
-/* Uses the library from every place where a C program may: exit handlers, destructors and threads with small stacks.
+/* Uses the library from every place where a C program may: exit handlers, destructors, small stacks and coroutines.
  * Each line is a place and the first return value that was not the expected one, or 0. The arguments: the library and a
  * PIN. */
 #include <dlfcn.h>
@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <ucontext.h>
 
 typedef unsigned long number;
 typedef struct { number type; void *value; number length; } attribute;
@@ -68,6 +70,20 @@ static void on_thread(void *(*start)(void *), void *argument, size_t stack) {
     pthread_join(thread, NULL);
 }
 
+static void coroutine(void) { use("coroutine"); }
+
+/* The stack has the size of OpenSSL's asynchronous jobs. The memory below it is inaccessible, so an overflow crashes. */
+static void on_coroutine(void) {
+    size_t guard = 1 << 20, size = 32 << 10;
+    char *memory = mmap(NULL, guard + size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    ucontext_t caller, callee;
+    if (memory == MAP_FAILED || mprotect(memory, guard, PROT_NONE) || getcontext(&callee)) exit(6);
+    callee.uc_stack = (stack_t){.ss_sp = memory + guard, .ss_size = size};
+    callee.uc_link = &caller;
+    makecontext(&callee, coroutine, 0);
+    swapcontext(&caller, &callee);
+}
+
 static void at_exit(void) { use("atexit"); }
 
 __attribute__((destructor)) static void at_unload(void) {
@@ -85,6 +101,7 @@ int main(int count, char **arguments) {
     pin = arguments[2];
     if (functions[INITIALIZE](0)) _Exit(4);
     use("main");
+    on_coroutine();
     pthread_key_create(&specific, use);
     on_thread(with_destructors, NULL, 2 << 20);
     /* Also those just above the sizes at which a call stays on its thread. */

@@ -49,10 +49,10 @@ fn the_library_works_in_exit_handlers_and_destructors_and_on_small_stacks() {
         r#"cc -pthread -Wall -Werror -o call_sites "$PROJECT/tests/applications/call_sites.c" -ldl
         ./call_sites "$PKCS11_MODULE_PATH" "$CLOUDHSM_PIN""#,
     );
-    let places = "main thread thread_local pthread_key stack stack stack stack atexit destructor";
+    let places = "main coroutine thread thread_local pthread_key stack stack stack stack atexit destructor";
     assert_eq!(output.stdout, places.replace(' ', " 0\n") + " 0\n", "{}", output.stderr);
     let is_logged = |line: &str| line.contains("C_DestroyObject failed");
-    assert!(output.stderr.lines().all(is_logged) && output.stderr.lines().count() == 9, "{}", output.stderr);
+    assert!(output.stderr.lines().all(is_logged) && output.stderr.lines().count() == 10, "{}", output.stderr);
 }
 
 #[test]

@@ -25,8 +25,9 @@ const NEW_STACK: usize = 2 * 1024 * 1024;
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 thread_local! {
-    /// The address range of the stack. The value has no destructor, so it lasts as long as its thread.
-    static STACK: Range<usize> = stack().unwrap_or_default();
+    /// The address range of the stack, if the system reveals it. The value has no destructor, so it lasts as long as its
+    /// thread.
+    static STACK: Option<Range<usize>> = stack();
 }
 
 /// A call that one thread lends to another.
@@ -72,13 +73,17 @@ fn has_thread_locals() -> bool {
     !Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed())
 }
 
-/// Returns whether enough stack is left for a call. If the caller runs on a stack that is not the thread's own, such as
-/// a coroutine's, the size is unknown and is assumed to be enough.
+/// Returns whether enough stack is left for a call. A caller outside its thread's stack runs on a coroutine's stack.
+/// That counts as too small, because its size is unknown, and OpenSSL's coroutines have only 32 KiB.
 fn has_enough_stack() -> bool {
     let local = 0_u8;
     let here = ptr::from_ref(&local).addr();
-    // The stack grows down toward `stack.start`.
-    STACK.with(|stack| !stack.contains(&here) || here - stack.start >= MIN_STACK)
+    STACK.with(|stack| match stack {
+        // The stack grows down toward `stack.start`.
+        Some(stack) => stack.contains(&here) && here - stack.start >= MIN_STACK,
+        // If the system does not reveal the stack, as without `/proc`, every call would otherwise need a new thread.
+        None => true,
+    })
 }
 
 /// Runs a call on a new thread, and waits for it. If no thread starts in time, returns `None` without running the call.
