@@ -75,6 +75,21 @@ fn the_debug_log_of_the_library_has_each_request() {
 }
 
 #[test]
+fn the_log_level_off_silences_the_library() {
+    testutils::needs!("jq", "pkcs11-tool");
+    for (level, is_logged) in [("warn", true), ("off", false)] {
+        // The misspelled key causes a warning.
+        let script = format!(
+            r#"config=$CLOUDHSM_CLUSTER_DIR/level.cfg
+            jq '.logging = {{log_level: "{level}", log_intervall: "daily"}}' "$CLOUDHSM_CONFIG_FILENAME" > "$config"
+            CLOUDHSM_CONFIG_FILENAME=$config pkcs11-tool --module "$LIBRARY" -L"#
+        );
+        let log = exec("--nodes 1", &script).stderr;
+        assert_eq!(log.contains("ThreadId("), is_logged, "{log}");
+    }
+}
+
+#[test]
 fn a_refused_import_names_what_is_wrong_with_the_key() {
     testutils::needs!("python");
     let output = exec("--nodes 1", r#"python3 -B "$PROJECT/tests/applications/refused_imports.py""#);

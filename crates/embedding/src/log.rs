@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::{set_global_default, with_default};
-use tracing::{Event, Level, Metadata, Subscriber};
+use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::fmt::format::{DefaultFields, Writer};
 use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FormatFields, MakeWriter};
@@ -30,7 +30,9 @@ thread_local! {
 /// Starts logging to the configured file, or to standard error. Only the first call in a process sets the log's
 /// destination and level.
 pub fn start(log: &Log) {
-    let level = log.log_level.as_deref().and_then(|level| level.parse().ok()).unwrap_or(Level::WARN);
+    // `LevelFilter` would read an empty name as `error`.
+    let name = log.log_level.as_deref().filter(|name| !name.is_empty());
+    let level = name.and_then(|name| name.parse().ok()).unwrap_or(LevelFilter::WARN);
     // A subscriber that is already installed stays.
     let _ = match log.open() {
         Some(output) => set_global_default(AwsLog { level, output }),
@@ -45,12 +47,12 @@ pub fn or_standard_error(log: impl FnOnce()) {
     if IS_STARTED.load(Ordering::Relaxed) {
         return log();
     }
-    with_default(AwsLog { level: Level::WARN, output: io::stderr }, log);
+    with_default(AwsLog { level: LevelFilter::WARN, output: io::stderr }, log);
 }
 
 /// Writes events in the line format of AWS's library, which shows no spans.
 struct AwsLog<W> {
-    level: Level,
+    level: LevelFilter,
     output: W,
 }
 
@@ -60,7 +62,7 @@ impl<W: for<'a> MakeWriter<'a> + 'static> Subscriber for AwsLog<W> {
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
-        Some(self.level.into())
+        Some(self.level)
     }
 
     fn event(&self, event: &Event<'_>) {

@@ -14,7 +14,7 @@ pub struct Log {
     log_type: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     log_file: Option<PathBuf>,
-    /// The verbosity: `error`, `warn`, `info`, `debug` or `trace`.
+    /// The verbosity: `off`, `error`, `warn`, `info`, `debug` or `trace`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_level: Option<String>,
     /// The rotation interval: `hourly`, `daily` or `weekly`. Rotated files have the date appended to their name.
