@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod circles;
+mod failed_run;
 mod front_ends;
 mod guarantees;
 mod layers;
