@@ -55,13 +55,15 @@ impl KnownUsers {
         }
     }
 
+    /// Looks for an ID in the listings of `place`, then in [`Self::on_hsms`], and then in any other listing.
     pub(super) fn find(&self, id: UserId, place: &Place) -> Lookup {
         let latest_first = || self.listed.get(&id).into_iter().flatten().rev();
 
         let mut listed_here = latest_first().filter(|(listed, _)| place.includes(listed));
-        if let Some((_, user)) = listed_here.next() {
-            let all_agree = listed_here.all(|(_, other)| is_same_user(user, other));
-            return if all_agree { Lookup::Known(user.clone()) } else { Lookup::Ambiguous };
+        if let Some((listed, user)) = listed_here.next() {
+            // If the latest row describes only one of the command's servers, the other servers must agree with it.
+            let is_certain = listed == place || listed_here.all(|(_, other)| is_same_user(user, other));
+            return if is_certain { Lookup::Known(user.clone()) } else { Lookup::Ambiguous };
         }
         if let Some(user) = self.on_hsms.get(&id) {
             return Lookup::Known(user.clone());

@@ -9,15 +9,27 @@ use crate::shell::Tool;
 const OPTIONS_WITH_VALUE: &str = "-c --clone --command --dev --dev-dir -f --fault --file --generate --hsm-type \
     --kmu-build --minimum-nodes --mode --on-error --on-refusal --output --setup --terminal --timeout";
 
-/// Returns the session that a shell line starts, if any.
-pub(super) fn session_started_by(line: &str) -> Option<Session> {
+/// The spellings of the variable in which `hsmd exec` names its test cluster's configuration. A translation takes that
+/// cluster for the user's default cluster.
+const TEST_CONFIG: [&str; 2] = ["$CLOUDHSM_CONSOLE_CONFIG", "${CLOUDHSM_CONSOLE_CONFIG}"];
+
+/// The limit on the lines that continue one command, so that no text takes quadratic time.
+const MAX_CONTINUATIONS: usize = 20;
+
+/// Returns the session that a shell line starts, if any. After a backslash, the command goes on in `later_lines`.
+pub(super) fn session_started_by(line: &str, later_lines: &[&str]) -> Option<Session> {
     if line.starts_with("# ") {
         return None;
     }
     let mut words = line.split_ascii_whitespace();
     let tool = words.find_map(Tool::named)?;
-    let after_program = words.collect::<Vec<_>>().join(" ");
-    Some(session_with(tool, &arguments(&after_program)))
+    let mut after_program = words.collect::<Vec<_>>().join(" ");
+    for next in later_lines.iter().take(MAX_CONTINUATIONS) {
+        let Some(start) = after_program.strip_suffix('\\') else { break };
+        // The shell prompts for a further line with `> `.
+        after_program = format!("{start} {}", next.strip_prefix("> ").unwrap_or(next).trim());
+    }
+    Some(session_with(tool, &without_redirections(&words_of_command(&after_program))))
 }
 
 /// Returns the session that a tool starts if it gets these arguments.
@@ -34,8 +46,8 @@ pub(super) fn session_with(tool: Tool, arguments: &[&str]) -> Session {
         }
     }
 
-    // Under `hsmd exec`, this variable names the cluster that stands for the default one.
-    let config = config.filter(|word| word.trim_matches('"') != "$CLOUDHSM_CONSOLE_CONFIG");
+    // `key_mgmt_util scriptfile FILE` has no configuration file.
+    let config = config.filter(|word| *word != "scriptfile" && !TEST_CONFIG.contains(word));
     let is_confirmed = arguments.iter().any(|word| ["-y", "--yes"].contains(word));
     Session { is_confirmed, ..Session::new(tool, config) }
 }
@@ -46,14 +58,11 @@ fn takes_value(word: &str) -> bool {
     OPTIONS_WITH_VALUE.split_ascii_whitespace().any(|listed| listed == option)
 }
 
-/// Returns the words that the shell passes to the program: those up to the end of the command, without redirections.
-fn arguments(text: &str) -> Vec<&str> {
-    let mut words = split_outside_quotes(text);
+/// Returns the words that the shell passes to the program, which are all but the redirections.
+fn without_redirections(words: &[String]) -> Vec<&str> {
+    let mut words = words.iter().map(String::as_str);
     let mut arguments = Vec::new();
     while let Some(word) = words.next() {
-        if word.starts_with(['|', '&', ';', '#']) {
-            break;
-        }
         let is_redirection =
             word.trim_start_matches(|character: char| character.is_ascii_digit()).starts_with(['<', '>']);
         if !is_redirection {
@@ -66,17 +75,24 @@ fn arguments(text: &str) -> Vec<&str> {
     arguments
 }
 
-/// Splits a text at the spaces outside quotation marks. The words stay as they were typed, because a session that was
-/// saved on Windows has backslashes in its paths.
-fn split_outside_quotes(text: &str) -> impl Iterator<Item = &str> {
+/// Returns the words up to the end of the first command, without their quotation marks. Backslashes stay, because a
+/// session that was saved on Windows has them in its paths.
+fn words_of_command(text: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut word = String::new();
     let mut open_quote = None;
-    let is_separator = move |character: char| {
-        if open_quote == Some(character) {
-            open_quote = None;
-        } else if open_quote.is_none() && matches!(character, '"' | '\'') {
-            open_quote = Some(character);
+    for character in text.chars() {
+        match (open_quote, character) {
+            (None, '"' | '\'') => open_quote = Some(character),
+            (Some(quote), _) if quote == character => open_quote = None,
+            (None, ' ') => words.push(std::mem::take(&mut word)),
+            (None, '|' | ';') => break,
+            // Inside a word, as in `2>&1`, these characters do not end the command.
+            (None, '&' | '#') if word.is_empty() => break,
+            _ => word.push(character),
         }
-        open_quote.is_none() && character == ' '
-    };
-    text.split(is_separator).filter(|word| !word.is_empty())
+    }
+    words.push(word);
+    words.retain(|word| !word.is_empty());
+    words
 }

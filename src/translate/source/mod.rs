@@ -225,7 +225,9 @@ impl Source {
         match Directive::in_line(line) {
             None => return false,
             Some(Directive::Tool(tool @ (Tool::Console | Tool::Keys), None)) => {
-                self.sessions.push(Session::new(tool, None));
+                // The next tool stays on the same cluster.
+                let config = self.sessions.last().and_then(|session| session.config.clone());
+                self.sessions.push(Session::new(tool, config.as_deref()));
             }
             Some(Directive::Setup(_) | Directive::Clone(_) | Directive::Next(_)) if !has_begun() => {
                 self.setup.extend([line, "\n"]);

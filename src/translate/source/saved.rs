@@ -22,6 +22,7 @@ pub(super) fn read(text: &str, source: &mut Source) {
     // The session that a shell line has started, until the tool's first prompt appears.
     let mut started = None;
     let mut evidence = Evidence::default();
+    let lines: Vec<&str> = text.lines().collect();
 
     for (number, line) in numbered(text) {
         if source.takes_directive(number, line) {
@@ -41,7 +42,7 @@ pub(super) fn read(text: &str, source: &mut Source) {
             source.mark(number, "a saved singlecmd: translate the command line itself, as a shell script");
         } else if is_reconfiguration(line) {
             source.mark(number, RECONFIGURED);
-        } else if let Some(session) = session_started_by(line) {
+        } else if let Some(session) = session_started_by(line, lines.get(number..).unwrap_or_default()) {
             started = Some(session);
         } else if let Some(session) = source.sessions.last_mut().filter(|_| started.is_none()) {
             // Any other line is output of the last command.

@@ -6,7 +6,7 @@ use super::Case;
 
 const SHARE: &str = "aws-cloudhsm>shareKey 6 4 1\nDo you want to continue(y/n)?y\n";
 
-/// Returns the start of a saved session. It lists the users of one server for each name, which is that of user 4.
+/// Returns the start of a saved session, whose `listUsers` shows that user 4 is `names[N]` on server N.
 fn session(arguments: &str, names: &[&str]) -> String {
     let mut text = format!(
         "$ cloudhsm_mgmt_util {arguments}\naws-cloudhsm>loginHSM CU alice ********\naws-cloudhsm>listUsers\n"
@@ -38,7 +38,7 @@ fn a_trial_run_takes_the_users_of_the_selected_server() {
 
 #[test]
 fn an_id_means_the_user_of_the_sessions_configuration() {
-    let old = session("east.cfg", &["bob"]) + &session("west.cfg", &["carol"]) + &session("east.cfg", &[]);
+    let old = session("'east.cfg'", &["bob"]) + &session("west.cfg", &["carol"]) + &session("east.cfg", &[]);
     let new = Case::new(&(old + SHARE)).translate(&[]).with_code(0);
     assert!(new.stdout.contains("--username bob "), "{}", new.stdout);
     assert_eq!(new.stderr, "");
@@ -61,7 +61,9 @@ fn an_id_that_means_two_users_is_not_translated() {
 
 #[test]
 fn no_option_hides_the_configuration_of_a_saved_session() {
-    let mut all = ["--timeout=5", "-yf users.txt", "< users.txt 2>log"].map(str::to_owned).to_vec();
+    let mut all = ["--timeout=5", "-yf users.txt", "< users.txt 2>&1", "--yes \\\n>  --timeout 5 \\\n"]
+        .map(str::to_owned)
+        .to_vec();
     for option in cloudhsm_mgmt_util::command().get_arguments() {
         let value = if option.get_action().takes_values() { "'a value'" } else { "" };
         all.extend(option.get_long().map(|name| format!("--{name} {value}")));
@@ -76,10 +78,38 @@ fn no_option_hides_the_configuration_of_a_saved_session() {
 
 #[test]
 fn no_other_word_is_taken_for_a_configuration() {
-    for arguments in
-        ["--dev 2", "--dev --setup s.txt", "--dev < in | tee out", "-y \"$CLOUDHSM_CONSOLE_CONFIG\" # test"]
-    {
+    for arguments in [
+        "--dev 2",
+        "--dev --setup s.txt",
+        "--dev < in | tee out",
+        "-y \"$CLOUDHSM_CONSOLE_CONFIG\" # test",
+        "-y ${CLOUDHSM_CONSOLE_CONFIG}",
+        "-y '/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg'",
+        "--dev 2; echo done",
+        "--dev 2| tee out",
+    ] {
         let new = Case::new(&session(arguments, &[])).translate(&[]).with_code(0).stdout;
         assert!(new.contains("\ncloudhsm-cli interactive"), "{arguments}: {new}");
     }
+}
+
+#[test]
+fn a_script_file_is_not_taken_for_a_configuration() {
+    let old = "$ key_mgmt_util --on-error stop scriptfile keys.txt\nCommand: listUsers\n";
+    let new = Case::new(old).translate(&[]).with_code(0).stdout;
+    assert!(new.contains("\ncloudhsm-cli interactive"), "{new}");
+}
+
+#[test]
+fn a_change_of_tool_keeps_the_cluster() {
+    let old = session("staging.cfg", &[]) + "#! tool key_mgmt_util\nCommand: listUsers\n";
+    let new = Case::new(&old).translate(&[]).with_code(0).stdout;
+    assert_eq!(new.matches("--config \"$CLI_CONFIG_STAGING\"").count(), 2, "{new}");
+}
+
+#[test]
+fn the_name_in_a_command_log_overrides_an_earlier_listing() {
+    let old = session("", &["bob", "bob"]) + SHARE + "# user 4 is CU carol\n";
+    let new = Case::new(&old).translate(&[]).with_code(0).stdout;
+    assert!(new.contains("--username carol "), "{new}");
 }
