@@ -81,7 +81,7 @@ fn has_enough_stack() -> bool {
     STACK.with(|stack| match stack {
         // The stack grows down toward `stack.start`.
         Some(stack) => stack.contains(&here) && here - stack.start >= MIN_STACK,
-        // If the system does not reveal the stack, as without `/proc`, every call would otherwise need a new thread.
+        // Without `/proc`, for example, the stack is unknown. Assume enough, or every call would need a new thread.
         None => true,
     })
 }

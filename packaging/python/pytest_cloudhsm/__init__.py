@@ -35,7 +35,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_runtest_call(item: pytest.Item) -> None:
-    """Warns if a test's marker asks for another cluster than the test gets from cloudhsm_session."""
+    """Warns if a test's marker does not describe the cluster that the test gets from cloudhsm_session."""
     fixtures = getattr(item, "fixturenames", ())
     if "cloudhsm_session" not in fixtures or "cloudhsm" in fixtures:
         return
