@@ -1,0 +1,45 @@
+//! Recognizes *stores*: the files that hold an HSM or a backup, and the keys without which those files are useless.
+//!
+//! The daemon's crate defines these files. It depends on this crate, so their names and signatures are repeated here.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+/// The first bytes of a backup of any release.
+const BACKUP_SIGNATURE: &[u8] = b"CHSMBAK";
+/// The first bytes of a redb database, such as `hsm.redb`.
+const DATABASE_SIGNATURE: &[u8] = b"redb\x1a\x0a\xa9\x0d\x0a";
+/// The file that marks a directory as an HSM's.
+const HSM_SETTINGS: &str = "hsmd.json";
+const HSM_KEYS: [&str; 3] = ["master.key", "family.key", "cluster.key"];
+
+/// Returns whether a path leads to an HSM's database, one of an HSM's own keys, a backup, or the key `X.key` of a
+/// backup `X`. Only an existing regular file counts, so this function never waits for a pipe.
+#[must_use]
+pub fn is_store(path: &Path) -> bool {
+    if !path.is_file() {
+        return false;
+    }
+    // A key has no signature, and is recognized by its name and place. If the path is a symbolic link, either the link
+    // or its target may have that name and place.
+    begins_with(path, DATABASE_SIGNATURE)
+        || begins_with(path, BACKUP_SIGNATURE)
+        || is_key_path(path)
+        || path.canonicalize().is_ok_and(|target| is_key_path(&target))
+}
+
+fn is_key_path(path: &Path) -> bool {
+    let is_hsm_key =
+        HSM_KEYS.iter().any(|name| path.ends_with(name)) && path.with_file_name(HSM_SETTINGS).exists();
+    let is_backup_key = path.extension().is_some_and(|extension| extension == "key")
+        && begins_with(&path.with_extension(""), BACKUP_SIGNATURE);
+    is_hsm_key || is_backup_key
+}
+
+fn begins_with(path: &Path, signature: &[u8]) -> bool {
+    let mut head = vec![0; signature.len()];
+    path.is_file()
+        && File::open(path).and_then(|mut file| file.read_exact(&mut head)).is_ok()
+        && head == signature
+}
