@@ -38,10 +38,11 @@ impl CommandLog {
     ///
     /// # Errors
     ///
-    /// If the file cannot be opened for appending.
+    /// If the file cannot be opened for appending, or belongs to an HSM or a backup.
     pub fn open(program: &str, config: Option<&Path>) -> Result<Self, ReadError> {
         let path_in_variable = |name| env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
         let Some(log) = path_in_variable("CLOUDHSM_COMMAND_LOG") else { return Ok(Self::default()) };
+        files::check_not_store(&log).map_err(unreadable(&log))?;
         let file =
             OpenOptions::new().append(true).create(true).mode(0o600).open(&log).map_err(unreadable(&log))?;
         // `hsmd exec` names its development cluster in `CLOUDHSM_CONSOLE_CONFIG`. That cluster stands for the user's

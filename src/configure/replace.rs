@@ -116,7 +116,8 @@ impl ConfigFile {
     }
 
     fn stage(&self, text: &str) -> Result<StagedFile, ReplaceError> {
-        fs::create_dir_all(parent_directory(&self.path))
+        files::check_not_store(&self.path)
+            .and_then(|()| fs::create_dir_all(parent_directory(&self.path)))
             .and_then(|()| StagedFile::new(&self.path, text.as_bytes(), Readers::Everybody))
             .map_err(|error| ReplaceError::Unwritable(self.path.clone(), error))
     }

@@ -245,3 +245,12 @@ pub(super) fn check_distinct(option: &str, path: &str, other: &str) -> Result<()
         || Stop::failed(line(&format!("Error: {option} is the file \"{path}\", which this command needs.")));
     if is_same(path, other) { Err(error()) } else { Ok(()) }
 }
+
+/// Keeps a copy of `input`, a file that the command has read, if the command will overwrite that file as `output`.
+pub(super) fn keep_input(input: &str, output: &str) -> Result<(), Stop> {
+    if !is_same(input, output) {
+        return Ok(());
+    }
+    files::keep_copy_before_write(output, "is also an input of this command")
+        .map_err(|reason| write_error(output, &reason))
+}

@@ -38,7 +38,7 @@ pub(super) struct WrapOptions {
     hash: Option<Hash>,
     tag: Option<TagLength>,
     /// The path of the file with the additional authenticated data (AAD).
-    aad_file: Option<String>,
+    pub(super) aad_file: Option<String>,
     /// Whether `-i` is given. Its value is not kept, because it can only be [`DEFAULT_IV`].
     has_iv: bool,
 }

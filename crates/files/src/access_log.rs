@@ -106,7 +106,7 @@ fn is_stream(path: &Path) -> bool {
 
 /// Returns a file's canonical path. If the file does not exist yet, only its directory is resolved. If that fails too,
 /// the path is returned as it is.
-fn canonical(path: &Path) -> PathBuf {
+pub(crate) fn canonical(path: &Path) -> PathBuf {
     let name = path.file_name().unwrap_or_default();
     let in_directory = |_| parent_directory(path).canonicalize().map(|directory| directory.join(name));
     path.canonicalize().or_else(in_directory).unwrap_or_else(|_| path.to_owned())

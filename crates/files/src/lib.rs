@@ -11,6 +11,7 @@ mod deprecated;
 mod json;
 pub mod limit;
 mod line;
+mod old_copy;
 mod pem;
 mod pipe;
 mod replace;
@@ -25,7 +26,7 @@ mod warning;
 use std::fs::{self, File};
 use std::io::{self, IsTerminal, Read};
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 
 use rustix::fs::{Access, OFlags, access};
 use rustix::io::Errno;
@@ -34,6 +35,7 @@ use rustix::process::geteuid;
 pub use access_log::{AccessLog, Accesses};
 pub use json::json_error;
 pub use line::read_line;
+pub use old_copy::{keep_copy, keep_copy_before_write};
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
 pub use replace::{StagedFile, replace, replace_report};
@@ -41,7 +43,7 @@ pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_descriptor_path;
 pub use standard_stream::{StdoutRule, write_blocking};
-pub use store::is_store;
+pub use store::{check_not_store, is_store};
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use warning::{line_break_note, report_warnings_with, warn_of_line_break, whitespace_notes};
@@ -202,12 +204,14 @@ pub fn is_standard_stream(path: &str) -> bool {
 ///
 /// # Errors
 ///
-/// Fails if no file can be written there.
+/// Fails if no file can be written there, or if the file is a [store](is_store).
 pub fn metadata_to_replace(path: &str) -> Result<Option<fs::Metadata>, AccessError> {
     if is_descriptor_path(Path::new(path)) {
         return Ok(None);
     }
-    let path = &resolve_own_links(&scratch::path_to_replace(Path::new(path)))?;
+    let path = scratch::path_to_replace(Path::new(path));
+    check_not_store(&path)?;
+    let path = &resolve_own_links(&path)?;
     match fs::symlink_metadata(path) {
         // The path was a link to an open descriptor, so no file would be replaced.
         _ if is_descriptor_path(path) => Ok(None),
@@ -244,11 +248,21 @@ pub fn exists(path: &str) -> bool {
     fs::symlink_metadata(scratch::path_to_read(Path::new(path))).is_ok()
 }
 
-/// Returns whether two paths refer to the same file.
+/// Returns whether two paths refer to the same file. The file need not exist yet: `w` and `./w` are always the same.
 #[must_use]
 pub fn is_same(path: &str, other: &str) -> bool {
     let file_id = |path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
-    path == other || matches!((file_id(path), file_id(other)), (Ok(one), Ok(two)) if one == two)
+    match (file_id(path), file_id(other)) {
+        (Ok(one), Ok(two)) => one == two,
+        (Ok(_), Err(_)) | (Err(_), Ok(_)) => false,
+        (Err(_), Err(_)) => place_of_new_file(Path::new(path)) == place_of_new_file(Path::new(other)),
+    }
+}
+
+/// Returns the canonical path of the file that a write to `path` would create, as far as that path can be resolved.
+fn place_of_new_file(path: &Path) -> PathBuf {
+    let target = standard_stream::resolve_links(path).and_then(path::absolute);
+    access_log::canonical(target.as_deref().unwrap_or(path))
 }
 
 /// Returns the directory that contains a path. For a bare file name, that is `.`.
@@ -312,19 +326,10 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be written. The file then still has its old content.
+/// Fails if the file cannot be written, or is a [store](is_store). The file then still has its old content.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
     access_log::note_write(path.as_ref());
-    let mut path = scratch::path_to_write(path.as_ref());
-    if standard_stream::leads_to_stdout(&path) {
-        let rule = scratch::stdout_rule();
-        access_log::note_stdout(rule);
-        path = rule.destination(&path)?.to_owned();
-    }
-
-    let target = if is_descriptor_path(&path) { path.clone() } else { resolve_own_links(&path)? };
-    replace::check_writable(&target)?;
-    let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;
+    let (path, staged) = stage_write(path.as_ref(), content, readers)?;
 
     if scratch::must_keep_old_file(&path, &staged, readers) {
         // The old file may hold a key. If it already has the new content, it needs no copy, but it must not be
@@ -341,6 +346,21 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
         Some(Errno::LOOP) => AccessError::Link,
         _ => error.into(),
     })
+}
+
+/// Prepares a [`write`](write()). Also returns the path to which the thread's [`Protection`] directs that write.
+fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf, StagedFile), AccessError> {
+    let mut path = scratch::path_to_write(path);
+    if standard_stream::leads_to_stdout(&path) {
+        let rule = scratch::stdout_rule();
+        access_log::note_stdout(rule);
+        path = rule.destination(&path)?.to_owned();
+    }
+
+    check_not_store(&path)?;
+    let target = if is_descriptor_path(&path) { path.clone() } else { resolve_own_links(&path)? };
+    replace::check_writable(&target)?;
+    Ok((path, StagedFile::at(target, content, readers, replace::NEW_MODE)?))
 }
 
 /// Checks that writing to a path destroys nothing of value. The file must be absent, be empty, or be of the kind that

@@ -142,24 +142,7 @@ impl StagedFile {
     ///
     /// Fails if there is no old file, or its directory cannot be written.
     pub fn back_up(&self, name: impl Fn(&Path, &str) -> PathBuf) -> io::Result<PathBuf> {
-        let old = File::open(&self.target)?;
-        let metadata = old.metadata()?;
-        let mut copy = write_beside(&self.target, &old, SECRET_MODE)?;
-        // A `Protection` may keep only key files with an old modification time. The copy needs the old time too, so
-        // that it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is
-        // ignored.
-        let _ = metadata.modified().and_then(|time| copy.as_file().set_modified(time));
-        // Only root can give a file to another owner. If that fails, the copy belongs to this user.
-        let _ = copy_owner_and_mode(copy.as_file(), &metadata, Readers::Everybody);
-        for count in 1_u32.. {
-            let name = name(&self.target, &if count == 1 { String::new() } else { count.to_string() });
-            match copy.persist_noclobber(&name) {
-                Ok(_) => return Ok(name),
-                Err(error) if error.error.kind() == io::ErrorKind::AlreadyExists => copy = error.file,
-                Err(error) => return Err(error.error),
-            }
-        }
-        Err(io::ErrorKind::AlreadyExists.into())
+        back_up(&self.target, name)
     }
 
     /// Gives the file its new content, durably.
@@ -197,6 +180,28 @@ impl StagedFile {
     }
 }
 
+/// Does the work of [`StagedFile::back_up`], for a path whose links have been resolved.
+pub(crate) fn back_up(target: &Path, name: impl Fn(&Path, &str) -> PathBuf) -> io::Result<PathBuf> {
+    let old = File::open(target)?;
+    let metadata = old.metadata()?;
+    let mut copy = write_beside(target, &old, SECRET_MODE)?;
+    // A `Protection` may keep only key files with an old modification time. The copy needs the old time too, so
+    // that it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is
+    // ignored.
+    let _ = metadata.modified().and_then(|time| copy.as_file().set_modified(time));
+    // Only root can give a file to another owner. If that fails, the copy belongs to this user.
+    let _ = copy_owner_and_mode(copy.as_file(), &metadata, Readers::Everybody);
+    for count in 1_u32.. {
+        let name = name(target, &if count == 1 { String::new() } else { count.to_string() });
+        match copy.persist_noclobber(&name) {
+            Ok(_) => return Ok(name),
+            Err(error) if error.error.kind() == io::ErrorKind::AlreadyExists => copy = error.file,
+            Err(error) => return Err(error.error),
+        }
+    }
+    Err(io::ErrorKind::AlreadyExists.into())
+}
+
 /// Chooses how to replace an existing regular file. A rename is preferred, because it is atomic.
 fn choose_method(target: &Path, old: &Metadata, content: &[u8], readers: Readers) -> io::Result<Method> {
     let is_writable = access(target, Access::WRITE_OK).is_ok();
@@ -213,7 +218,7 @@ fn choose_method(target: &Path, old: &Metadata, content: &[u8], readers: Readers
     Ok(if rename_loses_nothing || !is_writable { Method::Rename(new) } else { Method::Overwrite })
 }
 
-fn is_forbidden(error: &io::Error) -> bool {
+pub(crate) fn is_forbidden(error: &io::Error) -> bool {
     use io::ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
     matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | ResourceBusy | CrossesDevices)
 }

@@ -18,7 +18,8 @@ use zeroize::Zeroizing;
 use crate::standard_stream::{StdoutRule, leads_to_stdout};
 use crate::warning::warn;
 use crate::{
-    Readers, StagedFile, is_descriptor_path, limit, os_error_text, parent_directory, pem_lines, read_regular,
+    Readers, StagedFile, is_descriptor_path, is_store, limit, os_error_text, parent_directory, pem_lines,
+    read_regular,
 };
 
 thread_local! {
@@ -195,7 +196,7 @@ fn stand_in(directory: &Path, path: &Path) -> PathBuf {
 fn is_writable_file(path: &Path) -> bool {
     match fs::metadata(path) {
         _ if is_descriptor_path(path) || leads_to_stdout(path) => false,
-        Ok(metadata) => metadata.is_file() && access(path, Access::WRITE_OK).is_ok(),
+        Ok(metadata) => metadata.is_file() && access(path, Access::WRITE_OK).is_ok() && !is_store(path),
         Err(_) => parent_directory(path).is_dir() && access(parent_directory(path), Access::WRITE_OK).is_ok(),
     }
 }

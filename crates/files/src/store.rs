@@ -3,7 +3,7 @@
 //! The daemon's crate defines these files. It depends on this crate, so their names and signatures are repeated here.
 
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::Path;
 
 /// The first bytes of a backup of any release.
@@ -27,6 +27,18 @@ pub fn is_store(path: &Path) -> bool {
         || begins_with(path, BACKUP_SIGNATURE)
         || is_key_path(path)
         || path.canonicalize().is_ok_and(|target| is_key_path(&target))
+}
+
+/// Checks that writing to a path would not damage a [store](is_store).
+///
+/// # Errors
+///
+/// Fails if the path leads to a store. The caller adds the path to the message.
+pub fn check_not_store(path: &Path) -> io::Result<()> {
+    if is_store(path) {
+        return Err(io::Error::other("belongs to an HSM or a backup; name another file"));
+    }
+    Ok(())
 }
 
 fn is_key_path(path: &Path) -> bool {

@@ -4,7 +4,7 @@ use crate::command::{Argument, Kind, Permission};
 use crate::kmu::session::{first, states};
 use crate::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::kmu::stop::{CommandOutput, Stop, finish};
-use crate::kmu::transport::check_writable;
+use crate::kmu::transport::{check_writable, keep_input};
 use crate::kmu::{Action, Code, Command, Session};
 use files::{Readers, write};
 use protocol::key::{self, KeyHandle, SignMechanism};
@@ -50,6 +50,7 @@ impl Action for Sign {
         // Signing may use up other users' approvals. Check the file first, so that they are not spent on a signature
         // that cannot be written.
         check_writable(&self.out)?;
+        keep_input(&self.file, &self.out)?;
 
         // Record what the signature depends on: the key and, for some schemes, randomness.
         session.result.record_signing(mechanism.scheme, self.handle);

@@ -4,8 +4,8 @@ use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{
-    NULL_DEVICE, attributes, check_distinct, check_savable, check_writable, nodes_with, quiet_step,
-    write_public,
+    NULL_DEVICE, attributes, check_distinct, check_savable, check_writable, keep_input, nodes_with,
+    quiet_step, write_public,
 };
 use crate::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions};
 use crate::kmu::{Action, Code, Command, Session};
@@ -87,6 +87,7 @@ impl Action for WrapKey {
         // Wrapping may use up other users' approvals. Check the file first, so that they are not spent on a key that
         // cannot be written.
         check_writable(&self.out)?;
+        self.keep_aad_file()?;
 
         let key_attributes = attributes(session, self.handle);
         let nodes = nodes_with(session, &[self.handle, self.wrapping]);
@@ -118,6 +119,15 @@ impl Action for WrapKey {
 }
 
 impl WrapKey {
+    /// Keeps a copy of the file of `-aad` if an output will replace it, because unwrapping needs the same data.
+    fn keep_aad_file(&self) -> Result<(), Stop> {
+        let Some(aad_file) = &self.options.aad_file else { return Ok(()) };
+        if let FileFormat::Bare { iv_file: Some(iv_file) } = &self.format {
+            keep_input(aad_file, iv_file)?;
+        }
+        keep_input(aad_file, &self.out)
+    }
+
     /// Checks that the IV of AES-GCM can be saved, because the key could not be unwrapped without it.
     fn check_iv_file(&self, mechanism: &WrapMechanism) -> Result<(), Stop> {
         match (&self.format, mechanism) {

@@ -2,4 +2,5 @@
 
 mod misspelled_config;
 mod output_files;
+mod stores_and_inputs;
 pub(crate) mod text_encodings;

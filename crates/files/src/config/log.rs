@@ -30,7 +30,8 @@ impl Log {
         if logs_to_file { self.log_file.as_deref() } else { None }
     }
 
-    /// Opens the log file. Returns `None` if none is configured or it cannot be written.
+    /// Opens the log file. Returns `None` if none is configured, if it cannot be written, or if it is a
+    /// [store](crate::is_store).
     #[must_use]
     pub fn open(&self) -> Option<RollingFileAppender> {
         let rotation = match self.log_interval.as_deref().map(str::to_ascii_lowercase).as_deref() {
@@ -39,7 +40,7 @@ impl Log {
             Some("weekly") => Rotation::WEEKLY,
             Some(_) | None => Rotation::NEVER,
         };
-        let path = self.file()?;
+        let path = self.file().filter(|path| !crate::is_store(path))?;
         let directory =
             path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let name = path.file_name()?.to_str()?;
