@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::token_file;
-use files::{AccessError, OverwriteError, Readers, read_text};
+use files::{AccessError, OverwriteError, Readers, read_regular_text, read_text};
 use protocol::quorum::Token;
 use protocol::second_factor::{Digest, SignedDigests};
 
@@ -205,6 +205,12 @@ fn decode(field: &'static str, text: &str) -> Result<Vec<u8>, CliFileError> {
 fn load<T: DeserializeOwned>(path: &str) -> Result<T, CliFileError> {
     let text = read_text(path, MAX_FILE).map_err(|error| CliFileError::Unreadable(path.to_owned(), error))?;
     parse(path, &text)
+}
+
+/// Reads the file that is about to be replaced. Returns `None` unless it is a regular file of the kind `T`. A stream is
+/// not read, because reading `/dev/stdout` in a pipe would never end.
+pub(super) fn load_previous<T: DeserializeOwned>(path: &str) -> Option<T> {
+    parse(path, &read_regular_text(path, MAX_FILE).ok()?).ok()
 }
 
 pub(super) fn parse<T: DeserializeOwned>(path: &str, text: &str) -> Result<T, CliFileError> {

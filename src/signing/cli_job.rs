@@ -54,7 +54,9 @@ impl CliJob {
             None if json.get("tokens").is_some() => return Err(CliJobError::Empty(path.to_owned())),
             None => {
                 let approver = approver.ok_or_else(|| CliJobError::NoApprover(path.to_owned()))?;
-                Content::Quorum(with_signatures_from(cli_file::parse(path, text)?, out)?, approver)
+                let file: QuorumFile = cli_file::parse(path, text)?;
+                file.checked_data()?;
+                Content::Quorum(file, approver)
             }
             Some(first) if first.get("approval_data").is_some() => {
                 Content::Registration(parse_registration(path, text)?)
@@ -76,6 +78,11 @@ impl CliJob {
 
     /// Writes the signed file, and returns a line that says so.
     pub(super) fn sign(self, key: &PrivateKey) -> Result<String, CliJobError> {
+        // Registration files parse as a `DigestFile`, too. Any other file may have the signatures of approvers.
+        if !self.is_approval() && cli_file::load_previous::<DigestFile>(&self.out).is_none() {
+            keep_copy(&self.out, DAMAGED_OR_OTHER_KIND)?;
+        }
+
         let Self { content, out } = self;
         match content {
             Content::Digests(mut file) => {
@@ -94,6 +101,8 @@ impl CliJob {
                 let role = if user_type == UserType::Cu { "crypto-user" } else { "admin" };
                 let signature = BASE64.encode(&key.sign(&file.checked_data()?)?);
 
+                preserve_signatures(&mut file, &out)?;
+
                 // An approver who signs again replaces the earlier signature.
                 file.signatures.retain(|earlier| {
                     !(earlier.username.eq_ignore_ascii_case(&username)
@@ -108,15 +117,29 @@ impl CliJob {
     }
 }
 
-/// Checks a quorum file, and adds the signatures that `out` has already collected for the same token.
-fn with_signatures_from(mut file: QuorumFile, out: &str) -> Result<QuorumFile, CliFileError> {
-    file.checked_data()?;
-    let collected = QuorumFile::load(out).ok().filter(|collected| collected.token == file.token);
-    for approval in collected.into_iter().flat_map(|collected| collected.signatures) {
+const DAMAGED_OR_OTHER_KIND: &str = "is damaged, or is another kind of token file";
+
+/// Adds to `file` the signatures that `out` has already collected for the same token. If `out` has any other content,
+/// this function keeps a copy of `out` instead. That is no error, because scripts reuse one name for successive tokens.
+fn preserve_signatures(file: &mut QuorumFile, out: &str) -> Result<(), CliFileError> {
+    let Some(collected) = cli_file::load_previous::<QuorumFile>(out) else {
+        return keep_copy(out, DAMAGED_OR_OTHER_KIND);
+    };
+    if collected.token != file.token {
+        return keep_copy(out, "belongs to another token");
+    }
+
+    for approval in collected.signatures {
         file.signatures.retain(|own| (&own.username, &own.role) != (&approval.username, &approval.role));
         file.signatures.push(approval);
     }
-    Ok(file)
+    Ok(())
+}
+
+/// Keeps a copy of `out`, if that file exists, and warns with `reason`.
+fn keep_copy(out: &str, reason: &str) -> Result<(), CliFileError> {
+    files::keep_copy_before_write(out, reason)
+        .map_err(|error| CliFileError::Unwritable(out.to_owned(), error.into()))
 }
 
 fn parse_registration(path: &str, text: &str) -> Result<RegistrationFile, CliJobError> {

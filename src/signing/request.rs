@@ -10,7 +10,7 @@ use clap::{ArgGroup, Args};
 use super::approval::Approver;
 use super::cli_job::{CliJob, CliJobError};
 use super::private_key::{PrivateKey, PrivateKeyError};
-use super::sign::{SignError, SigningInput, SigningJob, is_same_file, read_input};
+use super::sign::{SignError, SigningInput, SigningJob, is_same_destination, read_input};
 use super::{cli_file, public_key};
 use files::{OverwriteError, Text};
 use protocol::user::UserType;
@@ -96,7 +96,13 @@ impl SignOptions {
         };
         if let Some(path) = &self.public_key {
             public_key::must_be_free(path).map_err(|reason| RequestError::PublicKey(path.clone(), reason))?;
-            if self.out.iter().chain(&self.approval).any(|other| is_same_file(path, other)) {
+            let out = match &job {
+                Job::Legacy(job, SigningInput::Tokens(..) | SigningInput::Registration(_)) => {
+                    Some(job.signature_file())
+                }
+                Job::Legacy(_, SigningInput::AuthData(_)) | Job::Cli(_) => self.out.clone(),
+            };
+            if out.iter().chain(&self.approval).any(|other| is_same_destination(path, other)) {
                 return Err(RequestError::SameDestination(path.clone()));
             }
         }

@@ -5,14 +5,15 @@
 //! * quorum tokens from `getToken`, whose signature approves an operation;
 //! * authentication data, which has the digests to sign for two-factor authentication.
 
-use std::path;
-use std::{fmt, fs};
+use std::fmt;
+use std::path::Path;
 
 use super::approval::{ApprovalError, ApprovalFile, Approver, MAX_APPROVALS, MAX_FILE};
 use super::authdata::{AuthData, AuthDataError};
 use super::private_key::{PrivateKey, PrivateKeyError};
 use files::{
-    self, OverwriteError, ReadError, Readers, Text, metadata_to_replace, read, read_text, unreadable,
+    self, AccessError, OverwriteError, ReadError, Readers, Text, is_same, metadata_to_replace, read,
+    read_regular, read_regular_text, unreadable,
 };
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError};
 
@@ -112,7 +113,11 @@ impl SigningJob {
     pub fn sign(&self, to_sign: &SigningInput, key: &PrivateKey) -> Result<String, SignError> {
         match to_sign {
             SigningInput::Tokens(bytes, _) | SigningInput::Registration(bytes) => {
-                self.sign_message(key, bytes)
+                let signature = key.sign(bytes)?;
+                if self.may_share_signature_file(to_sign) {
+                    self.keep_other_signature(&signature)?;
+                }
+                self.write_signature(&signature)
             }
             SigningInput::AuthData(authdata) => self.sign_digests(key, authdata.clone()),
         }
@@ -148,10 +153,26 @@ impl SigningJob {
         Ok(format!("Signed {} digests, in {path}\n", authdata.data.len()))
     }
 
-    fn sign_message(&self, key: &PrivateKey, message: &[u8]) -> Result<String, SignError> {
+    /// Returns whether another officer may have used the same signature file. A default path belongs to one officer if
+    /// it contains the approver's name, or is derived from the officer's own registration token.
+    fn may_share_signature_file(&self, to_sign: &SigningInput) -> bool {
+        self.out.is_some() || (self.approval.is_none() && matches!(to_sign, SigningInput::Tokens(..)))
+    }
+
+    /// Keeps a copy of the signature file if it has another signature, because that file does not say who has signed.
+    fn keep_other_signature(&self, signature: &[u8]) -> Result<(), SignError> {
+        let out = self.signature_file();
+        if read_regular(&out, MAX_INPUT).is_ok_and(|old| old == signature) {
+            return Ok(());
+        }
+        files::keep_copy_before_write(&out, "has the signature of another officer or token")
+            .map_err(|error| SignError::Unwritable(out, error.into()))
+    }
+
+    fn write_signature(&self, signature: &[u8]) -> Result<String, SignError> {
         let out = self.signature_file();
         let approval = self.updated_approval_file(&out)?;
-        write(&out, &key.sign(message)?)?;
+        write(&out, signature)?;
         let mut written = format!("Signature written to {out}\n");
         if let Some((path, text)) = approval {
             write(path, text.as_bytes())?;
@@ -170,7 +191,7 @@ impl SigningJob {
         if let Some((path, approver)) = &self.approval {
             // Only the error matters here: the approval file may exist or not, but its path must be usable.
             existing(path)?;
-            if is_same_file(path, &out) || is_same_file(path, &self.file) {
+            if is_same_destination(path, &out) || is_same_destination(path, &self.file) {
                 return Err(SignError::InTheWay(path.clone()));
             }
             // These characters would end a value in the approval file.
@@ -187,7 +208,7 @@ impl SigningJob {
     }
 
     /// Returns the path of the signature file. Each approver of a token needs a separate one.
-    fn signature_file(&self) -> String {
+    pub(super) fn signature_file(&self) -> String {
         match (&self.out, &self.approval) {
             (Some(out), _) => out.clone(),
             (None, Some((_, approver))) => format!("{}.{}.sig", self.file, approver.name),
@@ -200,14 +221,18 @@ impl SigningJob {
     fn updated_approval_file(&self, out: &str) -> Result<Option<(&str, String)>, SignError> {
         let Some((path, approver)) = &self.approval else { return Ok(None) };
         let approver = Approver { file: out.to_owned(), ..approver.clone() };
-        if !files::exists(path) {
-            let file = ApprovalFile { token_file: self.file.clone(), approvers: vec![approver] };
-            return Ok(Some((path, file.to_text())));
-        }
         let invalid = |error| SignError::Approvals(path.clone(), error);
-        let text = read_text(path, MAX_FILE).map_err(|error| invalid(error.into()))?;
+        let text = match read_regular_text(path, MAX_FILE) {
+            Ok(text) => text,
+            // A stream, such as `/dev/stdout`, has no earlier approvals, and is treated like a new file.
+            Err(error) if matches!(error, AccessError::NotAFile) || !files::exists(path) => {
+                let file = ApprovalFile { token_file: self.file.clone(), approvers: vec![approver] };
+                return Ok(Some((path, file.to_text())));
+            }
+            Err(error) => return Err(invalid(error.into())),
+        };
         let mut file = ApprovalFile::parse(&text).map_err(invalid)?;
-        if !is_same_file(&file.token_file, &self.file) {
+        if !is_same(&file.token_file, &self.file) {
             let path = path.clone();
             let token_file = file.token_file;
             return Err(SignError::OtherTokens { path, token_file, file: self.file.clone() });
@@ -237,14 +262,11 @@ fn is_authdata(text: &str) -> bool {
         || serde_json::from_str::<serde_json::Map<_, _>>(text).is_ok_and(|map| !map.is_empty())
 }
 
-pub(super) fn is_same_file(one: &str, other: &str) -> bool {
-    match (fs::canonicalize(one), fs::canonicalize(other)) {
-        (Ok(one), Ok(other)) => one == other,
-        (Ok(_), Err(_)) | (Err(_), Ok(_)) => false,
-        // Neither file exists at its path. It may not have been written yet, or a test run may have redirected it to a
-        // scratch directory.
-        (Err(_), Err(_)) => path::absolute(one).ok() == path::absolute(other).ok(),
-    }
+/// Returns whether two paths name one destination. Two names of a pipe or a terminal, such as `/dev/stdout` and
+/// `/dev/stderr` after `2>&1`, do not count, because a write to a stream replaces nothing.
+pub(super) fn is_same_destination(one: &str, other: &str) -> bool {
+    let is_stream = Path::new(one).metadata().is_ok_and(|file| !file.is_file());
+    if is_stream { one == other } else { is_same(one, other) }
 }
 
 impl fmt::Display for SigningInput {

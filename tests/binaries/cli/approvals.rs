@@ -9,7 +9,7 @@ use super::mtls::create_ca;
 use super::{ADMIN, ALICE, BOB, Fixture, Session};
 
 /// Registers a user's key for quorum approvals.
-fn register(fixture: &Fixture, session: &mut Session, user: (&str, &str, &str)) {
+pub(super) fn register(fixture: &Fixture, session: &mut Session, user: (&str, &str, &str)) {
     let name = user.1;
     fixture.create_keys(name);
     session.log_in(user);
@@ -26,7 +26,7 @@ fn register(fixture: &Fixture, session: &mut Session, user: (&str, &str, &str)) 
 const SECOND: (&str, &str, &str) = ("admin", "admin2", "officer123");
 
 /// Sets up two admins whose approvals every service requires, and logs the first one in.
-fn officers() -> (Fixture, Session) {
+pub(super) fn officers() -> (Fixture, Session) {
     let fixture = Fixture::new(2);
     fixture.expect_ok(
         ADMIN,

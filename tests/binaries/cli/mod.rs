@@ -10,6 +10,7 @@ mod partial;
 mod published;
 mod replicate;
 mod scripts;
+mod signature_files;
 mod users;
 
 use std::fs;
