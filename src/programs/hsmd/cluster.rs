@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use hsmd::provisioning::client_files::{BundleError, OtherBundle, write_bundle_with_sockets};
+use hsmd::provisioning::client_files::{BundleError, OtherBundle, ReplacedFile, write_bundle_and_report};
 use hsmd::provisioning::clone::clone_cluster_with;
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
@@ -166,7 +166,10 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
 fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> {
     // Only a cluster of `hsmd exec` has these sockets. Its own files have just the HSMs' names, not where they listen.
     let sockets = temporary_sockets(dir);
-    let write = |policy| write_bundle_with_sockets(dir, out, policy, sockets.as_deref().unwrap_or_default());
+    let write = |other| {
+        let sockets = sockets.as_deref().unwrap_or_default();
+        write_bundle_and_report(dir, out, other, sockets, |file| report_replaced(file, policy))
+    };
     match write(policy) {
         Err(conflict @ BundleError::OtherCluster(_)) => {
             write(OtherBundle::Replace)?;
@@ -180,6 +183,21 @@ fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> 
         report(&format!("hsmd: {}", only_for_this_run(sockets)));
     }
     print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
+}
+
+/// Says which settings a file of a bundle has lost, and where its previous content is. With `OtherBundle::Replace`,
+/// which stands for `--force`, only a loss is reported.
+fn report_replaced(file: &ReplacedFile, policy: OtherBundle) {
+    let path = file.path.display();
+    let has_dropped_settings = !file.dropped_settings.is_empty();
+    if has_dropped_settings {
+        report(&format!("hsmd: warning: {path}: dropped settings: {}", file.dropped_settings.join(", ")));
+    }
+    match &file.copy {
+        Some(_) if policy == OtherBundle::Replace && !has_dropped_settings => {}
+        Some(copy) => report(&format!("hsmd: the previous file is kept as {}", copy.display())),
+        None => report(&format!("hsmd: warning: {path} was replaced, and no copy can be made beside it")),
+    }
 }
 
 /// Accepts a host name or an IP address that clients can connect to, which excludes `0.0.0.0` and `::`.

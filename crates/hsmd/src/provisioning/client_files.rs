@@ -9,14 +9,17 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use super::replaced_file::replace_keeping_copy;
 use crate::storage::directory::{
     CA, CONFIG, CSR, DirectoryError, PKCS11_CONFIG, hsm_directories, read_settings,
 };
-use crate::storage::private_files::{WriteError, replace_shared, replace_shared_json, write_json};
+use crate::storage::private_files::{WriteError, json, write_json};
 use files::config::{Config, Pkcs11Config, ServerConfig};
 use files::{os_error_text, unreadable};
 use protocol::device::Member;
 use wire::pem_file::load_chain;
+
+pub use super::replaced_file::ReplacedFile;
 
 /// An error from writing a client bundle.
 #[derive(Debug, thiserror::Error)]
@@ -58,7 +61,8 @@ const SDK5_CONFIGS: [&str; 5] = [
 const CLIENT_CONFIG: &str = "cloudhsm_client.cfg";
 
 /// Writes the CA certificate and the configurations of all clients into the directory `out`. New files are readable by
-/// everyone, and the bundle still works after it is moved to another path.
+/// everyone, and the bundle still works after it is moved to another path. An existing file with other content is kept
+/// as `FILE.bak`, `FILE.bak2` and so on, unless the directory takes no new file.
 ///
 /// No program of this project calls this function. It is public, so programs that use the library may depend on it.
 ///
@@ -90,6 +94,21 @@ pub fn write_bundle_with_sockets(
     other: OtherBundle,
     sockets: &[SocketAddr],
 ) -> Result<(), BundleError> {
+    write_bundle_and_report(cluster, out, other, sockets, |_| {})
+}
+
+/// Like [`write_bundle_with_sockets`], but calls `report` after replacing a file that had other content.
+///
+/// # Errors
+///
+/// See [`write_bundle`].
+pub fn write_bundle_and_report(
+    cluster: &Path,
+    out: &Path,
+    other: OtherBundle,
+    sockets: &[SocketAddr],
+    mut report: impl FnMut(&ReplacedFile),
+) -> Result<(), BundleError> {
     // The CA certificate and the list of members are read from the cluster's first HSM.
     let hsm = hsm_directories(cluster)?.into_iter().next().unwrap_or_default();
     if hsm.join(CSR).exists() {
@@ -113,21 +132,25 @@ pub fn write_bundle_with_sockets(
 
     let (console_config, sdk5_config) = configs(&members, Path::new("."));
     let failed = |error| BundleError::Io(out.to_owned(), error);
-    fs::create_dir_all(out).map_err(failed)?;
-    let names = [CA, CONFIG, CLIENT_CONFIG].into_iter().chain(SDK5_CONFIGS);
-    let new_files: Vec<_> = names.map(|name| out.join(name)).filter(|path| !path.exists()).collect();
-
-    replace_shared(&out.join(CA), &ca)?;
+    let console_config = json(&console_config).map_err(failed)?;
+    let sdk5_config = json(&sdk5_config).map_err(failed)?;
     // `key_mgmt_util` accepts the console's format under the name that it reads by default.
-    [CONFIG, CLIENT_CONFIG]
-        .iter()
-        .try_for_each(|name| replace_shared_json(&out.join(name), &console_config))?;
-    SDK5_CONFIGS.iter().try_for_each(|name| replace_shared_json(&out.join(name), &sdk5_config))?;
-    // The new files were created private. A file that existed before keeps its mode.
-    new_files
-        .iter()
-        .try_for_each(|path| fs::set_permissions(path, Permissions::from_mode(0o644)))
-        .map_err(failed)
+    let mut contents = vec![(CA, &ca), (CONFIG, &console_config), (CLIENT_CONFIG, &console_config)];
+    contents.extend(SDK5_CONFIGS.map(|name| (name, &sdk5_config)));
+
+    fs::create_dir_all(out).map_err(failed)?;
+    for (name, content) in contents {
+        let path = out.join(name);
+        let is_new = !path.exists();
+        if let Some(replaced) = replace_keeping_copy(path.clone(), content)? {
+            report(&replaced);
+        }
+        // A new file was created private. A file that existed before keeps its mode.
+        if is_new {
+            fs::set_permissions(&path, Permissions::from_mode(0o644)).map_err(failed)?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the configurations of the console and of the PKCS #11 library, for a directory that also holds the

@@ -22,6 +22,7 @@ mod local_hsms;
 pub mod member;
 pub mod pki;
 pub mod rejoin;
+mod replaced_file;
 pub mod roster;
 pub mod server_lists;
 pub mod unlock;

@@ -106,7 +106,7 @@ pub fn replace_json(path: &Path, value: &impl Serialize) -> Result<(), WriteErro
 }
 
 /// Formats a value as JSON, indented by four spaces and with a final newline.
-pub(super) fn json(value: &impl Serialize) -> io::Result<Vec<u8>> {
+pub(crate) fn json(value: &impl Serialize) -> io::Result<Vec<u8>> {
     let mut text = Vec::new();
     let indent = serde_json::ser::PrettyFormatter::with_indent(b"    ");
     let mut serializer = serde_json::Serializer::with_formatter(&mut text, indent);
