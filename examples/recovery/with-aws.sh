@@ -5,14 +5,15 @@
 #     examples/recovery/with-aws.sh [FOLDER]
 #
 # hsmd, cloudhsm_mgmt_util, key_mgmt_util, configure, aws, openssl and jq are in the path. The service listens on
-# $SERVICE, by default 127.0.0.1:4225. FOLDER gets the account and the files of its owner.
+# $SERVICE, by default 127.0.0.1:4225. FOLDER gets the account and the files of its owner. A second run reuses the
+# CA of the first. Any other CA, and any configuration that is in the way, is kept as FILE.bak, FILE.bak2 and so on.
 set -euo pipefail
 here="$(cd "$(dirname "$0")" && pwd)"
 service="${SERVICE:-127.0.0.1:4225}"
 mkdir -p "${1:-/tmp/account}"
 cd "${1:-/tmp/account}"
 
-hsmd service --dir account --listen "$service" 2> service.log &
+hsmd service --dir account --listen "$service" 2>> service.log &
 trap 'kill $!; wait' EXIT
 until hsmd service --check --listen "$service" > /dev/null 2>&1; do
     kill -0 $! || { cat service.log >&2; exit 1; }
@@ -43,6 +44,27 @@ configuration() { # FILE ADDRESS
     configure --cmu "$2" --cmu-config "$1"
 }
 
+# Renames each file that exists to an unused name. The guide gives a real cluster's files the names that are used here.
+move_aside() { # FILE...
+    local file number
+    for file in "$@"; do
+        [[ -e $file || -L $file ]] || continue
+        number=
+        while [[ -e $file.bak$number || -L $file.bak$number ]]; do number=$((${number:-1} + 1)); done
+        mv "$file" "$file.bak$number"
+        echo "The previous $file is kept as $PWD/$file.bak$number" >&2
+    done
+}
+
+# Succeeds if this example's pass phrase opens the CA's key, and the certificate is for that key. openssl opens an
+# unencrypted key with any pass phrase, but such a key is not this example's.
+has_example_ca() {
+    local public_key
+    grep -qs ENCRYPTED customerCA.key &&
+        public_key=$(openssl pkey -passin pass:secret -in customerCA.key -pubout 2> /dev/null) &&
+        [ "$public_key" = "$(openssl x509 -in customerCA.crt -noout -pubkey 2> /dev/null)" ]
+}
+
 echo "== The eastern cluster and its first HSM"
 east=$(query create-cluster Cluster.ClusterId --hsm-type hsm1.medium --subnet-ids subnet-0e358c43 subnet-1e358c44)
 until_state UNINITIALIZED "$east"
@@ -52,8 +74,13 @@ until query describe-clusters 'Clusters[].Hsms[].State' --filters clusterIds="$e
 echo "== Its owner signs the CSR"
 aws cloudhsmv2 describe-clusters --filters clusterIds="$east" \
     --output text --query 'Clusters[].Certificates.ClusterCsr' > "${east}_ClusterCsr.csr"
-openssl genrsa -aes256 -passout pass:secret -out customerCA.key 2048
-openssl req -new -x509 -days 3652 -subj /CN=customerCA -passin pass:secret -key customerCA.key -out customerCA.crt
+if has_example_ca; then
+    echo "Reusing customerCA.key and customerCA.crt"
+else
+    move_aside customerCA.key customerCA.crt customerCA.srl
+    openssl genrsa -aes256 -passout pass:secret -out customerCA.key 2048
+    openssl req -new -x509 -days 3652 -subj /CN=customerCA -passin pass:secret -key customerCA.key -out customerCA.crt
+fi
 openssl x509 -req -days 3652 -in "${east}_ClusterCsr.csr" -CA customerCA.crt -CAkey customerCA.key \
     -CAcreateserial -passin pass:secret -out "${east}_CustomerHsmCertificate.crt"
 aws cloudhsmv2 initialize-cluster --cluster-id "$east" \
@@ -62,6 +89,7 @@ until_state INITIALIZED "$east"
 
 echo "== The console activates it; a user, and the user's key"
 address=$(query describe-clusters 'Clusters[].Hsms[0].EniIp' --filters clusterIds="$east")
+move_aside east.cfg west.cfg userSync.cfg
 configuration east.cfg "$address"
 cloudhsm_mgmt_util east.cfg < "$here/east.txt"
 until_state ACTIVE "$east"

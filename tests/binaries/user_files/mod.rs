@@ -2,5 +2,6 @@
 
 mod misspelled_config;
 mod output_files;
+mod recovery_example;
 mod stores_and_inputs;
 pub(crate) mod text_encodings;
