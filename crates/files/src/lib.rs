@@ -348,6 +348,28 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
     })
 }
 
+/// Checks that [`write`](write()) accepts a path, and leaves the file as it is. Unlike [`metadata_to_replace`], this
+/// function accepts pipes and devices, which it does not open.
+///
+/// # Errors
+///
+/// Fails if a write is certain to fail.
+pub fn check_write(path: &str) -> Result<(), AccessError> {
+    // Staging a write to standard output would enter it in the access log, although nothing has been written.
+    if standard_stream::leads_to_stdout(Path::new(path)) && scratch::stdout_rule() != StdoutRule::Refuse {
+        return Ok(());
+    }
+    let (destination, _) = stage_write(Path::new(path), &[], Readers::Everybody)?;
+
+    // These paths can be staged, and would fail only at the commit.
+    match destination.as_os_str().as_encoded_bytes() {
+        _ if destination.is_dir() => Err(io::Error::from(Errno::ISDIR).into()),
+        [] => Err(io::Error::from(Errno::NOENT).into()),
+        [.., b'/'] => Err(io::Error::from(Errno::NOTDIR).into()),
+        _ => Ok(()),
+    }
+}
+
 /// Prepares a [`write`](write()). Also returns the path to which the thread's [`Protection`] directs that write.
 fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf, StagedFile), AccessError> {
     let mut path = scratch::path_to_write(path);

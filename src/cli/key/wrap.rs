@@ -2,7 +2,7 @@
 
 use clap::{Args, ValueEnum, ValueHint};
 use data_encoding::{BASE64, HEXLOWER};
-use files::{Readers, read, write};
+use files::{Readers, check_write, read, write};
 use serde::Serialize;
 
 use super::attributes::{Setting, new_key};
@@ -61,6 +61,12 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
     let (options, mechanism) = mechanism.parts()?;
     let payload = Condition::available(session, &options.payload_filter)?;
     let wrapper = Condition::available(session, &options.wrapping_filter)?;
+
+    // Wrapping uses up the approvals. Check the file first, so that they are not spent on a key that cannot be written.
+    let cannot_write = |path: &str, error| CliError(format!("cannot write {path}: {error}"));
+    if let Some(path) = &options.path {
+        check_write(path).map_err(|error| cannot_write(path, error))?;
+    }
     for approval in [&options.wrapping_approval, &options.payload_approval].into_iter().flatten() {
         submit(session, approval)?;
     }
@@ -73,8 +79,7 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
         session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
 
     if let Some(path) = &options.path {
-        write(path, &bytes, Readers::Everybody)
-            .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
+        write(path, &bytes, Readers::Everybody).map_err(|error| cannot_write(path, error))?;
     }
 
     let payload_key_reference = reference(payload_handle);

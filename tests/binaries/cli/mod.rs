@@ -12,6 +12,7 @@ mod replicate;
 mod scripts;
 mod signature_files;
 mod users;
+mod wrap_path;
 
 use std::fs;
 use std::path::Path;
