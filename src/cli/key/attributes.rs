@@ -84,7 +84,7 @@ fn cannot_be_set(name: &str, value: &str) -> CliError {
     CliError(format!("Attribute {name} cannot be set to the value {value} by the user for this operation"))
 }
 
-fn parse_flag(value: &str) -> Option<bool> {
+pub(super) fn parse_flag(value: &str) -> Option<bool> {
     match value.to_ascii_lowercase().as_str() {
         "true" => Some(true),
         "false" => Some(false),

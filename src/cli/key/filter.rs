@@ -5,8 +5,8 @@
 
 use std::str::FromStr;
 
-use serde_json::Value;
-
+use super::attributes::parse_flag;
+use super::filter_value::{has_value, mismatch_note};
 use super::view::{ATTRIBUTE_NAMES, AttributesView, attributes, class_name, parse_hex, type_name};
 use crate::cli::response::CliError;
 use crate::cli::session::Session;
@@ -48,7 +48,7 @@ impl FromStr for Condition {
         let is_known = match name {
             "class" => class(value).is_some(),
             "key-type" => key_type(value).is_some(),
-            "token" => matches!(value, "true" | "false"),
+            "token" => parse_flag(value).is_some(),
             _ => true,
         };
         if !is_known {
@@ -93,11 +93,26 @@ impl Condition {
         Ok(key)
     }
 
-    /// Returns all matching keys in the order of their references, and the HSMs that have missed the search.
+    /// Returns all matching keys in the order of their references, and the HSMs that have missed the search. If no key
+    /// matches, a note names each value that has the wrong form.
     pub(super) fn find(
         session: &mut Session<'_>,
         conditions: &[Self],
     ) -> Result<(Vec<Key>, Missed), CliError> {
+        let (found, missed) = Self::search(session, conditions)?;
+        if found.is_empty() {
+            for condition in conditions {
+                if let Self::Attribute(name, value) = condition
+                    && let Some(note) = mismatch_note(name, value)
+                {
+                    session.console.warn(&note);
+                }
+            }
+        }
+        Ok((found, missed))
+    }
+
+    fn search(session: &mut Session<'_>, conditions: &[Self]) -> Result<(Vec<Key>, Missed), CliError> {
         session.account().ok_or(Refusal::NotLoggedIn)?;
         let search = if session.is_crypto_user() {
             let Some(find) = hsm_search(conditions) else { return Ok((Vec::new(), Missed::default())) };
@@ -154,7 +169,7 @@ fn hsm_search(conditions: &[Condition]) -> Option<FindKeys> {
             )?,
             "class" => require(&mut find.class, class(value)?)?,
             "key-type" => require(&mut find.key_type, key_type(value)?)?,
-            "token" if value == "true" => require(&mut find.lifetime, Lifetime::Token)?,
+            "token" if parse_flag(value)? => require(&mut find.lifetime, Lifetime::Token)?,
             "token" => require(&mut find.lifetime, Lifetime::Session)?,
             _ => {}
         }
@@ -178,15 +193,6 @@ fn class(name: &str) -> Option<KeyClass> {
 
 fn key_type(name: &str) -> Option<KeyType> {
     KeyType::ALL.into_iter().find(|key_type| type_name(*key_type) == name)
-}
-
-/// Returns whether an attribute has this value in `view`, the JSON of a key's attributes. Strings match in any case.
-fn has_value(view: &Value, name: &str, value: &str) -> bool {
-    match view.get(name) {
-        Some(Value::String(text)) => text.eq_ignore_ascii_case(value),
-        Some(other) => serde_json::from_str::<Value>(value).is_ok_and(|value| value == *other),
-        None => false,
-    }
 }
 
 #[cfg(test)]

@@ -125,7 +125,7 @@ pub(super) struct MlDsa {
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-enum Algorithm {
+pub(super) enum Algorithm {
     #[value(name = "ML-DSA-44")]
     MlDsa44,
     #[value(name = "ML-DSA-65")]
@@ -135,7 +135,7 @@ enum Algorithm {
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-enum CurveName {
+pub(super) enum CurveName {
     Prime256v1,
     Secp256r1,
     Secp224r1,
@@ -146,7 +146,7 @@ enum CurveName {
 }
 
 impl CurveName {
-    fn curve(self) -> Curve {
+    pub(super) fn curve(self) -> Curve {
         match self {
             Self::Prime256v1 | Self::Secp256r1 => Curve::P256,
             Self::Secp384r1 => Curve::P384,

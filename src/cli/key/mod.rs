@@ -5,6 +5,7 @@ mod change;
 mod create;
 mod file;
 mod filter;
+mod filter_value;
 mod generate;
 mod list;
 mod mechanism;

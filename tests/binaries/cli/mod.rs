@@ -1,6 +1,7 @@
 //! `cloudhsm-cli`: single commands and sessions, with signatures from openssl.
 
 mod approvals;
+mod filters;
 mod keys;
 mod members;
 mod membership_changes;
