@@ -7,6 +7,7 @@ use std::process;
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgGroup, Parser, Subcommand};
+use files::config::Config;
 
 use super::check::CheckArguments;
 use super::commands::CommandsArguments;
@@ -15,7 +16,7 @@ use super::secrets::{command_value, secret};
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
-use crate::configure::exec_advice;
+use crate::configure::{CONSOLE_FILE, exec_advice};
 use crate::console::{self, LineRules, Lines, Output, Verbosity, is_remark};
 use crate::generate::Artifact;
 use crate::programs::error::ProgramError;
@@ -263,6 +264,11 @@ pub(super) fn parse() -> Arguments {
             if lacks_cluster && let Some(advice) = exec_advice(super::PROGRAM) {
                 console::report(&format!("\n{advice}"));
             } else if words.len() == 1 {
+                // The packages install a template, which does not load until it has been configured.
+                if Config::load(Path::new(CONSOLE_FILE)).is_ok() {
+                    let command = format!("{} {CONSOLE_FILE}", super::PROGRAM);
+                    console::report(&format!("\nTo use the installed configuration:\n  {command}"));
+                }
                 console::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
             }
 
