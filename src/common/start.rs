@@ -51,7 +51,8 @@ pub(crate) fn start_advice_after(error: &Error, seeds: &[Dial], has_port_2223: b
     let mut advice = format!("{start}\nTried {}", addresses.join(", "));
     if has_port_2223 {
         advice.push_str(&format!(
-            "; a configured port {CLIENT_PORT} stands for {PORT}, so give a tunnel another, with configure-cli --port"
+            "; a configured port {CLIENT_PORT} stands for {PORT}, so give a tunnel another, with \
+             configure-cli -a HOST --port PORT"
         ));
     }
     Some(advice)

@@ -109,6 +109,7 @@ const PROGRAM: &str = "configure";
 pub fn main() -> ExitCode {
     let arguments = Arguments::try_parse().unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
     console::start_log();
+    console::warn(PROGRAM, arguments.ignored_option_warning().as_slice());
     let result = match (arguments.generate, arguments.template, arguments.update()) {
         (Some(artifact), _, _) => {
             let bytes = generate(Arguments::command(), artifact, ManualSection::Commands, &[]);
@@ -153,6 +154,19 @@ impl Arguments {
             return Some(Update::Ssl { certificate: certificate.clone(), pkey: pkey.clone() });
         }
         self.members.then_some(Update::Members(self.port))
+    }
+
+    /// Returns a warning if `--pkey` and `--cert` come with another action than `--ssl`, because only one action is
+    /// carried out. clap accepts that, since it does not require an option that would conflict with a given one.
+    fn ignored_option_warning(&self) -> Option<&'static str> {
+        if self.ssl || (self.pkey.is_none() && self.cert.is_none()) {
+            return None;
+        }
+        Some(if matches!(self.update(), Some(Update::Ssl { .. })) && self.members {
+            "warning: -m is ignored beside --pkey and --cert; run `configure -m` separately"
+        } else {
+            "warning: --pkey and --cert are ignored; run `configure --ssl --pkey FILE --cert FILE` separately"
+        })
     }
 
     fn files(&self) -> Files {

@@ -7,7 +7,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::builder::PossibleValuesParser;
-use clap::{ArgGroup, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::parser::ValueSource;
+use clap::{ArgGroup, ArgMatches, Args, Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use protocol::message::PORT;
 use serde_json::Value;
 use service::describe::ClusterLookup;
@@ -266,6 +267,7 @@ pub fn main(component: Component) -> ExitCode {
         command(tool).try_get_matches().unwrap_or_else(|usage| console::exit_with_usage(tool.name, &usage));
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     console::start_log();
+    console::warn(tool.name, &ignored_option_warnings(&matches));
     let result = match arguments.generate {
         Some(artifact) => {
             let bytes = generate(command(tool), artifact, ManualSection::Commands, &[]);
@@ -274,6 +276,22 @@ pub fn main(component: Component) -> ExitCode {
         None => apply(tool, arguments),
     };
     exit(tool.name, result.map(|()| 0), 1)
+}
+
+/// Returns a warning for each option that has no effect, because the option that it modifies is missing.
+fn ignored_option_warnings(matches: &ArgMatches) -> Vec<String> {
+    let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
+    let mut warnings = Vec::new();
+    if is_given("port") && !is_given("ip") && !is_given("cluster_id") {
+        warnings.push("warning: --port is ignored without -a or --cluster-id".to_owned());
+    }
+    // These options require `--cluster-id`, but clap waives that beside `-a`, with which `--cluster-id` conflicts.
+    for option in ["region", "endpoint"] {
+        if is_given(option) && !is_given("cluster_id") {
+            warnings.push(format!("warning: --{option} is ignored without --cluster-id"));
+        }
+    }
+    warnings
 }
 
 fn apply(tool: &Tool, arguments: Arguments) -> Result<(), ProgramError> {

@@ -3,6 +3,7 @@
 mod bundle;
 mod errors;
 mod files;
+mod ignored_options;
 mod installed;
 mod pkcs11;
 mod temporary;

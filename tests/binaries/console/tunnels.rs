@@ -200,7 +200,7 @@ fn the_cli_names_the_port_that_it_has_tried() {
             run(list.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "").with_code(1);
 
         assert!(exited.stderr.contains(&format!("{} port {tried}", cluster.address(0))), "{}", exited.stderr);
-        assert_eq!(exited.stderr.contains("configure-cli --port"), configured != tried);
+        assert_eq!(exited.stderr.contains("configure-cli -a HOST --port PORT"), configured != tried);
         assert_eq!(exited.stderr.contains("port 2223"), configured != tried);
         assert!(!exited.stdout.contains("port"), "{}", exited.stdout);
     }
