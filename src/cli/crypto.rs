@@ -313,6 +313,7 @@ fn sign(session: &mut Session<'_>, mechanism: Mechanism<SignOptions>) -> CliResu
     let (SignatureInput { key_filter, algorithm, data }, SignOptions { approval_option }) =
         mechanism.parse()?;
     let key = load_key(session, &key_filter)?;
+    warn_of_bare_digest(session, algorithm, &data);
     approval_option.submit(session)?;
     if let SignatureAlgorithm::Hashed(scheme, _)
     | SignatureAlgorithm::Prehashed(scheme, _)
@@ -332,11 +333,30 @@ fn verify(session: &mut Session<'_>, mechanism: Mechanism<VerifyOptions>) -> Cli
     let signature =
         read_bytes(options.signature.as_deref(), options.signature_path.as_deref(), MAX_SIGNATURE)?;
     let key = load_key(session, &key_filter)?;
+    warn_of_bare_digest(session, algorithm, &data);
     session
         .run_with_messages(&[(Refusal::BadSignature, "Signature verification failed")], async |cluster| {
             cluster.verify(key.verifier(algorithm)?, &data, &signature).await
         })?;
     success(Verified { message: "Signature verified successfully" })
+}
+
+/// Warns if `rsa-pkcs --data-type digest` has been given anything but a DigestInfo. The data is padded as it is, so a
+/// bare digest does not give the standard signature of its message.
+fn warn_of_bare_digest(session: &mut Session<'_>, algorithm: SignatureAlgorithm, data: &[u8]) {
+    const SEQUENCE: u8 = 0x30;
+
+    // In DER, a DigestInfo is a sequence whose content begins with another sequence, which names the hash function.
+    let is_digest_info = matches!(
+        data,
+        [SEQUENCE, length, content @ ..] if usize::from(*length) == content.len() && content.starts_with(&[SEQUENCE])
+    );
+    if matches!(algorithm, SignatureAlgorithm::Raw(SignScheme::RsaPkcs)) && !is_digest_info {
+        session.console.warn(
+            "warning: for rsa-pkcs, --data-type digest takes a DER-encoded DigestInfo. The signature of a bare digest \
+             is not the one that OpenSSL expects; pass a DigestInfo, or the message with --data-type raw",
+        );
+    }
 }
 
 fn load_key(session: &mut Session<'_>, filter: &[Condition]) -> Result<LoadedKey, CliError> {

@@ -1,6 +1,7 @@
 //! `cloudhsm-cli`: single commands and sessions, with signatures from openssl.
 
 mod approvals;
+mod digests;
 mod filters;
 mod keys;
 mod members;
