@@ -101,6 +101,12 @@ pub fn with_successor(mut error: clap::Error) -> clap::Error {
 
 fn successor_tip(error: &clap::Error) -> Option<String> {
     let old = error.get(ContextKind::InvalidSubcommand)?.to_string();
+    // clap's error names the enclosing command only in its usage line: `Usage: cluster [OPTIONS] <COMMAND>`.
+    let usage = error.get(ContextKind::Usage).map(ToString::to_string).unwrap_or_default();
+    if old == "info" && usage.split_whitespace().any(|word| word == "cluster") {
+        return Some("to describe the HSMs, use: cluster hsm-info".to_owned());
+    }
+
     Some(match successor(&old)? {
         Successor::Is(new) => format!("{old} is a command of the Client SDK 3 tools; here, use: {new}"),
         Successor::Gone(instead) => format!("{old} is a command of the Client SDK 3 tools; {instead}"),

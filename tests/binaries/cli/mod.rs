@@ -13,6 +13,7 @@ mod published;
 mod replicate;
 mod scripts;
 mod signature_files;
+mod tips;
 mod users;
 mod wrap_path;
 

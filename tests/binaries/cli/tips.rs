@@ -1,0 +1,20 @@
+//! The tips after an unknown command.
+
+use testutils::process::{cli, console, run};
+
+const TIP: &str = "to describe the HSMs, use: cluster hsm-info";
+const SDK3_TIP: &str =
+    "info is a command of the Client SDK 3 tools; commands always address the whole cluster";
+
+#[test]
+fn cluster_info_names_the_command_that_was_meant() {
+    assert!(run(&mut cli(&["cluster", "info"]), "").with_code(2).stderr.contains(TIP));
+    assert!(run(&mut cli(&["info"]), "").with_code(2).stderr.contains(SDK3_TIP));
+
+    let recorded =
+        run(&mut console(&["record", "--dev", "1", "-"]), "#! tool cloudhsm-cli\nuser list\ncluster info\n")
+            .stdout;
+    assert!(recorded.contains(TIP), "{recorded}");
+    // The recordings of earlier releases have the other tip.
+    run(&mut console(&["check", "/dev/stdin"]), &recorded.replace(TIP, SDK3_TIP)).with_code(0);
+}
