@@ -9,7 +9,7 @@ use crate::warning::warn;
 use crate::{AccessError, metadata_to_replace, scratch};
 
 /// Copies a regular file to the first unused name of `FILE.bak`, `FILE.bak2` and so on, and returns that name. Returns
-/// `None` if this user may not read the file, or if its directory takes no new file.
+/// `None` if this user may not read the file, if its directory takes no new file, or if that name is too long.
 ///
 /// # Errors
 ///
@@ -17,7 +17,7 @@ use crate::{AccessError, metadata_to_replace, scratch};
 pub fn keep_copy(path: &Path) -> io::Result<Option<PathBuf>> {
     match back_up(&resolve_links(path)?, |file, number| file.with_added_extension(format!("bak{number}"))) {
         Ok(copy) => Ok(Some(copy)),
-        Err(error) if is_forbidden(&error) => Ok(None),
+        Err(error) if is_forbidden(&error) || error.kind() == io::ErrorKind::InvalidFilename => Ok(None),
         Err(error) => Err(error),
     }
 }

@@ -136,7 +136,7 @@ impl StagedFile {
 
     /// Copies the old file, with its owner, mode and modification time, to the first unused name, and returns that
     /// name. The function `name` builds each candidate from the file's path and a number, which is `""`, then `"2"`,
-    /// `"3"` and so on.
+    /// `"3"` and so on. The copy gets a narrower mode if the same mode would let more users read it.
     ///
     /// # Errors
     ///
@@ -189,8 +189,8 @@ pub(crate) fn back_up(target: &Path, name: impl Fn(&Path, &str) -> PathBuf) -> i
     // that it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is
     // ignored.
     let _ = metadata.modified().and_then(|time| copy.as_file().set_modified(time));
-    // Only root can give a file to another owner. If that fails, the copy belongs to this user.
-    let _ = copy_owner_and_mode(copy.as_file(), &metadata, Readers::Everybody);
+    // If the file system cannot set the mode, the copy keeps the private mode with which it was created.
+    let _ = share_like_original(&copy, target, &metadata);
     for count in 1_u32.. {
         let name = name(target, &if count == 1 { String::new() } else { count.to_string() });
         match copy.persist_noclobber(&name) {
@@ -200,6 +200,29 @@ pub(crate) fn back_up(target: &Path, name: impl Fn(&Path, &str) -> PathBuf) -> i
         }
     }
     Err(io::ErrorKind::AlreadyExists.into())
+}
+
+/// Gives a copy the owner, group and mode of its original, as far as that discloses the content to no further users.
+fn share_like_original(copy: &NamedTempFile, original: &Path, metadata: &Metadata) -> io::Result<()> {
+    const GROUP_BITS: u32 = 0o070;
+    const OTHERS_BITS: u32 = 0o007;
+
+    let has_same_group = fchown(copy.as_file(), None, Some(metadata.gid())).is_ok();
+    // Only root can give a file to another owner. If that fails, the copy belongs to this user.
+    let _ = fchown(copy.as_file(), Some(metadata.uid()), None);
+
+    // If the groups differ, or if either file has an ACL, the group bits of the two files apply to different users. The
+    // copy's group then gets no more than all other users, so 0660 becomes 0600, and 0664 becomes 0644.
+    let mut mode = metadata.mode();
+    if !has_same_group || has_acl(original) || has_acl(copy.path()) {
+        let granted_to_others = (mode & OTHERS_BITS) << 3;
+        mode &= !GROUP_BITS | granted_to_others;
+    }
+    copy.as_file().set_permissions(Permissions::from_mode(mode))
+}
+
+fn has_acl(path: &Path) -> bool {
+    getxattr(path, "system.posix_acl_access", &mut [0_u8; 0]).is_ok()
 }
 
 /// Chooses how to replace an existing regular file. A rename is preferred, because it is atomic.
@@ -212,9 +235,8 @@ fn choose_method(target: &Path, old: &Metadata, content: &[u8], readers: Readers
     };
     // A rename would lose the old file's ACL and its other hard links, and also its owner if that cannot be copied. In
     // these cases, the file is overwritten in place, provided that it can be written.
-    let has_acl = getxattr(target, "system.posix_acl_access", &mut [0_u8; 0]).is_ok();
     let rename_loses_nothing =
-        copy_owner_and_mode(new.as_file(), old, readers).is_ok() && old.nlink() == 1 && !has_acl;
+        copy_owner_and_mode(new.as_file(), old, readers).is_ok() && old.nlink() == 1 && !has_acl(target);
     Ok(if rename_loses_nothing || !is_writable { Method::Rename(new) } else { Method::Overwrite })
 }
 

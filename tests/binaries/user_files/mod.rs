@@ -1,6 +1,7 @@
 //! How all programs read and write their users' files.
 
 mod misspelled_config;
+mod numbered_copies;
 mod output_files;
 mod recovery_example;
 mod stores_and_inputs;

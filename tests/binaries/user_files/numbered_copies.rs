@@ -1,0 +1,77 @@
+//! The numbered copy of a replaced file is as private as that file, and earlier copies make no command fail.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::Path;
+use std::process::Command;
+
+use rustix::fs::{XattrFlags, setxattr};
+use rustix::io::Errno;
+use tempfile::TempDir;
+use testutils::environment::clean_command;
+use testutils::needs;
+use testutils::process::{console, program_path, run};
+
+/// Returns a directory with an officer's `key` and registration `token`, and with an earlier signature in `out`.
+fn directory_with(out: &str, mode: u32) -> TempDir {
+    let home = tempfile::tempdir().unwrap();
+    fs::copy("tests/keys/rsa-2048.pem", home.path().join("key")).unwrap();
+    fs::write(home.path().join("token"), "token").unwrap();
+    fs::write(home.path().join(out), [0; 256]).unwrap();
+    fs::set_permissions(home.path().join(out), Permissions::from_mode(mode)).unwrap();
+    home
+}
+
+/// Signs the token with this command for the console, and returns the standard error.
+fn sign(console: &mut Command, home: &Path, out: &str) -> String {
+    run(console.args(["sign", "--key", "key", "--out", out, "token"]).current_dir(home), "")
+        .with_code(0)
+        .stderr
+}
+
+fn mode_of_copy(console: &mut Command, home: &Path) -> u32 {
+    sign(console, home, "sig");
+    fs::metadata(home.join("sig.bak")).unwrap().mode() & 0o777
+}
+
+#[test]
+fn a_copy_is_not_shared_with_another_group() {
+    needs!("unshare");
+    for (mode, narrowed) in [(0o600, 0o600), (0o660, 0o600), (0o664, 0o644)] {
+        assert_eq!(mode_of_copy(&mut console(&[]), directory_with("sig", mode).path()), mode);
+
+        // In a user namespace without a mapping, not even root can set the copy's group.
+        let mut unmapped = clean_command("unshare");
+        unmapped.arg("--user").arg(program_path("cloudhsm_mgmt_util"));
+        assert_eq!(mode_of_copy(&mut unmapped, directory_with("sig", mode).path()), narrowed);
+    }
+}
+
+#[test]
+fn an_acl_gives_a_copy_no_further_readers() {
+    // This is the kernel's form of `user::rw-,group::---,mask::rw-,other::---`. After the version, each entry has a
+    // tag, the permissions and an unused ID.
+    let mut acl = vec![2, 0, 0, 0];
+    for (tag, permissions) in [(0x01, 6), (0x04, 0), (0x10, 6), (0x20, 0)] {
+        acl.extend([tag, 0, permissions, 0, 0, 0, 0, 0]);
+    }
+
+    for (path, attribute) in [("sig", "system.posix_acl_access"), (".", "system.posix_acl_default")] {
+        let home = directory_with("sig", 0o660);
+        match setxattr(home.path().join(path), attribute, &acl, XattrFlags::empty()) {
+            // This file system has no ACLs.
+            Err(Errno::NOTSUP) => return,
+            result => result.unwrap(),
+        }
+        assert_eq!(mode_of_copy(&mut console(&[]), home.path()), 0o600, "{attribute}");
+    }
+}
+
+#[test]
+fn a_command_succeeds_although_the_next_copys_name_is_too_long() {
+    // A name has at most 255 bytes, so `.bak` fits, and `.bak2` does not.
+    let out = "s".repeat(251);
+    let home = directory_with(&out, 0o600);
+    fs::write(home.path().join(format!("{out}.bak")), "").unwrap();
+    assert!(sign(&mut console(&[]), home.path(), &out).contains("no copy can be made"));
+}
