@@ -44,7 +44,8 @@ configuration() { # FILE ADDRESS
     configure --cmu "$2" --cmu-config "$1"
 }
 
-# Renames each file that exists to an unused name. The guide gives a real cluster's files the names that are used here.
+# Renames each file that exists to an unused name. This example uses the same file names as AWS's guide, so an
+# existing file may belong to a real cluster.
 move_aside() { # FILE...
     local file number
     for file in "$@"; do

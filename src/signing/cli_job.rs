@@ -78,7 +78,9 @@ impl CliJob {
 
     /// Writes the signed file, and returns a line that says so.
     pub(super) fn sign(self, key: &PrivateKey) -> Result<String, CliJobError> {
-        // Registration files parse as a `DigestFile`, too. Any other file may have the signatures of approvers.
+        // An earlier file of digests or of a registration has only one user's signatures, and needs no copy. Both kinds
+        // parse as a `DigestFile`. Any other file may have collected approvals. If this job is itself an approval,
+        // `preserve_signatures` decides about the copy.
         if !self.is_approval() && cli_file::load_previous::<DigestFile>(&self.out).is_none() {
             keep_copy(&self.out, DAMAGED_OR_OTHER_KIND)?;
         }

@@ -159,7 +159,8 @@ impl SigningJob {
         self.out.is_some() || (self.approval.is_none() && matches!(to_sign, SigningInput::Tokens(..)))
     }
 
-    /// Keeps a copy of the signature file if it has another signature, because that file does not say who has signed.
+    /// Keeps a copy of the signature file if it has another signature. The file does not say who has signed, so this
+    /// officer's signature of an earlier token is kept, too.
     fn keep_other_signature(&self, signature: &[u8]) -> Result<(), SignError> {
         let out = self.signature_file();
         if read_regular(&out, MAX_INPUT).is_ok_and(|old| old == signature) {

@@ -361,7 +361,7 @@ pub fn check_write(path: &str) -> Result<(), AccessError> {
     }
     let (destination, _) = stage_write(Path::new(path), &[], Readers::Everybody)?;
 
-    // These paths can be staged, and would fail only at the commit.
+    // A directory, an empty path and a path that ends in a slash can all be staged, and would fail only at the commit.
     match destination.as_os_str().as_encoded_bytes() {
         _ if destination.is_dir() => Err(io::Error::from(Errno::ISDIR).into()),
         [] => Err(io::Error::from(Errno::NOENT).into()),

@@ -74,6 +74,7 @@ fn parse(name: &str, value: &str) -> Result<Parsed, &'static str> {
             Ok(_) => Ok(Parsed::Text(value)),
             Err(_) => Err("ML-DSA-44, ML-DSA-65 or ML-DSA-87"),
         },
+        // All other attributes are flags.
         _ => parse_flag(&value).map(Parsed::Flag).ok_or("true or false"),
     }
 }

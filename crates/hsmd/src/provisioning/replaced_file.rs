@@ -21,7 +21,7 @@ pub struct ReplacedFile {
     pub dropped_settings: Vec<String>,
 }
 
-/// Writes a file. Returns `None` if the file is new or already had this content.
+/// Writes a file, and describes what that has replaced. Returns `None` if the file is new or already had this content.
 pub(super) fn replace_keeping_copy(
     path: PathBuf,
     content: &[u8],
@@ -61,8 +61,8 @@ fn add_settings(settings: &mut Settings, keys: &[&str], value: &Value) {
     match value {
         Value::Object(fields) => {
             for (key, field) in fields {
-                // A bundle is written again in order to change the addresses. By default, a server's name is its
-                // address, too.
+                // Users write a bundle again in order to change the addresses, so an old address is no loss. Neither
+                // is a server's default name, which repeats the address.
                 let is_address = matches!(key.as_str(), "hostname" | "port")
                     || (key == "name" && fields.get("hostname") == Some(field));
                 if !is_address {
