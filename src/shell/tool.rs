@@ -1,7 +1,9 @@
 //! The three programs that read commands at a prompt, and how to tell which of them a line or a script is meant for.
 
+use std::iter;
+
 use crate::command::{Table, split};
-use crate::console::{IsAnswer, Redact};
+use crate::console::{IsAnswer, LineRules, Redact};
 use crate::outcome::{CommandError, ErrorKind};
 use crate::{cli, cmu, kmu};
 
@@ -23,10 +25,29 @@ impl Tool {
     /// Returns the tool that accepts the most lines of a script. In a tie, [`Tool::Console`] wins.
     #[must_use]
     pub fn of(script: &str) -> Self {
-        let accepted =
-            |tool: &Self| script.lines().take(SAMPLED_LINES).filter(|line| tool.accepts(line)).count();
+        let accepted = |tool: &Self| {
+            tool.whole_lines(script).take(SAMPLED_LINES).filter(|(_, line)| tool.accepts(line)).count()
+        };
         // `max_by_key` returns the last of equal elements, so the order is reversed.
         Self::ALL.into_iter().rev().max_by_key(accepted).unwrap_or(Self::Console)
+    }
+
+    /// Returns the lines of a script for this tool, each with its index. A command that backslashes continue over
+    /// several lines is joined into one line, without the comments between them, and has the index of its first line.
+    pub(crate) fn whole_lines(self, script: &str) -> impl Iterator<Item = (usize, String)> {
+        let mut lines = script.lines().enumerate();
+        iter::from_fn(move || {
+            let (index, first) = lines.next()?;
+            let mut whole = first.to_owned();
+            // A comment or a password may end with a backslash, too, but only a command is continued.
+            while let Some(length) = self.continued(&whole).map(str::len)
+                && self.names_command(first)
+                && let Some((_, next)) = lines.find(|(_, line)| !line.trim_start().starts_with('#'))
+            {
+                whole.replace_range(length.., next);
+            }
+            Some((index, whole))
+        })
     }
 
     /// Returns the tool whose program has this name or path.

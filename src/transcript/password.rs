@@ -29,6 +29,7 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
 }
 
 /// Returns the numbers of a script's lines that contain a password or read one from the next line, counted from 1.
+/// A continued command has the number of its first line.
 #[must_use]
 pub fn typed_passwords(script: &str) -> Vec<usize> {
     let lines: Vec<&str> = script.lines().collect();
@@ -37,7 +38,7 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
         let (tool, _) = section.target;
         let body = section.body();
         let pin = pin_use(tool, &Step::of_script(tool, &body));
-        let lines = (section.body_offset()..).zip(body.lines());
+        let lines = tool.whole_lines(&body).map(|(index, line)| (section.body_offset() + index, line));
         // A login that takes its password from `CLOUDHSM_PIN` reads no password from the script.
         let lines = lines.filter(|(_, line)| !(pin == PinUse::ForLogin && cli::is_login_by_pin(line)));
         found.extend(numbers(

@@ -86,7 +86,7 @@ impl Step {
         steps
     }
 
-    /// Classifies the lines of a tool's script, which has neither prompts nor output.
+    /// Classifies the lines of a tool's script, which has neither prompts nor output. A continued command is one step.
     pub(super) fn of_script(tool: Tool, script: &str) -> Vec<Self> {
         let step = |line: &str| match LineKind::of(line) {
             kind @ (LineKind::Blank | LineKind::Directive) => Self::new(kind, line),
@@ -94,7 +94,7 @@ impl Step {
             _ if Tool::intended(line).is_none() => Self::new(LineKind::Input, line),
             _ => Self::new(LineKind::Command(tool), format!("{}{line}", prompt_of(tool))),
         };
-        script.lines().map(step).collect()
+        tool.whole_lines(script).map(|(_, line)| step(&line)).collect()
     }
 
     /// Returns a command's prompt, and what was typed there.

@@ -53,10 +53,11 @@ impl SavedText {
     /// Returns the kind of the text.
     #[must_use]
     pub fn kind(&self) -> Kind {
-        let has_content = |line: &&str| !LineKind::of(line).is_lead();
-        let mut lines = self.text.lines().filter(has_content).peekable();
-        let first = lines.peek().copied().unwrap_or_default();
-        let begins_with_command = Tool::of(first).command(first).is_some() || Tool::Cli.accepts(first);
+        let has_content = |line: &str| !LineKind::of(line).is_lead();
+        let mut lines = self.text.lines().filter(|line| has_content(line));
+        let (_, first) =
+            Tool::Cli.whole_lines(&self.text).find(|(_, line)| has_content(line)).unwrap_or_default();
+        let begins_with_command = Tool::of(&first).command(&first).is_some() || Tool::Cli.accepts(&first);
         if lines.any(|line| command(line.trim_start()).is_some() || line.trim_start().starts_with(CONNECTING))
         {
             Kind::Transcript

@@ -18,6 +18,7 @@ mod page;
 mod passwords;
 mod pipes;
 mod prose;
+mod recordings;
 mod reports;
 mod scenarios;
 mod sessions;

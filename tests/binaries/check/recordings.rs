@@ -1,0 +1,32 @@
+//! `record` reads a script as the tools do, and `check` accepts the recording.
+
+use testutils::process::{console, run};
+
+use super::page::assert_has;
+use super::{Kept, check};
+
+#[test]
+fn a_script_may_begin_with_a_continued_command() {
+    for script in [
+        "cluster activate \\\n  --password officer123\n",
+        "# A path: C:\\\ncluster \\\n# A comment.\n  activate\nofficer123\\\nofficer123\\\n",
+    ] {
+        let recorded = run(&mut console(&["record", "--dev", "1", "-"]), script).with_code(0);
+        assert_has(&recorded.stdout, "Cluster activation successful");
+        assert_has(&recorded.stderr, "CLOUDHSM_PIN keeps them out");
+        check(&[Kept::new(&recorded.stdout).path()]).with_code(0);
+    }
+}
+
+#[test]
+fn a_continued_login_takes_its_password_from_the_environment() {
+    let with_pin = |arguments: &[&str], input: &str| {
+        run(console(arguments).env("CLOUDHSM_PIN", "alice:crypto123"), input).with_code(0)
+    };
+    let script = "#! cluster 1\n#! setup createUser CU alice crypto123\n\
+        login --username alice \\\n  --role crypto-user\nkey list\n";
+    let recorded = with_pin(&["record", "-"], script);
+    assert_eq!(recorded.stderr, "");
+    assert_has(&recorded.stdout, "\"total_key_count\": 0");
+    with_pin(&["check", Kept::new(&recorded.stdout).path()], "");
+}
