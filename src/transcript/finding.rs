@@ -139,6 +139,8 @@ pub(crate) enum FindingKind {
         "this deletion did not run, because line {0} differs, and --strict allows no doubt; correct that by hand"
     )]
     DeletionBelowDifference(usize),
+    #[error("this deletion did not run, because line {0} has failed; --accept-failures accepts that")]
+    DeletionBelowFailure(usize),
     #[error("the file fails, because --strict allows no warning")]
     WarnedAtRun,
     #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]

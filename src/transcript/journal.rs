@@ -65,7 +65,7 @@ pub(crate) struct Log {
     /// Whether a setup command has run.
     pub(super) has_set_up: bool,
     /// Whether no later session may run: a command has failed under `--on-error stop`, or was not allowed to write a
-    /// file to standard output.
+    /// file to standard output, or a recording has stopped before a deletion.
     pub(super) has_stopped: bool,
     /// The line of the first login that has failed because a test cluster is not activated.
     pub(super) login_before_activation: Option<usize>,
@@ -106,6 +106,8 @@ pub(crate) struct Command {
     /// The tool and the line that was typed. `None` for a file comparison.
     pub(super) typed: Option<(Tool, Secret)>,
     pub(super) source: Source,
+    /// Whether the command deletes a key or a user.
+    pub(super) is_deletion: bool,
     pub(super) result: CommandResult,
     /// Whether the file declines a confirmation or gives up on a server, and so shows that the command fails.
     pub(super) is_declined: bool,
@@ -256,6 +258,7 @@ impl Command {
             typed: None,
             source: Source::Prompted,
             result: CommandResult::default(),
+            is_deletion: false,
             is_declined: false,
             has_confirmation: false,
             has_written_stdout: false,
@@ -276,6 +279,12 @@ impl Command {
     /// Returns whether the command only prints help.
     pub(super) fn is_help(&self) -> bool {
         self.typed.as_ref().is_some_and(|(tool, line)| is_help(*tool, line.expose()))
+    }
+
+    /// Returns whether the command has failed, and a later deletion may rely on it, as on the export of a key. A failed
+    /// deletion does not count, because a script that cleans up may name keys or users that are already gone.
+    pub(super) fn makes_deletions_unsafe(&self) -> bool {
+        !self.is_deletion && OnError::Stop.stops_after(self.result.outcome)
     }
 
     /// Returns whether the HSMs have rejected the login of a user other than PRECO. Only PRECO can log in before a

@@ -213,6 +213,15 @@ pub(super) fn is_quit(tool: Tool, typed: &str) -> bool {
     }
 }
 
+/// Returns whether a command deletes a key or a user. `typed` must include the lines that continue the command.
+pub(super) fn is_deletion(tool: Tool, typed: &str) -> bool {
+    if tool != Tool::Cli {
+        return matches!(tool.command(typed), Some("deleteKey" | "deleteUser"));
+    }
+    let words: Vec<&str> = typed.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
+    words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
+}
+
 /// Returns whether a command only prints help.
 pub(super) fn is_help(tool: Tool, typed: &str) -> bool {
     let words: Vec<&str> = typed.split_whitespace().collect();

@@ -82,6 +82,7 @@ impl FindingKind {
             | Self::OnlyHidden
             | Self::DeletionBelowDoubt(_)
             | Self::DeletionBelowDifference(_)
+            | Self::DeletionBelowFailure(_)
             | Self::WarnedAtRun
             | Self::Stopped
             | Self::AfterStop(_) => Severity::Failure,

@@ -4,8 +4,8 @@
 use protocol::Secret;
 
 use super::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_password_prompt, is_spaced_comment,
-    prompt_of,
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_deletion, is_password_prompt,
+    is_spaced_comment, prompt_of,
 };
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
@@ -129,15 +129,7 @@ impl Step {
     /// Returns whether this is a command that deletes a key or a user. `below` has the following lines, which may
     /// continue the command.
     pub(super) fn deletes<'s>(&self, below: impl IntoIterator<Item = &'s Self>) -> bool {
-        match self.whole_command(below) {
-            Some((Tool::Cli, typed)) => {
-                let words: Vec<&str> =
-                    typed.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
-                words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
-            }
-            Some((tool, typed)) => matches!(tool.command(&typed), Some("deleteKey" | "deleteUser")),
-            None => false,
-        }
+        self.whole_command(below).is_some_and(|(tool, typed)| is_deletion(tool, &typed))
     }
 
     /// If this line is a prompt that a running command shows, such as `Enter password:`, returns that prompt and the

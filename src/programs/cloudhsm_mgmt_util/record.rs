@@ -18,7 +18,7 @@ use crate::console;
 use crate::programs::error::ProgramError;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionOptions, Testbed};
-use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText};
+use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText, StopRule};
 
 /// Run a script of commands and print its session as a transcript, which check can replay
 ///
@@ -114,7 +114,11 @@ impl RecordArguments {
         let output = fs::canonicalize("/dev/stdout").ok().filter(|output| output.is_file());
         let destination = output.as_deref().and_then(Path::parent).unwrap_or(file.directory());
         let setup = self.hsms.setup.as_deref();
-        Recording { script: file, setup, directives: &directives, destination }.run(hsms, worker)
+        Recording { script: file, setup, directives: &directives, destination }.run(
+            hsms,
+            worker,
+            StopRule::Never,
+        )
     }
 }
 
@@ -142,7 +146,7 @@ pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
 impl Recording<'_> {
     /// Runs the script, and returns its transcript, with directives for the cluster, setup and options that have shaped
     /// the output.
-    pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, Finding> {
+    pub(super) fn run(&self, hsms: &Hsms, worker: &Worker, stop_rule: StopRule) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
         if hsms.kind() == ClusterKind::Other
             && let Some(error) = transcript::first_test_step(script)
@@ -158,7 +162,7 @@ impl Recording<'_> {
                     reason: error.to_string(),
                 })?;
             }
-            transcript::record_sessions(script, testbed, SessionOptions::default())
+            transcript::record_sessions(script, testbed, SessionOptions::default(), stop_rule)
         };
         // What a command writes to `/dev/stdout` would be printed above the transcript, in clear even if it is a key.
         let protection = Protection::default().with_stdout_rule(StdoutRule::Refuse);

@@ -62,6 +62,8 @@ pub(crate) struct Evaluation {
     pub(super) first_difference: Option<usize>,
     /// The line number of the first command that has failed, although the file does not expect that.
     pub(super) first_regression: Option<usize>,
+    /// In a file that has no output yet, the line number of the first command whose failure makes deletions unsafe.
+    pub(super) first_unsafe_failure: Option<usize>,
     pub(crate) on_warning: OnWarning,
     /// The line at which the stop rule has ended the run.
     pub(crate) stopped_at: Option<usize>,
@@ -88,6 +90,7 @@ impl Evaluation {
             first_doubt: None,
             first_difference: None,
             first_regression: None,
+            first_unsafe_failure: None,
             on_warning: OnWarning::Continue,
             stopped_at: None,
         }
@@ -311,6 +314,9 @@ impl Evaluation {
             FailureKind::Expected
         };
 
+        if kind == FailureKind::FirstRun && command.makes_deletions_unsafe() {
+            self.first_unsafe_failure.get_or_insert(command.number);
+        }
         if kind == FailureKind::Regression {
             self.first_regression.get_or_insert(command.number);
             self.findings.extend(shell_hint(command));

@@ -3,7 +3,8 @@
 
 use super::evaluation::{Evaluation, OnWarning};
 use super::reason::activation_hint;
-use crate::shell::redact_for_any_tool;
+use crate::shell::{OnError, redact_for_any_tool};
+use crate::testbed::{SessionOptions, Testbed};
 use crate::transcript::failure::FailureKind;
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Journal, Log};
@@ -16,14 +17,34 @@ pub(crate) enum StopRule {
     /// Stop before a deletion, if a line above it was not run, or shows another handle than a new key has.
     AtDoubtfulDeletion,
     /// Stop as `AtDoubtfulDeletion` does, and also after a command that fails although the file does not show that.
+    /// A script, or a transcript without output, cannot show a failure yet, so it goes on until the next deletion.
     AtNewFailure,
     /// Stop as `AtNewFailure` does, and also after any other difference in the output, or a line that was not played.
     AtDifference,
 }
 
 impl StopRule {
+    /// Returns the rule that applies to the next session on this testbed, given its kind of cluster and `--on-error`.
+    pub(crate) fn for_session(self, testbed: &Testbed) -> Self {
+        // The `--on-error` of the file's `#! options`, or else of the command line, or else `stop`.
+        let stated = testbed.options(SessionOptions { on_error: OnError::Stop, ..SessionOptions::default() });
+        let on_command_line = testbed.environment.arguments.on_error;
+        let is_test_cluster = testbed.supports_directives();
+        match (on_command_line, stated.on_error) {
+            _ if is_test_cluster => Self::Never,
+            (Some(OnError::Continue), _) => Self::Never,
+            (None, OnError::Continue) => self.despite_failures(),
+            (Some(OnError::Stop), _) | (None, OnError::Stop) => self,
+        }
+    }
+
+    /// Returns whether a command that newly fails can end the run.
+    pub(crate) fn heeds_failures(self) -> bool {
+        matches!(self, Self::AtNewFailure | Self::AtDifference)
+    }
+
     /// Returns the rule that applies instead if the file itself asks for `--on-error continue`.
-    pub(crate) fn despite_failures(self) -> Self {
+    fn despite_failures(self) -> Self {
         match self {
             Self::Never | Self::AtDifference => Self::Never,
             Self::AtDoubtfulDeletion | Self::AtNewFailure => Self::AtDoubtfulDeletion,
@@ -35,7 +56,7 @@ impl Evaluation {
     /// Returns whether the run must stop. Call this only between two commands, when the log has the last command's
     /// result.
     pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
-        if self.stopped_at.is_none() && matches!(rule, StopRule::AtNewFailure | StopRule::AtDifference) {
+        if self.stopped_at.is_none() && rule.heeds_failures() {
             self.advance(log);
             let unplayed = log.unplayed.first().map(|line| line.number);
             let difference =
@@ -51,13 +72,17 @@ impl Evaluation {
     }
 
     /// Returns whether the run must stop before the deletion in the line with this number.
-    pub(crate) fn stops_in_doubt(&mut self, log: &Log, number: usize) -> bool {
+    pub(crate) fn stops_in_doubt(&mut self, log: &Log, number: usize, rule: StopRule) -> bool {
         self.advance(log);
         let doubt = self.first_doubt.or(log.unplayed.first().map(|line| line.number));
-        let reason = match (doubt, self.first_difference.or(self.first_regression), self.on_warning) {
+        let reason = match (doubt, self.first_unsafe_failure, self.first_difference.or(self.first_regression))
+        {
             (Some(line), ..) => FindingKind::DeletionBelowDoubt(line),
-            (None, Some(line), OnWarning::Stop) => FindingKind::DeletionBelowDifference(line),
-            (None, None, _) | (None, _, OnWarning::Continue) => return self.stopped_at.is_some(),
+            (None, _, Some(line)) if self.on_warning == OnWarning::Stop => {
+                FindingKind::DeletionBelowDifference(line)
+            }
+            (None, Some(line), _) if rule.heeds_failures() => FindingKind::DeletionBelowFailure(line),
+            (None, ..) => return self.stopped_at.is_some(),
         };
         self.findings.push(reason.at(number));
         self.stopped_at = Some(number);

@@ -76,16 +76,17 @@ pub fn replay_with<S: Stage>(
 ///
 /// If a directive fails.
 pub fn record_script(script: &str, testbed: &Testbed, options: SessionOptions) -> Result<Playback, String> {
-    record_sessions(script, testbed, options).map_err(Finding::message)
+    record_sessions(script, testbed, options, StopRule::Never).map_err(Finding::message)
 }
 
-/// Works like [`record_script`], with a typed error.
+/// Works like [`record_script`], with a typed error. `stop_rule` may end the script before a deletion.
 pub(crate) fn record_sessions(
     script: &str,
     testbed: &Testbed,
     options: SessionOptions,
+    stop_rule: StopRule,
 ) -> Result<Playback, Finding> {
-    record_with(script, testbed, testbed, |console, journal, section, head| {
+    record_with(script, testbed, testbed, stop_rule, |console, journal, section, head| {
         let banner_start = journal.mark();
         let (tool, _) = section.target;
         let pin = pin_use(tool, &Step::of_script(tool, &section.body()));
@@ -105,6 +106,7 @@ pub(super) fn record_with(
     script: &str,
     testbed: &Testbed,
     mut stage: impl Stage,
+    stop_rule: StopRule,
     mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), Finding>,
 ) -> Result<Playback, Finding> {
     let script = script.replace("\r\n", "\n").replace('\r', "\n");
@@ -127,6 +129,7 @@ pub(super) fn record_with(
         let body = section.body();
         let mut recorder =
             Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
+        recorder.stop_rule = stop_rule.for_session(testbed);
         if !body.is_empty() && !journal.log().has_stopped {
             // The banner is left out, unless the body begins with a directive that injects a fault. There, the banner
             // above the directive tells `replay` to connect first, and only then to inject the fault.

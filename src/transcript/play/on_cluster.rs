@@ -10,6 +10,7 @@ use super::library::{record_with, replay_with, run_session};
 use crate::cmu::{Caution, Session};
 use crate::shell::{self, OnError, Shell, Unreachable};
 use crate::testbed::Testbed;
+use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::Finding;
 use crate::transcript::{Journal, Playback, Stage, Strictness};
 use client::cluster::Cluster;
@@ -70,7 +71,8 @@ pub fn record_on(
     runtime: Rc<Runtime>,
 ) -> Result<Playback, String> {
     let mut parts = Some((cluster, interrupt, runtime));
-    let recorded = record_with(script, &Testbed::existing(Vec::new()), stage, |console, journal, _, head| {
+    let testbed = Testbed::existing(Vec::new());
+    let recorded = record_with(script, &testbed, stage, StopRule::Never, |console, journal, _, head| {
         let (cluster, interrupt, runtime) = parts.take().ok_or_else(|| Finding::unusable(ONE_SESSION))?;
         let mut session = Session::new(console, cluster, interrupt, runtime);
         session.caution = caution;

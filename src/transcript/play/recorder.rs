@@ -4,6 +4,7 @@
 //! the script has read, so that it can account for the skipped lines, too.
 
 use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
 use std::io::{self, Read, Sink};
 use std::rc::Rc;
 
@@ -13,8 +14,10 @@ use crate::console::{
 use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::Stage;
+use crate::transcript::compare::stop::StopRule;
+use crate::transcript::finding::FindingKind;
 use crate::transcript::journal::{Command, Journal, Mark};
-use crate::transcript::line::{LineKind, is_command_input, redacted};
+use crate::transcript::line::{LineKind, is_command_input, is_deletion, redacted};
 use protocol::Secret;
 
 /// Wraps a [`Script`], and records each line of input behind the prompt that took it.
@@ -28,6 +31,9 @@ pub(crate) struct Recorder<'a> {
     lines: Vec<String>,
     /// The number of lines in the file above `lines`.
     offset: usize,
+    /// The numbers of the file's lines that begin a deletion of a key or a user.
+    deletions: HashSet<usize>,
+    pub(super) stop_rule: StopRule,
     /// The number of lines that the script has read.
     lines_read: Rc<RefCell<usize>>,
     /// The number of lines that have been recorded or reported as unplayed.
@@ -56,6 +62,8 @@ impl<'a> Recorder<'a> {
         journal: Journal,
     ) -> Self {
         let lines: Vec<String> = script.lines().map(str::to_owned).collect();
+        let deletions = tool.whole_lines(script).filter(|(_, line)| is_deletion(tool, line));
+        let deletions = deletions.map(|(index, _)| offset + index + 1).collect();
         let lines_read = Rc::default();
         let reader =
             LineReader { lines: lines.clone(), lines_read: Rc::clone(&lines_read), rest: Vec::new() };
@@ -69,6 +77,8 @@ impl<'a> Recorder<'a> {
             script,
             lines,
             offset,
+            deletions,
+            stop_rule: StopRule::Never,
             lines_read,
             lines_recorded: 0,
             exhausted_at: None,
@@ -115,6 +125,24 @@ impl<'a> Recorder<'a> {
         self.record_until(read.saturating_sub(lines_taken));
         self.lines_recorded = read;
         self.journal.log().keep(&format!("{prompt}{typed}"));
+    }
+
+    /// Returns whether the recording must stop before the deletion in the line with this number, and records the reason
+    /// if so. A script expects no failure, so every failure above the deletion is new.
+    fn stops_before_deletion(&self, number: usize) -> bool {
+        if !self.stop_rule.heeds_failures() {
+            return false;
+        }
+        let mut log = self.journal.log();
+        let failed = log.commands.iter().find(|command| command.makes_deletions_unsafe());
+        let reason = match (failed, log.unplayed.first()) {
+            (Some(command), _) => FindingKind::DeletionBelowFailure(command.number),
+            (None, Some(line)) => FindingKind::DeletionBelowDoubt(line.number),
+            (None, None) => return false,
+        };
+        log.findings.extend([reason.at(number), FindingKind::Stopped.at(number)]);
+        log.has_stopped = true;
+        true
     }
 }
 
@@ -165,11 +193,15 @@ impl Console for Recorder<'_> {
         if let Input::Given(line) = &input
             && is_command_input(prompt, line)
         {
-            self.journal.log().begin_command(Command::typed(
-                self.offset + self.lines_recorded,
-                self.tool,
-                line,
-            ));
+            let number = self.offset + self.lines_recorded;
+            let is_deletion = self.deletions.contains(&number);
+            if is_deletion && self.stops_before_deletion(number) {
+                self.exhausted_at = Some(self.journal.mark());
+                return Input::Ended;
+            }
+            self.journal
+                .log()
+                .begin_command(Command { is_deletion, ..Command::typed(number, self.tool, line) });
         }
         input
     }

@@ -10,7 +10,7 @@ use super::player::SharedPlayer;
 use crate::cmu::Caution;
 use crate::console::Console;
 use crate::kmu;
-use crate::shell::{OnError, Tool};
+use crate::shell::Tool;
 use crate::testbed::{PinUse, SessionOptions, Testbed, ToolSession};
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::Finding;
@@ -134,17 +134,9 @@ impl<'s, S: Stage> Sessions<'s, S> {
         // A test cluster has nothing to lose, so a page that omits a confirmation runs there as if with `--yes`.
         let caution = if is_test && player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
         let mut options = self.testbed.options(SessionOptions { caution, ..SessionOptions::default() });
-        // The `--on-error` of the file's `#! options`, or else of the command line, or else `stop`.
-        let stated = self.testbed.options(SessionOptions { on_error: OnError::Stop, ..options }).on_error;
+        player.stop_rule = self.stop_rule.for_session(self.testbed);
         // Unless this is a test cluster, changes are permanent. The command line then overrides the file.
-        let on_command_line = self.testbed.environment.arguments.on_error;
-        player.stop_rule = match (on_command_line, stated) {
-            _ if is_test => StopRule::Never,
-            (Some(OnError::Continue), _) => StopRule::Never,
-            (None, OnError::Continue) => self.stop_rule.despite_failures(),
-            (Some(OnError::Stop), _) | (None, OnError::Stop) => self.stop_rule,
-        };
-        if !is_test && let Some(on_error) = on_command_line {
+        if !is_test && let Some(on_error) = self.testbed.environment.arguments.on_error {
             options.on_error = on_error;
         }
         player.evaluation.is_on_test_cluster = is_test;

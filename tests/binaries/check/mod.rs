@@ -5,6 +5,7 @@ mod conflicts;
 mod containers;
 mod deletions;
 mod earlier_wording;
+mod first_run;
 mod forms;
 mod generated;
 mod golden;

@@ -253,6 +253,14 @@ impl CheckArguments {
         }
     }
 
+    fn stop_rule(&self) -> StopRule {
+        match self.mode() {
+            Mode::Check => StopRule::AtDifference,
+            Mode::Update => StopRule::AtNewFailure,
+            Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
+        }
+    }
+
     /// Under `--strict`, fails if the file has a warning that is known before it runs.
     fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
         if !self.strict {
@@ -294,8 +302,9 @@ impl CheckArguments {
                 reject_passwords(&self.hsms, file)?;
                 self.refuse_warnings(hsms, file)?;
                 let setup = self.hsms.setup.as_deref();
-                Recording { script: file, setup, directives: &[], destination: file.directory() }
-                    .run(hsms, worker)
+                let recording =
+                    Recording { script: file, setup, directives: &[], destination: file.directory() };
+                recording.run(hsms, worker, self.stop_rule())
             }
             (None, Kind::Script) => Err(FindingKind::Script.into()),
             (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
@@ -345,14 +354,9 @@ impl CheckArguments {
         played_as: PlayedAs,
         worker: &Worker,
     ) -> Result<Playback, Finding> {
-        let stop_rule = match self.mode() {
-            Mode::Check => StopRule::AtDifference,
-            Mode::Update => StopRule::AtNewFailure,
-            Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
-        };
         let on_warning =
             if self.strict && hsms.has_safety_stops() { OnWarning::Stop } else { OnWarning::Continue };
-        let play = |testbed: &Testbed| prepared.replay(testbed, played_as, stop_rule, on_warning);
+        let play = |testbed: &Testbed| prepared.replay(testbed, played_as, self.stop_rule(), on_warning);
         if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 }

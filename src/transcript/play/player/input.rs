@@ -257,7 +257,8 @@ impl<S: Stage> Console for Player<S> {
                 Protection::assume_directories(!expects_failure);
             }
             let command = Command::typed(self.next, tool, line);
-            self.journal.log().begin_command(Command { source, ..command });
+            let is_deletion = self.is_deletion(self.last_command);
+            self.journal.log().begin_command(Command { source, is_deletion, ..command });
         }
         input
     }

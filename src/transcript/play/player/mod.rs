@@ -200,10 +200,13 @@ impl<S: Stage> Player<S> {
     /// Returns whether the run must stop before the command at this index. Unless the stop rule is `Never`, it must if
     /// the command deletes a key or a user, and an earlier line makes that unsafe, for example by not being played.
     fn stops_before_deletion(&mut self, at: usize) -> bool {
-        let Some([step, below @ ..]) = self.steps.get(at..) else { return false };
         self.stop_rule != StopRule::Never
-            && step.deletes(below)
-            && self.evaluation.stops_in_doubt(&self.journal.log(), at + 1)
+            && self.is_deletion(at)
+            && self.evaluation.stops_in_doubt(&self.journal.log(), at + 1, self.stop_rule)
+    }
+
+    fn is_deletion(&self, at: usize) -> bool {
+        matches!(self.steps.get(at..), Some([step, below @ ..]) if step.deletes(below))
     }
 
     /// Consumes the rest of a turn. In a transcript, text below the goodbye is the author's, so it is kept and not

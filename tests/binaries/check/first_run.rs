@@ -1,0 +1,118 @@
+//! On a lasting cluster, `--update` deletes nothing below a failure in a file that has no output yet.
+
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Exited, Process, console, run, utf8};
+
+use super::Kept;
+use super::page::assert_has;
+
+const LOGIN: &str = "loginHSM CO admin -env ADMIN\n";
+const FAILURE: &str = "getAttribute 99 3\n";
+const DELETION: &str = "deleteUser CU bob\n";
+
+#[test]
+fn a_key_survives_its_failed_export() {
+    let lasting = Lasting::new();
+    lasting.create_bob();
+    let login = "loginHSM -u CU -s bob -env BOB\n";
+    let keys = format!("{login}genSymKey -t 31 -s 32 -l a\ngenSymKey -t 31 -s 32 -l b\n");
+    lasting.run("record", &[&Kept::new(&keys)]).with_code(0);
+
+    let script = format!("{login}exSymKey -k 7 -w 6 -out none/k.bin\ndeleteKey -k 7\n");
+    for (text, command) in [
+        (&script, "check --update --strict"),
+        (&script, "check --update"),
+        (&with_prompts("Command: ", &script), "check --update"),
+    ] {
+        let file = Kept::new(text);
+        let later = Kept::new(&format!("{login}deleteKey -k 7\n"));
+        let ended = lasting.run(command, &[&file, &later]).with_code(1);
+        assert_has(&ended.stderr, ":3: this deletion did not run, because line 2 has failed");
+        assert_has(&ended.stdout, "1 transcript not updated, 1 not run");
+        assert_eq!(file.read(), *text);
+    }
+
+    // The key still exists, so this run can export it and delete it.
+    let corrected = Kept::new(&script.replace("none/", ""));
+    assert_eq!(lasting.run("check --update --strict", &[&corrected]).with_code(0).stderr, "");
+}
+
+#[test]
+fn a_deletion_runs_below_a_failure_that_is_accepted_or_is_a_deletion() {
+    let lasting = Lasting::new();
+    let stated = "#! options --on-error continue\n";
+    for (head, above, options, deletes) in [
+        ("", FAILURE, "", false),
+        ("", FAILURE, "--accept-failures", true),
+        ("", FAILURE, "--on-error continue", true),
+        (stated, FAILURE, "", true),
+        (stated, FAILURE, "--on-error stop", false),
+        ("", "deleteUser CU nobody\n", "", true),
+    ] {
+        let script = format!("{LOGIN}{above}{DELETION}");
+        for body in [with_prompts("aws-cloudhsm>", &script), script] {
+            lasting.assert_deletes(&format!("check --update {options}"), &format!("{head}{body}"), deletes);
+        }
+    }
+    lasting.assert_deletes("record", &format!("{LOGIN}{FAILURE}{DELETION}"), true);
+    lasting.assert_deletes("check --update", &format!("{LOGIN}{DELETION}{FAILURE}listUsers\n"), true);
+}
+
+#[test]
+fn a_script_stops_before_a_continued_deletion_in_a_later_session() {
+    let lasting = Lasting::new();
+    let deletion = |name: &str| {
+        format!(
+            "#! tool cloudhsm-cli\nlogin --username admin --role admin\n\
+             user \\\n  delete --username {name} --role crypto-user\n"
+        )
+    };
+    for (above, deletes) in [
+        (FAILURE, false),
+        ("listUsers\n#! file missing\n", false),
+        ("quit\nlistUsers\n", false),
+        (&deletion("nobody"), true),
+    ] {
+        lasting.assert_deletes("check --update", &format!("{above}{}", deletion("bob")), deletes);
+    }
+}
+
+fn with_prompts(prompt: &str, script: &str) -> String {
+    script.lines().flat_map(|line| [prompt, line, "\n"]).collect()
+}
+
+struct Lasting {
+    _daemon: Process,
+    cluster: Cluster,
+}
+
+impl Lasting {
+    fn new() -> Self {
+        let cluster = Cluster::activated(1);
+        Self { _daemon: cluster.run(), cluster }
+    }
+
+    fn create_bob(&self) {
+        self.cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU bob crypto123\ny\n"));
+    }
+
+    fn run(&self, words: &str, files: &[&Kept]) -> Exited {
+        let mut command = console(&words.split_whitespace().collect::<Vec<_>>());
+        command.args(["--config", utf8(&self.cluster.config())]).args(files.iter().map(|file| file.path()));
+        command
+            .env("ADMIN", CO_PASSWORD)
+            .env("BOB", "crypto123")
+            .env("CLOUDHSM_PIN", format!("admin:{CO_PASSWORD}"));
+        run(command.current_dir(files[0].directory.path()), "")
+    }
+
+    /// Runs a file that deletes bob, which must either succeed, or fail and leave bob alone.
+    #[track_caller]
+    fn assert_deletes(&self, command: &str, text: &str, deletes: bool) {
+        self.create_bob();
+        let ended = self.run(command, &[&Kept::new(text)]);
+        let is_deleted = !self.cluster.play("listUsers\n").stdout.contains("bob");
+        let code = i32::from(!deletes);
+        assert_eq!((is_deleted, ended.code), (deletes, Some(code)), "{command}\n{text}{}", ended.stderr);
+    }
+}
