@@ -9,7 +9,7 @@
 //! A new cluster has a PRECO, but no CO. To *activate* the cluster is to change the PRECO's password, which makes that
 //! user a CO.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::setup_session::SetupSession;
 use super::{Directive, Testbed, TestbedError, directive};
@@ -44,6 +44,13 @@ impl Setup {
         })?;
         console::warn_of_spaces(path, (1..).zip(text.lines()));
         Ok(Self { name: path.display().to_string(), text: text.into() })
+    }
+
+    /// Returns the file that `#! setup-file` names. The path is relative to the script's directory, unless the file
+    /// exists only relative to the working directory.
+    pub(crate) fn locate(path: &str, script_directory: &Path) -> PathBuf {
+        let beside_script = script_directory.join(path);
+        if !beside_script.exists() && Path::new(path).exists() { path.into() } else { beside_script }
     }
 
     /// Returns the set-up with these lines.
@@ -131,10 +138,7 @@ impl Testbed {
         match self.setup_file.get() {
             FileState::Running => Err(TestbedError::NestedSetup),
             FileState::None if self.dev.is_some() => {
-                // The path is relative to the script, unless the file exists only relative to the working directory.
-                let beside_script = self.environment.directory.join(path);
-                let is_in_working_directory = !beside_script.exists() && Path::new(path).exists();
-                Setup::read(if is_in_working_directory { Path::new(path) } else { &beside_script })?.run(self)
+                Setup::read(&Setup::locate(path, &self.environment.directory))?.run(self)
             }
             FileState::None | FileState::Replaced => Ok(()),
         }

@@ -41,6 +41,8 @@ pub(crate) enum FindingKind {
     NoCluster,
     #[error("no *.transcript file in this directory, and no page with `#! cluster`")]
     NoTestInDirectory,
+    #[error("this is a setup file, and there is no test to check")]
+    OnlySetup,
     #[error("neither a session with its prompts nor a script of commands")]
     NoSession,
     #[error("nothing was run, because of a merge conflict from here to line {0}; resolve it by hand")]
@@ -259,6 +261,8 @@ pub(crate) enum FindingKind {
 
     #[error("note: what this command writes to standard output is not compared; {USE_FILE}")]
     UncomparedStdout,
+    #[error("skipped, as it is a setup file")]
+    SkippedSetup,
 }
 
 const USE_FILE: &str = "let the command write to a file, and put `#! file PATH` below it";

@@ -114,6 +114,20 @@ impl Runbook {
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
     }
 
+    /// Returns the paths in the file's `#! setup-file` directives, even if the file is invalid. `given` has the
+    /// arguments of `--var`.
+    pub(crate) fn setup_files(&self, given: &[String]) -> Vec<String> {
+        let mut filled = self.layout.clone();
+        if let Some(page) = &self.page {
+            Values::fill(&mut filled, &page.variables, given, ClusterKind::Test, &mut Vec::new());
+        }
+        let path_in = |step: &Step| {
+            let Directive::SetupFile(path) = step.directive()? else { return None };
+            Some(path.to_owned())
+        };
+        filled.steps().filter_map(path_in).collect()
+    }
+
     /// Reports a page's first lost step, such as a valid command that does not run, if a deletion follows. The deletion
     /// may rely on that step, for example on the export of the key.
     pub(crate) fn deletion_below_lost_step(&self) -> Option<Finding> {

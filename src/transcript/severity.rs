@@ -45,6 +45,7 @@ impl FindingKind {
             | Self::NoScript
             | Self::NoCluster
             | Self::NoTestInDirectory
+            | Self::OnlySetup
             | Self::NoSession
             | Self::MergeConflict(_)
             | Self::MaskedInTranscript
@@ -119,7 +120,7 @@ impl FindingKind {
             | Self::ShellCommand
             | Self::NoTest
             | Self::Unreadable(_) => Severity::Warning,
-            Self::UncomparedStdout => Severity::Note,
+            Self::UncomparedStdout | Self::SkippedSetup => Severity::Note,
         }
     }
 }

@@ -46,6 +46,16 @@ impl TextFile {
         Ok(Self::of(path, saved, original, runbook))
     }
 
+    /// Reads a file as [`read_runbook`](Self::read_runbook) does, but reports nothing. Returns `None` if the file is
+    /// unreadable, or is not a regular file, since a pipe can be read only once.
+    pub(super) fn peek(path: &Path) -> Option<Self> {
+        if !path.is_file() {
+            return None;
+        }
+        let (file, _) = console::capture_reports(|| Self::read_runbook(path));
+        file.ok()
+    }
+
     fn of(path: &Path, saved: SavedText, original: Text, runbook: Option<Runbook>) -> Self {
         let name = name_of(path);
         console::warn_of_spaces(Path::new(&name), saved.input_lines());

@@ -10,6 +10,7 @@ mod forms;
 mod generated;
 mod golden;
 mod hints;
+mod inputs;
 mod lasting;
 mod lost_steps;
 mod markdown;

@@ -9,6 +9,7 @@ pub(super) mod case;
 mod junit;
 mod left_out;
 mod search;
+mod setups;
 pub(super) mod verdict;
 
 use std::num::NonZero;
@@ -126,7 +127,7 @@ impl CheckArguments {
 
         // Each job runs its own cluster in this process, so both ends of every connection count as open files here.
         hsmd::process::allow_all_files();
-        let found: Arc<[Found]> = search::find(&self.transcripts).into();
+        let found: Arc<[Found]> = self.find_files().into();
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
 
         let junit = self.junit.clone();
@@ -170,6 +171,14 @@ impl CheckArguments {
             console::exit_by_signal(signal);
         }
         written.map(|()| case::exit_code(&cases))
+    }
+
+    /// Returns the files to check or to skip.
+    fn find_files(&self) -> Vec<Found> {
+        let mut found = search::find(&self.transcripts);
+        let setups = setups::find(&found, self.hsms.setup.as_deref(), &self.values);
+        setups::skip(&mut found, &setups);
+        found
     }
 
     /// Returns whether the JUnit report goes to standard output. All else must then go to standard error, or nothing

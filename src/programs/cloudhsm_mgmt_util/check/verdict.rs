@@ -18,7 +18,7 @@ pub(super) enum Verdict {
     Invalid,
     Interrupted,
     NotRun,
-    /// The file is a Markdown file that was found in a directory, but is unreadable or not a test.
+    /// The file is a setup, or a Markdown file that was found in a directory, but is unreadable or not a test.
     Skipped,
 }
 

@@ -1,0 +1,59 @@
+//! A shell's pattern can put a file in the wrong place on the command line. `check` must not destroy that file.
+
+use std::fs;
+
+use tempfile::TempDir;
+use testutils::process::{Exited, console, run};
+
+use super::page::{assert_has, fenced};
+
+const SETUP: &str = "createUser CU alice crypto123\n";
+const SESSION: &str = "aws-cloudhsm>loginHSM CU alice crypto123\nloginHSM success on server 0(127.0.1.1)\n";
+
+#[test]
+fn the_setup_files_of_a_run_are_skipped() {
+    let page = format!("<!-- #! setup-file <file> -->\n{}", fenced(SESSION));
+    for (test, options) in [
+        (format!("#! setup-file setup.txt\n{SESSION}"), "--update"),
+        (format!("#! setup-file t/setup.txt\n{SESSION}"), "--strict"),
+        (format!("#! setup-file setup.txt\n{SESSION}"), "--update --setup other.txt"),
+        ("#! setup-file ../t/setup.txt\nlistUsers\n".to_owned(), "--update"),
+        (page, "--update --var file=setup.txt"),
+        (SESSION.to_owned(), "--update --setup ./t/setup.txt"),
+    ] {
+        let home = Home::with(&[("t/setup.txt", SETUP), ("other.txt", SETUP), ("t/test", &test)]);
+        let ended = home.check(&format!("--dev 1 {options} t/setup.txt t/test")).with_code(0);
+        assert_eq!(ended.stderr, "t/setup.txt: skipped, as it is a setup file\n", "{test}");
+        assert_eq!(home.read("t/setup.txt"), SETUP.as_bytes());
+    }
+}
+
+#[test]
+fn a_setup_alone_does_not_pass() {
+    let home = Home::with(&[("setup.txt", SETUP)]);
+    let ended = home.check("--dev 1 --update --setup setup.txt setup.txt").with_code(2);
+    assert_has(&ended.stderr, "there is no test to check");
+    assert_eq!(home.read("setup.txt"), SETUP.as_bytes());
+}
+
+/// A working directory with the subdirectory `t`.
+struct Home(TempDir);
+
+impl Home {
+    fn with(files: &[(&str, &str)]) -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        fs::create_dir(directory.path().join("t")).unwrap();
+        for (name, text) in files {
+            fs::write(directory.path().join(name), text).unwrap();
+        }
+        Self(directory)
+    }
+
+    fn check(&self, arguments: &str) -> Exited {
+        run(console(&["check"]).args(arguments.split_whitespace()).current_dir(self.0.path()), "")
+    }
+
+    fn read(&self, name: &str) -> Vec<u8> {
+        fs::read(self.0.path().join(name)).unwrap()
+    }
+}
