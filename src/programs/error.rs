@@ -34,6 +34,10 @@ pub(super) enum ProgramError {
     NoScriptToCheck,
     #[error("--var: the form is NAME=VALUE")]
     MalformedVariable,
+    #[error(
+        "{name}: --junit would replace {what}; give the report a file of its own, as in --junit report.xml"
+    )]
+    ReportWouldReplace { name: String, what: &'static str },
     #[error("{variable}: {} is not A or B", .value.display())]
     UnknownBuild { variable: &'static str, value: OsString },
     #[error(transparent)]

@@ -24,7 +24,7 @@ use crate::transcript::{ClusterKind, Finding, FindingKind, Playback};
 pub(super) struct HsmArguments {
     /// Run on the HSMs of this configuration; can be repeated
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]
-    config: Vec<PathBuf>,
+    pub(super) config: Vec<PathBuf>,
 
     /// Run on a test cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`
     /// line

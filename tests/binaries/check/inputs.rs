@@ -3,6 +3,7 @@
 use std::fs;
 
 use tempfile::TempDir;
+use testutils::cluster::Cluster;
 use testutils::process::{Exited, console, run};
 
 use super::page::{assert_has, fenced};
@@ -34,6 +35,48 @@ fn a_setup_alone_does_not_pass() {
     let ended = home.check("--dev 1 --update --setup setup.txt setup.txt").with_code(2);
     assert_has(&ended.stderr, "there is no test to check");
     assert_eq!(home.read("setup.txt"), SETUP.as_bytes());
+}
+
+#[test]
+fn a_report_replaces_no_test_input_or_store() {
+    let cluster = Cluster::activated(1);
+    let home = Home::with(&[
+        ("t/test", &format!("#! cluster 1\n#! setup-file setup.txt\n{SESSION}")),
+        ("t/setup.txt", SETUP),
+        ("new.transcript", "listUsers\n"),
+        ("session.txt", SESSION),
+        ("notes.md", "# Notes\n"),
+        ("script.txt", SETUP),
+        ("invalid.cfg", "{"),
+    ]);
+    std::os::unix::fs::symlink(cluster.path("hsm0"), home.0.path().join("hsm")).unwrap();
+    for (report, options) in [
+        ("new.transcript", ""),
+        ("session.txt", ""),
+        ("notes.md", ""),
+        ("t/test", ""),
+        ("t/setup.txt", ""),
+        ("script.txt", "--setup ./script.txt"),
+        ("script.txt", "--update t/../script.txt"),
+        ("invalid.cfg", "--config invalid.cfg"),
+        ("hsm/hsm.redb", ""),
+        ("hsm/master.key", ""),
+    ] {
+        let before = home.read(report);
+        let ended = home.check(&format!("--junit {report} {options} t/test")).with_code(2);
+        assert_has(&ended.stderr, &format!("{report}: --junit would replace"));
+        assert!(home.read(report) == before, "{report}");
+    }
+}
+
+#[test]
+fn a_report_replaces_an_earlier_report_and_any_other_file() {
+    let home = Home::with(&[("fails", SESSION), ("empty", ""), ("other", "Some text.\n")]);
+    for report in ["report.xml", "report.md", "report.transcript", "empty", "other"] {
+        home.check(&format!("--dev 1 --junit {report} fails")).with_code(1);
+        home.check(&format!("--dev 1 --junit {report} fails fails")).with_code(1);
+        assert_has(&String::from_utf8(home.read(report)).unwrap(), r#"tests="2""#);
+    }
 }
 
 /// A working directory with the subdirectory `t`.

@@ -1,6 +1,7 @@
 //! The results of `check` as JUnit XML, which CI services display.
 
-use std::path::Path;
+use std::io::Read;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
@@ -10,8 +11,12 @@ use quick_xml::events::{BytesDecl, BytesText, Event};
 use super::case::Case;
 use super::verdict::Verdict;
 use crate::console;
+use crate::programs::cloudhsm_mgmt_util::text_file::{TextFile, is_markdown};
 
 const SUITE: &str = "transcripts";
+
+/// The number of bytes at the start of a file by which an earlier report is recognized.
+const HEAD_LENGTH: u64 = 1024;
 
 /// Writes the report, and creates its directory.
 pub(super) fn write(path: &Path, cases: &[Case], time: Duration) -> Result<(), files::ReadError> {
@@ -32,12 +37,51 @@ pub(super) fn is_standard_output(path: &Path) -> bool {
 
 /// Replaces the report of an earlier run, if there is one, with a preliminary report on `cases`.
 pub(super) fn supersede(path: &Path, cases: &[Case]) {
-    let is_output_stream =
-        ["/dev/stdout", "/dev/stderr"].iter().any(|it| files::is_same(&path.to_string_lossy(), it));
-    if path.is_file() && !is_output_stream && !is_standard_output(path) {
+    if replaces_file(path) {
         // If this write fails, so will the write of the final report, which reports the error.
         let _ = write(path, cases, Duration::ZERO);
     }
+}
+
+/// If a report at this path would replace a file that must be kept, returns a description of that file. For example,
+/// `--junit *.transcript` names the first test as the report. `inputs` are the files that this run reads.
+pub(super) fn would_destroy<'p>(
+    path: &Path,
+    mut inputs: impl Iterator<Item = &'p PathBuf>,
+) -> Option<&'static str> {
+    // An earlier report comes first, because it may have any name, and quotes the lines of transcripts.
+    if !replaces_file(path) || is_report(path) {
+        None
+    } else if files::is_store(path) {
+        Some("a file of an HSM or of a backup")
+    } else if inputs.any(|input| files::is_same(&input.to_string_lossy(), &path.to_string_lossy())) {
+        Some("an input of this run")
+    } else if is_markdown(path)
+        || path.extension().is_some_and(|extension| extension == "transcript")
+        || TextFile::peek(path).is_some_and(|file| file.runbook.is_some())
+    {
+        Some("a transcript or a Markdown page")
+    } else {
+        None
+    }
+}
+
+/// Returns whether the path names an existing regular file, other than one to which an output stream is redirected.
+fn replaces_file(path: &Path) -> bool {
+    let is_output_stream =
+        ["/dev/stdout", "/dev/stderr"].iter().any(|it| files::is_same(&path.to_string_lossy(), it));
+    path.is_file() && !is_output_stream && !is_standard_output(path)
+}
+
+/// Returns whether a file begins like a JUnit report, which another program may have written or merged.
+fn is_report(path: &Path) -> bool {
+    let mut head = Vec::new();
+    if files::open(path).and_then(|file| file.take(HEAD_LENGTH).read_to_end(&mut head)).is_err() {
+        return false;
+    }
+    let head = String::from_utf8_lossy(&head);
+    let head = head.trim_start_matches('\u{feff}').trim_start();
+    head.starts_with("<testsuite") || (head.starts_with("<?xml") && head.contains("<testsuite"))
 }
 
 /// Returns the name of the element that explains a verdict.

@@ -127,7 +127,7 @@ impl CheckArguments {
 
         // Each job runs its own cluster in this process, so both ends of every connection count as open files here.
         hsmd::process::allow_all_files();
-        let found: Arc<[Found]> = self.find_files().into();
+        let found: Arc<[Found]> = self.find_files()?.into();
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
 
         let junit = self.junit.clone();
@@ -173,12 +173,19 @@ impl CheckArguments {
         written.map(|()| case::exit_code(&cases))
     }
 
-    /// Returns the files to check or to skip.
-    fn find_files(&self) -> Vec<Found> {
+    /// Returns the files to check or to skip. Fails if the JUnit report would replace a file that must be kept.
+    fn find_files(&self) -> Result<Vec<Found>, ProgramError> {
         let mut found = search::find(&self.transcripts);
         let setups = setups::find(&found, self.hsms.setup.as_deref(), &self.values);
         setups::skip(&mut found, &setups);
-        found
+
+        if let Some(report) = &self.junit {
+            let inputs = found.iter().map(|file| &file.path).chain(&setups).chain(&self.hsms.config);
+            if let Some(what) = junit::would_destroy(report, inputs) {
+                return Err(ProgramError::ReportWouldReplace { name: case::name_of(report), what });
+            }
+        }
+        Ok(found)
     }
 
     /// Returns whether the JUnit report goes to standard output. All else must then go to standard error, or nothing
