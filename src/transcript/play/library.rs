@@ -154,6 +154,7 @@ pub(super) fn record_with(
     let mut played = Playback::of_run(&journal, &mut evaluation, testbed);
     // The whole transcript is new text, so the diff shows all of it.
     played.changes = vec![Change::Added(played.text.clone())];
+    played.output_starts = None;
     Ok(played)
 }
 

@@ -7,7 +7,8 @@ use std::ops::Range;
 use similar::{Algorithm, ChangeTag, TextDiff};
 
 use crate::transcript::compare::part::{SHORTHAND, words};
-use crate::transcript::compare::whole::{Change, DIFF_TIMEOUT};
+use crate::transcript::compare::whole::{Change, DIFF_TIMEOUT, differ};
+use crate::transcript::journal::Entry;
 use crate::transcript::line::begins_output;
 
 /// The legend after the header of a hunk in which whitespace is made visible.
@@ -15,6 +16,40 @@ const LEGEND: &str = "\u{b7} is a blank, \u{2192} a tab";
 
 /// The number of unchanged lines around a change.
 const CONTEXT: usize = 3;
+
+/// The numbers of a file's lines at which a new output begins. The file's text does not tell: a command below `#! run`
+/// has no prompt, whereas a line with a prompt may be skipped, or be part of an output.
+#[derive(Default)]
+pub(crate) struct OutputStarts {
+    commands: HashSet<usize>,
+    /// The startup banners that differ. A banner belongs to no command.
+    banners: HashSet<usize>,
+}
+
+impl OutputStarts {
+    /// Finds the lines in a journal, whose entries cover the file's lines in order. `compared` has each entry's changes.
+    pub(super) fn of(entries: &[Entry], compared: &[Vec<Change>]) -> Self {
+        let mut starts = Self::default();
+        let mut number = 1;
+        for (entry, changes) in entries.iter().zip(compared) {
+            match entry {
+                Entry::Kept(line) => {
+                    if begins_output(line) {
+                        starts.commands.insert(number);
+                    }
+                    number += 1;
+                }
+                Entry::Output(output) => {
+                    if output.command.is_none() && differ(changes) {
+                        starts.banners.insert(number);
+                    }
+                    number += output.expected.lines().count();
+                }
+            }
+        }
+        starts
+    }
+}
 
 /// One line of a diff, with its line ending.
 struct DiffLine<'a> {
@@ -24,7 +59,7 @@ struct DiffLine<'a> {
     old_offset: usize,
     /// The number of lines above this line in the new text.
     new_offset: usize,
-    /// The line number and the text of the last command at or above this line.
+    /// The line number and the text of the command to which this line belongs.
     command: Option<(usize, &'a str)>,
 }
 
@@ -38,13 +73,18 @@ pub fn diff(expected: &str, printed: &str, name: &str) -> String {
         ChangeTag::Delete => Change::Removed(change.value().to_owned()),
         ChangeTag::Insert => Change::Added(change.value().to_owned()),
     };
-    unified(&diff.iter_all_changes().map(change).collect::<Vec<_>>(), name, str::to_owned)
+    unified(&diff.iter_all_changes().map(change).collect::<Vec<_>>(), None, name, str::to_owned)
 }
 
 /// Returns the unified diff of known changes, in linear time. Each line is passed through `mask`, which hides
 /// passwords.
-pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> String) -> String {
-    let lines = lines(changes);
+pub(super) fn unified(
+    changes: &[Change],
+    starts: Option<&OutputStarts>,
+    name: &str,
+    mask: impl Fn(&str) -> String,
+) -> String {
+    let lines = lines(changes, starts);
     let mut masked_lines = HashMap::new();
     let mut text = String::new();
 
@@ -81,14 +121,18 @@ pub(super) fn unified(changes: &[Change], name: &str, mask: impl Fn(&str) -> Str
     text
 }
 
-/// Returns the line number and the text of the command above the first change. If no command is above it, returns those
-/// of the changed line.
-pub(crate) fn first_difference(changes: &[Change]) -> Option<(usize, &str)> {
-    let line = lines(changes).into_iter().find(|line| line.tag != ChangeTag::Equal)?;
+/// Returns the line number and the text of the command whose output has the first change. If that change belongs to no
+/// command, returns those of the changed line.
+pub(crate) fn first_difference<'c>(
+    changes: &'c [Change],
+    starts: Option<&OutputStarts>,
+) -> Option<(usize, &'c str)> {
+    let line = lines(changes, starts).into_iter().find(|line| line.tag != ChangeTag::Equal)?;
     Some(line.command.unwrap_or((line.old_offset + 1, line.text.trim_end())))
 }
 
-fn lines(changes: &[Change]) -> Vec<DiffLine<'_>> {
+/// Splits the changes into lines. Without `starts`, commands are recognized by their prompts.
+fn lines<'c>(changes: &'c [Change], starts: Option<&OutputStarts>) -> Vec<DiffLine<'c>> {
     let mut lines = Vec::new();
     let mut old_offset = 0;
     let mut new_offset = 0;
@@ -101,8 +145,15 @@ fn lines(changes: &[Change]) -> Vec<DiffLine<'_>> {
             Change::AddedShorthand => (ChangeTag::Insert, SHORTHAND),
         };
         for text in text.split_inclusive('\n') {
-            if begins_output(text) {
-                command = Some((old_offset + 1, text.trim_end()));
+            let number = old_offset + 1;
+            let is_command = match starts {
+                Some(starts) => tag != ChangeTag::Insert && starts.commands.contains(&number),
+                None => begins_output(text),
+            };
+            if is_command {
+                command = Some((number, text.trim_end()));
+            } else if starts.is_some_and(|starts| starts.banners.contains(&number)) {
+                command = None;
             }
             lines.push(DiffLine { tag, text, old_offset, new_offset, command });
             old_offset += usize::from(tag != ChangeTag::Insert);

@@ -4,7 +4,7 @@ use std::mem;
 
 use protocol::Secret;
 
-use super::diff::{first_difference, unified};
+use super::diff::{OutputStarts, first_difference, unified};
 use super::mask::Mask;
 use super::stabilize::Wildcards;
 use crate::outcome::{CommandResult, Unstable};
@@ -43,6 +43,8 @@ pub struct Playback {
     pub(crate) findings: Vec<Finding>,
     /// The edits that turn the saved transcript into `text`.
     pub(crate) changes: Vec<Change>,
+    /// `None` for a recording, which has no saved transcript.
+    pub(crate) output_starts: Option<OutputStarts>,
     /// Hides the file's passwords.
     pub(crate) mask: Mask,
 }
@@ -54,6 +56,7 @@ impl Playback {
         log.unfired.get_or_insert_with(|| testbed.unused());
         evaluation.advance(&log);
         let compared = mem::take(&mut evaluation.compared);
+        let output_starts = Some(OutputStarts::of(&log.entries, &compared));
         let form = evaluation.form;
 
         let mut unplayed = mem::take(&mut log.unplayed);
@@ -101,6 +104,7 @@ impl Playback {
             has_used_stream: log.origins.has_used_stream(),
             findings,
             changes,
+            output_starts,
         };
         played.mask_messages(&log.answers);
         played
@@ -145,13 +149,13 @@ impl Playback {
             return String::new();
         }
         let mask = self.file_mask();
-        unified(&self.changes, name, |line| mask.line(line))
+        unified(&self.changes, self.output_starts.as_ref(), name, |line| mask.line(line))
     }
 
     /// Returns the line number and the text of the first command whose output differs, without its password. If that
-    /// output is above all commands, returns its own line.
+    /// output belongs to no command, returns its own line.
     pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
-        let (number, line) = first_difference(&self.changes)?;
+        let (number, line) = first_difference(&self.changes, self.output_starts.as_ref())?;
         Some((number, self.mask.line(line).trim().to_owned()))
     }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use testutils::process::{console, run, send_signal, utf8};
 
+use super::page::{Page, assert_has, fenced};
 use super::{Kept, RUNBOOK, check};
 
 #[test]
@@ -116,7 +117,7 @@ fn cancelled(command: &mut Command, before: impl Fn()) -> String {
 
 #[test]
 fn a_report_on_standard_output_is_all_that_is_there() {
-    let page = super::page::Page::of(&["aws-cloudhsm>listUsers\nWrong."]);
+    let page = Page::of(&["aws-cloudhsm>listUsers\nWrong."]);
     let ended = page.check(&["--junit", "-"]).with_code(1);
     assert!(
         ended.stdout.starts_with("<?xml") && ended.stdout.ends_with("</testsuite>\n"),
@@ -124,4 +125,31 @@ fn a_report_on_standard_output_is_all_that_is_there() {
         ended.stdout
     );
     assert!(ended.stderr.ends_with("1 transcript differs\n") && !page.0.path().join("-").exists());
+}
+
+#[test]
+fn wrong_output_is_attributed_to_its_command_even_without_a_prompt() {
+    let block = |line| format!("<!-- #! run -->\n{}", fenced(line));
+    for (step, line) in [
+        (block("listUsers\nloginHSM CU alice crypto123"), 15),
+        (block("CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:crypto123 cloudhsm-cli key \\\n  list"), 14),
+        ("<!-- #! run loginHSM CU alice crypto123 -->\n".to_owned(), 12),
+    ] {
+        let correct = fenced("aws-cloudhsm>listUsers");
+        let page = Page::with(&format!("{correct}{step}<!-- #! output -->\n{}", fenced("Wrong.")));
+        let report = page.report(&["--junit", "-"], 1);
+        assert_has(&report, &format!("\ndiffers: page.md:{line}\n"));
+        assert_has(&report, &format!("line=\"{line}\""));
+        assert_has(&report, &format!(" @@ page.md:{line}: "));
+        assert!(!report.contains("crypto123"), "{report}");
+    }
+}
+
+#[test]
+fn a_wrong_banner_is_not_attributed_to_the_session_above() {
+    let file = Kept::new(
+        "aws-cloudhsm>quit\ndisconnecting from servers, please wait...\n#! tool cloudhsm_mgmt_util\n\
+         E2E enabled on server 0(127.0.1.1)\nWrong.\naws-cloudhsm>listUsers\n",
+    );
+    assert_has(&check(&["--dev", "1", file.path()]).with_code(1).stdout, "kept:5\n1 transcript differs");
 }
