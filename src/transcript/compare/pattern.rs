@@ -213,6 +213,14 @@ pub(crate) fn names(pattern: &str) -> impl Iterator<Item = &str> {
         .filter_map(|token| if let Token::Named(name) = token { Some(name) } else { None })
 }
 
+/// If a pattern begins with a numbered name or a digest, as an update writes them, splits the pattern after that
+/// wildcard.
+pub(crate) fn split_wildcard(pattern: &str) -> Option<(&str, &str)> {
+    let inner_length = pattern.strip_prefix('[')?.find(['[', ']'])?;
+    let (wildcard, rest) = pattern.split_at(inner_length + "[]".len());
+    tokens(wildcard).iter().any(Token::has_form).then_some((wildcard, rest))
+}
+
 /// Returns the words that every match of a pattern has: those that touch no wildcard.
 pub(super) fn required_words(pattern: &str) -> WordSet {
     let texts =

@@ -9,13 +9,14 @@ use std::collections::{HashMap, HashSet};
 use std::env;
 use std::ops::Range;
 
+use hsm::FIRST_PASSWORD;
 use protocol::Secret;
 
 use crate::cli::Quoting;
 use crate::console::is_password_flag;
 use crate::shell::Tool;
 use crate::testbed::Directive;
-use crate::transcript::compare::pattern::{ESCAPE, literal};
+use crate::transcript::compare::pattern::{ANY, ESCAPE, literal, split_wildcard};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::line::LineKind;
 use crate::transcript::password::login_name;
@@ -57,10 +58,11 @@ pub(crate) struct Values {
     pub(crate) inputs: Vec<Secret>,
 }
 
-/// A text that reports replace with its placeholder: a value, or one of the value's longer words.
+/// A text that reports and updates replace: a value, or one of the value's longer words.
 struct Hidden {
     text: String,
-    placeholder: String,
+    /// The placeholder for a whole value. A single word gets `[..]`, because the placeholder would not match it.
+    replacement: String,
     /// The indices of the lines at which the placeholder has this value.
     lines: Range<usize>,
 }
@@ -135,9 +137,10 @@ impl Values {
         }
 
         values.choose_passwords(layout, &sources, errors);
+        // If a text is both a whole value and a word of another value, the whole value comes first, and so is kept.
+        values.hidden.sort_by_key(|hidden| (Reverse(hidden.text.len()), hidden.replacement == ANY));
         let mut known = HashSet::new();
         values.hidden.retain(|hidden| known.insert((hidden.text.clone(), hidden.lines.clone())));
-        values.hidden.sort_by_key(|hidden| Reverse(hidden.text.len()));
         values
     }
 
@@ -260,17 +263,17 @@ impl Values {
         }
     }
 
-    /// Records a value and its longer words, so that reports show the placeholder in their place.
+    /// Records a value and its longer words, so that reports and updates do not show them.
     fn hide_value(&mut self, value: &str, placeholder: &str, lines: Range<usize>) {
         // A short number, such as a handle, is no secret, and its digits occur in much other text.
         let is_number =
             |text: &str| text.len() < UNMISTAKABLE_LENGTH && text.bytes().all(|digit| digit.is_ascii_digit());
         for text in value.split_whitespace().filter(|word| word.len() >= SHORTEST_HIDDEN_WORD).chain([value])
         {
-            let hidden =
-                Hidden { text: text.to_owned(), placeholder: placeholder.to_owned(), lines: lines.clone() };
-            if !is_number(text) {
-                self.hidden.push(hidden);
+            // The factory's password is public, and is also an ordinary word in the tools' messages.
+            if !is_number(text) && text != FIRST_PASSWORD {
+                let replacement = if text == value { placeholder } else { ANY }.to_owned();
+                self.hidden.push(Hidden { text: text.to_owned(), replacement, lines: lines.clone() });
             }
         }
     }
@@ -294,18 +297,20 @@ impl Values {
     }
 }
 
-/// Replaces each hidden text by its placeholder. A short text is replaced only where it is a whole word.
+/// Replaces each hidden text. A short text is replaced only where it is a whole word.
 fn with_placeholders(text: &str, hidden: &[&Hidden]) -> String {
     let is_word = |character: Option<char>| character.is_some_and(char::is_alphanumeric);
     let mut shown = String::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
-        let found = hidden.iter().find_map(|Hidden { text, placeholder, .. }| {
+        let found = hidden.iter().find_map(|Hidden { text, replacement, .. }| {
             let after = rest.strip_prefix(text.as_str())?;
             let is_whole = !is_word(shown.chars().next_back()) && !is_word(after.chars().next());
-            (is_whole || text.len() >= UNMISTAKABLE_LENGTH).then_some((placeholder.as_str(), after))
+            (is_whole || text.len() >= UNMISTAKABLE_LENGTH).then_some((replacement.as_str(), after))
         });
-        let (piece, after) = found.unwrap_or_else(|| rest.split_at(first.len_utf8()));
+        // A wildcard such as `[=modulus-1]` stays whole, even if a value has the word `modulus`.
+        let (piece, after) =
+            found.or_else(|| split_wildcard(rest)).unwrap_or_else(|| rest.split_at(first.len_utf8()));
         shown.push_str(piece);
         rest = after;
     }

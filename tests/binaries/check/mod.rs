@@ -32,6 +32,7 @@ mod steps;
 mod strict;
 mod unrepeatable;
 mod updates;
+mod values;
 mod world;
 
 use std::fs;
