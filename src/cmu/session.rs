@@ -89,6 +89,9 @@ pub struct Session<'a> {
     pub caution: Caution,
     /// The source of the answer to the prompt after a rejection.
     pub on_refusal: OnRefusal,
+    /// Whether `--on-refusal ignore` applies, although `on_refusal` is `Ask`. `check` lets a session ask despite that
+    /// option, because an answer that the transcript shows takes precedence.
+    pub(crate) asks_despite_ignore: bool,
     /// The offset of the next password in each file descriptor that `-fd` has named.
     pub(super) fd_offsets: FdOffsets,
     /// The quorum tokens that this session has obtained, each with the file that it was written to.
@@ -144,6 +147,7 @@ impl<'a> Session<'a> {
             known: CompletionData::default(),
             caution: Caution::Asked,
             on_refusal: OnRefusal::Ask,
+            asks_despite_ignore: false,
             fd_offsets: FdOffsets::default(),
             tokens: Vec::new(),
             remark: None,

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use clap::{Args, Command, FromArgMatches, ValueEnum, value_parser};
 
+use super::Directive;
 use crate::cmu::{Caution, OnRefusal};
 use crate::kmu::Build;
 use crate::shell::{OnError, Unreachable};
@@ -128,8 +129,16 @@ impl SessionArguments {
     /// Returns the `#! options` line that states these arguments in a transcript, or `None` if no line is needed. The
     /// line omits `--yes`, `--on-refusal` and `--on-error`. Those only answer prompts or end the session, and the
     /// transcript itself shows their effect.
-    pub(crate) fn directive(self) -> Option<String> {
+    ///
+    /// However, `--on-refusal ignore` also makes some refusals count as success. If the recorded `script` states
+    /// `--on-error stop`, its replay would stop at such a refusal, so the line then has that option.
+    pub(crate) fn directive(self, script: &str) -> Option<String> {
+        let states_stop = script.lines().filter_map(Directive::in_line).any(|directive| {
+            matches!(directive, Directive::Options(Self { on_error: Some(OnError::Stop), .. }))
+        });
+        let needs_ignore = states_stop && self.on_refusal == Some(RefusalAnswer::Ignore);
         let options = [
+            needs_ignore.then(|| "--on-refusal ignore".to_owned()),
             self.allow_unreachable.then(|| "--allow-unreachable".to_owned()),
             self.timeout.map(|seconds| format!("--timeout {seconds}")),
             (self.kmu_build == Some(Build::B)).then(|| "--kmu-build B".to_owned()),

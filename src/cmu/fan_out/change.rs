@@ -102,6 +102,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
 
         let prompt_state = PromptState {
             on_refusal: session.on_refusal,
+            has_ignore_option: session.on_refusal == OnRefusal::Ignore || session.asks_despite_ignore,
             verbosity: session.verbosity,
             is_stopped: false,
             has_failed: false,

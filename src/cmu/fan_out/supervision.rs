@@ -38,6 +38,8 @@ pub(in crate::cmu) struct ChangeSupervisor<'a, 'b> {
 pub(in crate::cmu) struct PromptState {
     /// Whether the operator answers the prompt, or `--on-refusal` has given the answer in advance.
     pub(in crate::cmu) on_refusal: OnRefusal,
+    /// Whether `--on-refusal ignore` was given, even if a transcript answers the prompt.
+    pub(in crate::cmu) has_ignore_option: bool,
     pub(in crate::cmu) verbosity: Verbosity,
     /// Set once the operator has aborted or cannot answer. No more prompts are shown.
     pub(in crate::cmu) is_stopped: bool,
@@ -168,7 +170,7 @@ impl ChangeSupervisor<'_, '_> {
         }
         // A server rejects the dry run while another client is changing the same object, but that server is healthy.
         // Leaving it out would make it differ from the rest, so the change is aborted despite `--on-refusal ignore`.
-        if self.prompt_state.on_refusal == OnRefusal::Ignore && self.dry_run.is_reserved(server) {
+        if self.prompt_state.has_ignore_option && self.dry_run.is_reserved(server) {
             self.prompt_state.on_refusal = OnRefusal::Abort;
         }
         let choice = self.prompt_operator();
@@ -276,7 +278,7 @@ impl ChangeSupervisor<'_, '_> {
 
     /// Returns whether the server already has the change, and `--on-refusal ignore` makes that count as success.
     fn is_excused(&self, failure: &ServerError) -> bool {
-        self.prompt_state.on_refusal == OnRefusal::Ignore && self.change.is_already_done(failure)
+        self.prompt_state.has_ignore_option && self.change.is_already_done(failure)
     }
 
     /// Returns the error to show to the operator. An HSM has special errors for a change that an identical command has

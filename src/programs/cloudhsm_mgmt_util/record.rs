@@ -190,7 +190,7 @@ impl Recording<'_> {
                 self.script.name
             ));
         }
-        let head = [cluster, setup, hsms.arguments.directive()].into_iter().flatten();
+        let head = [cluster, setup, hsms.arguments.directive(script)].into_iter().flatten();
         let head = head.chain(self.directives.iter().map(|directive| format!("#! {directive}")));
         played.prepend(&head.map(|line| line + "\n").collect::<String>());
         Ok(played)

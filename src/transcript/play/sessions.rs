@@ -168,6 +168,9 @@ impl<'s, S: Stage> Sessions<'s, S> {
 
         let banner_start = self.journal.mark();
         let mut session = self.testbed.open(turn.target, console, options).map_err(Finding::unusable)?;
+        if let ToolSession::Console(session) = &mut session {
+            session.asks_despite_ignore = self.player.borrow().ignores_refusals();
+        }
         let has_started = self.testbed.start_up(&mut session, options, pin);
 
         // At a terminal, `key_mgmt_util` begins with its list of commands. If the file was copied from a terminal and

@@ -2,7 +2,7 @@
 
 use testutils::process::{console, run};
 
-use super::page::assert_has;
+use super::page::{Page, assert_has};
 use super::{Kept, check};
 
 #[test]
@@ -29,4 +29,24 @@ fn a_continued_login_takes_its_password_from_the_environment() {
     assert_eq!(recorded.stderr, "");
     assert_has(&recorded.stdout, "\"total_key_count\": 0");
     with_pin(&["check", Kept::new(&recorded.stdout).path()], "");
+}
+
+#[test]
+fn a_refusal_that_counts_as_success_does_so_in_a_check_too() {
+    let ignore = ["--on-refusal", "ignore"];
+    for (stated, given) in [("--on-refusal ignore", &[][..]), ("", &ignore)] {
+        let script = format!(
+            "#! cluster 2\n#! setup createUser CU alice crypto123\n#! options --yes --on-error stop {stated}\n\
+             loginHSM CO admin password1\ncreateUser CU alice crypto123\ndeleteUser CU nobody\nlistUsers\n"
+        );
+        let recorded = run(console(&["record", "-"]).args(given), &script).with_code(0).stdout;
+        check(&["--strict", Kept::new(&recorded).path()]).with_code(0);
+        // The transcript's own answer still takes precedence over the option.
+        let aborted = Kept::new(&recorded.replace("(R/I/A):I", "(R/I/A):A"));
+        assert_has(&check(&[aborted.path()]).with_code(1).stderr, "not played: aws-cloudhsm>listUsers");
+    }
+
+    let page = Page::of(&["aws-cloudhsm>loginHSM CO admin password1\naws-cloudhsm>deleteUser CU nobody"]);
+    page.report(&[], 1);
+    page.report(&ignore, 0);
 }

@@ -170,6 +170,11 @@ impl<S: Stage> Player<S> {
         SessionOptions { caution: Caution::Asked, on_refusal: OnRefusal::Ask, ..options }
     }
 
+    /// Returns whether the options that the player has taken over include `--on-refusal ignore`.
+    pub(super) fn ignores_refusals(&self) -> bool {
+        self.options.on_refusal == OnRefusal::Ignore
+    }
+
     /// Limits the current turn to the lines before this index.
     pub(super) fn play_until(&mut self, end: usize) {
         self.end = end;
