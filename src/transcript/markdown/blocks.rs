@@ -15,7 +15,7 @@ use super::stray::{self, Place};
 
 use crate::transcript::banner;
 
-use crate::transcript::line::{LineKind, is_fence};
+use crate::transcript::line::{LineKind, is_fence, without_margin};
 
 /// How deep notes may be nested. The limit keeps parsing linear.
 const MAX_DEPTH: usize = 8;
@@ -109,10 +109,10 @@ impl<'t> Region<'t> {
         let mut starts = Vec::with_capacity(spans.len());
         for span in &spans {
             starts.push(text.len());
-            text.extend([
-                file.get(span.index).and_then(|line| line.get(span.margin..)).unwrap_or_default(),
-                "\n",
-            ]);
+            let line = file.get(span.index).and_then(|line| line.get(span.margin..)).unwrap_or_default();
+            // CommonMark allows tabs after a closing fence, but pulldown-cmark would leave the block open.
+            let line = if is_fence(without_margin(line)) { line.trim_end_matches([' ', '\t']) } else { line };
+            text.extend([line, "\n"]);
         }
         Self { file, spans, text, starts }
     }

@@ -71,3 +71,16 @@ fn the_output_of_a_skipped_command_is_skipped() {
     // Without a command in the skipped block, the output is still that of the command above.
     Page::with(&format!("{GOOD}<!-- #! skip -->\n{}{output}", fenced("ls -l"))).report(&[], 1);
 }
+
+#[test]
+fn a_tab_after_a_closing_fence_does_not_extend_a_skipped_block() {
+    for (margin, fence, end) in [("", "```", "\t"), ("", "~~~~", " \t "), ("> ", "```", "\t\r")] {
+        let text = format!(
+            "{fence}\naws-cloudhsm>listUsers\n{fence}\n\n<!-- #! skip -->\n{fence}\nls\n{fence}{end}\n\n\
+             {fence}text\naws-cloudhsm>listUsers\nWrong.\n{fence}\n"
+        );
+        let page =
+            Page::with(&text.split_inclusive('\n').flat_map(|line| [margin, line]).collect::<String>());
+        assert_has(&page.report(&["--strict"], 1), "differs: page.md:18\n");
+    }
+}
