@@ -209,6 +209,11 @@ pub(crate) enum FindingKind {
     #[error("hint: the output goes on below the last line that is shown; end the excerpt with a line `...`")]
     EndsEarly,
     #[error(
+        "hint: in a transcript, the wildcard is [..], which matches any text within one line; a line `...` stands for \
+         several lines only in a Markdown page"
+    )]
+    EllipsisInTranscript,
+    #[error(
         "hint: this output is too long to align, so the diff may include correct lines; replace some with a line `...`"
     )]
     TooLongToAlign,

@@ -104,6 +104,7 @@ impl FindingKind {
             | Self::NeedsUser
             | Self::OtherAddress
             | Self::EndsEarly
+            | Self::EllipsisInTranscript
             | Self::TooLongToAlign
             | Self::MayBeShell(_)
             | Self::NeverAsked => Severity::Explanation,

@@ -11,6 +11,8 @@ use crate::outcome::{CommandResult, Unstable};
 use crate::testbed::{Testbed, Unused};
 use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
+use crate::transcript::compare::part::words;
+use crate::transcript::compare::pattern::{ANY, Bindings};
 use crate::transcript::compare::reason::activation_hint;
 use crate::transcript::compare::tolerance::addresses::first_foreign_address;
 use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines};
@@ -18,7 +20,7 @@ use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedRea
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Log, Output};
-use crate::transcript::line::LineKind;
+use crate::transcript::line::{LineKind, is_ellipsis};
 use crate::transcript::step::Source;
 
 /// The result of playing a transcript or recording a script.
@@ -67,6 +69,7 @@ impl Playback {
         findings.extend(activation_hint(&log, form));
         if !form.shows_excerpts() {
             findings.extend(address_hint(&log, &compared, &evaluation.hsms));
+            findings.extend(ellipsis_hint(&log, &compared));
         }
 
         // A wildcard such as `[=kcv-1]` names a value. Choose the wildcards only after all comparisons, so that a new
@@ -186,6 +189,23 @@ fn address_hint(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<
     log.entries.iter().zip(compared).find_map(|(entry, changes)| {
         let Entry::Output(output) = entry else { return None };
         Some(FindingKind::OtherAddress.at(first_foreign_address(output.number, changes, hsms)?))
+    })
+}
+
+/// Returns a hint for the first outdated line of a transcript in which `...` seems to be meant as a wildcard.
+fn ellipsis_hint(log: &Log, compared: &[Vec<Change>]) -> Option<Finding> {
+    log.entries.iter().zip(compared).find_map(|(entry, changes)| {
+        let Entry::Output(output) = entry else { return None };
+        let (number, line) = removed_lines(output.number, changes)
+            .into_iter()
+            .find(|(_, line)| line.contains("...") || line.contains('…'))?;
+
+        // The tools print dots, too, as in `please wait...`. So dots within a line count only if a wildcard in their
+        // place would match a printed line.
+        let pattern = words(line).replace('…', "...").replace("[...]", "...").replace("...", ANY);
+        let would_match =
+            output.printed.lines().any(|printed| Bindings::default().matches(&pattern, &words(printed)));
+        (is_ellipsis(line) || would_match).then(|| FindingKind::EllipsisInTranscript.at(number))
     })
 }
 

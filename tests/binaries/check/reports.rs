@@ -153,3 +153,18 @@ fn a_wrong_banner_is_not_attributed_to_the_session_above() {
     );
     assert_has(&check(&["--dev", "1", file.path()]).with_code(1).stdout, "kept:5\n1 transcript differs");
 }
+
+#[test]
+fn dots_in_a_transcript_get_a_hint_at_the_wildcard() {
+    for (output, has_hint) in [
+        ("...", true),
+        ("  …", true),
+        ("loginHSM success on server 0(...)", true),
+        ("loginHSM [...]", true),
+        ("please wait...", false),
+    ] {
+        let file = Kept::new(&format!("aws-cloudhsm>loginHSM PRECO admin password\n{output}\n"));
+        let stderr = check(&["--dev", "1", file.path()]).with_code(1).stderr;
+        assert_eq!(stderr.contains(":2: hint: in a transcript, the wildcard is [..]"), has_hint, "{output}");
+    }
+}
