@@ -45,6 +45,7 @@ pub use compare::whole::{as_saved, with_wildcards};
 pub use failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 pub(crate) use finding::{Finding, FindingKind};
 pub use journal::Journal;
+pub(crate) use password::has_secrets;
 pub use password::{masked_passwords, typed_passwords};
 pub(crate) use play::library::record_sessions;
 pub use play::library::{record_script, replay, replay_staged, replay_with};

@@ -1,6 +1,8 @@
 //! Finds the passwords in scripts and transcripts: which lines have a password, which have only the stars that a
 //! terminal showed, and when a password comes from `CLOUDHSM_PIN`.
 
+use hsm::FIRST_PASSWORD;
+
 use super::line::{LineKind, is_password_prompt};
 use super::read::turns::sections;
 use super::step::Step;
@@ -32,20 +34,55 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
 /// A continued command has the number of its first line.
 #[must_use]
 pub fn typed_passwords(script: &str) -> Vec<usize> {
+    lines_with_passwords(script).into_iter().map(|line| line.number).collect()
+}
+
+/// Returns whether a script types any password other than that of the factory login, which is public.
+pub(crate) fn has_secrets(script: &str) -> bool {
+    lines_with_passwords(script).iter().any(|line| !line.is_factory_login)
+}
+
+struct PasswordLine {
+    number: usize,
+    is_factory_login: bool,
+}
+
+fn lines_with_passwords(script: &str) -> Vec<PasswordLine> {
     let lines: Vec<&str> = script.lines().collect();
     let mut found = Vec::new();
     for section in sections(&lines) {
         let (tool, _) = section.target;
         let body = section.body();
         let pin = pin_use(tool, &Step::of_script(tool, &body));
-        let lines = tool.whole_lines(&body).map(|(index, line)| (section.body_offset() + index, line));
-        // A login that takes its password from `CLOUDHSM_PIN` reads no password from the script.
-        let lines = lines.filter(|(_, line)| !(pin == PinUse::ForLogin && cli::is_login_by_pin(line)));
-        found.extend(numbers(
-            lines.filter(|(_, line)| !LineKind::of(line).is_remark() && has_password(tool, line)),
-        ));
+        let mut lines = tool.whole_lines(&body).peekable();
+        while let Some((index, line)) = lines.next() {
+            // A login that takes its password from `CLOUDHSM_PIN` reads no password from the script.
+            let uses_pin = pin == PinUse::ForLogin && cli::is_login_by_pin(&line);
+            if !uses_pin && !LineKind::of(&line).is_remark() && has_password(tool, &line) {
+                let next_line = lines.peek().map_or("", |(_, next)| next);
+                found.push(PasswordLine {
+                    number: section.body_offset() + index + 1,
+                    is_factory_login: is_factory_login(tool, &line, next_line),
+                });
+            }
+        }
     }
     found
+}
+
+/// Returns whether a command logs `admin` in with the password of a new HSM. If the command's line has no password, the
+/// script's next line answers the prompt.
+fn is_factory_login(tool: Tool, line: &str, next_line: &str) -> bool {
+    // Redaction puts a star in place of each character of the password.
+    let redacted = tool.redact()(line);
+    let hidden: String = line
+        .chars()
+        .zip(redacted.chars())
+        .filter(|(_, shown)| *shown == '*')
+        .map(|(typed, _)| typed)
+        .collect();
+    let password = if hidden.is_empty() { next_line } else { &hidden };
+    login_name(tool, line) == Some("admin") && password == FIRST_PASSWORD
 }
 
 /// Returns how a session of a script or a transcript uses `CLOUDHSM_PIN`. Only `cloudhsm-cli` uses the variable.

@@ -123,7 +123,7 @@ impl RecordArguments {
 }
 
 /// Looks for passwords in the script, which the transcript would contain too. Fails for a configured cluster, and only
-/// warns for a new test cluster.
+/// warns for a new test cluster, where the factory login needs no warning.
 pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result<(), Vec<Finding>> {
     let passwords = transcript::typed_passwords(&script.saved.text);
     if passwords.is_empty() {
@@ -136,10 +136,12 @@ pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
             .map(|line| FindingKind::WouldRecordPassword(instead).at(line))
             .collect());
     }
-    console::report(&format!(
-        "{}: the transcript contains its secrets; {instead} keeps them out",
-        script.name
-    ));
+    if transcript::has_secrets(&script.saved.text) {
+        console::report(&format!(
+            "{}: the transcript contains its secrets; {instead} keeps them out",
+            script.name
+        ));
+    }
     Ok(())
 }
 

@@ -245,7 +245,7 @@ fn a_script_becomes_a_transcript_without_its_passwords() {
 fn passwords_are_recorded_only_on_a_development_cluster() {
     let script = Kept::new("loginHSM PRECO admin password\nloginHSM PRECO admin -hpswd\npassword\n");
     let recorded = run(&mut console(&["record", "--dev", "1", script.path()]), "").with_code(0);
-    assert!(recorded.stderr.contains("the transcript contains its secrets"), "{}", recorded.stderr);
+    assert_eq!(recorded.stderr, "");
     assert!(recorded.stdout.contains("\nEnter password: password\n"), "{}", recorded.stdout);
     check(&["--dev", "1", Kept::new(&recorded.stdout).path()]).with_code(0);
     let refused = run(&mut console(&["record", "--config", "/none", script.path()]), "").with_code(2);

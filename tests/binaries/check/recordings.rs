@@ -50,3 +50,18 @@ fn a_refusal_that_counts_as_success_does_so_in_a_check_too() {
     page.report(&[], 1);
     page.report(&ignore, 0);
 }
+
+#[test]
+fn any_password_but_that_of_the_factory_login_gets_a_warning() {
+    for (rest, warns) in [
+        ("", false),
+        ("changePswd PRECO admin officer123\ny\n", true),
+        ("loginHSM PRECO admin password1\n", true),
+        ("loginHSM PRECO admin password 123\n", true),
+        ("loginHSM PRECO admin -hpswd\nofficer123\n", true),
+    ] {
+        let script = format!("loginHSM PRECO admin password\n{rest}");
+        let recorded = run(&mut console(&["record", "--dev", "1", "-"]), &script).with_code(0);
+        assert_eq!(recorded.stderr.contains("the transcript contains its secrets"), warns, "{script}");
+    }
+}
