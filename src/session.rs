@@ -111,6 +111,16 @@ impl<'a> SessionCore<'a> {
         self.log.write(name, line, outcome, &self.result.new_keys().collect::<Vec<_>>());
     }
 
+    /// Closes all connections. Unless a signal is ending the program, this waits briefly until the HSMs have ended the
+    /// login.
+    pub(crate) fn disconnect(&mut self) {
+        // The interrupt that the signal raised may have been cleared since, as it is before each prompt.
+        if self.console.ended_by().is_some() {
+            self.interrupt.raise();
+        }
+        self.runtime.block_on(self.cluster.close());
+    }
+
     /// Runs work on the cluster to completion, while the console shows which HSMs it waits for.
     pub fn watched<T>(&mut self, work: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
         self.watched_with_console(async |cluster, _| work(cluster).await)

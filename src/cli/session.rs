@@ -4,6 +4,7 @@
 use std::mem::swap;
 use std::rc::Rc;
 
+use futures_util::future::join_all;
 use tokio::runtime::Runtime;
 
 use super::response::CliError;
@@ -239,6 +240,17 @@ impl<'a> Session<'a> {
             self.console.warn(&advice);
         }
         Err(CliError(format!("Failed to initialize hsm1 context: {error}")))
+    }
+
+    /// Closes the connections to all clusters. Unless a signal is ending the program, this waits briefly until the HSMs
+    /// have ended the logins.
+    pub(crate) fn disconnect(&mut self) {
+        // The interrupt that the signal raised may have been cleared since, as it is before each prompt.
+        if self.console.ended_by().is_some() {
+            self.interrupt.raise();
+        }
+        let entries = [&mut self.current].into_iter().chain(&mut self.others);
+        self.runtime.block_on(join_all(entries.map(|entry| entry.cluster.close())));
     }
 
     /// Sends a request to all HSMs, and returns the responses that arrive, each with the number of its HSM.

@@ -196,7 +196,7 @@ fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
     Ok(testbed)
 }
 
-/// Runs one command, after the login that it needs.
+/// Runs one command, after the login that it needs, and disconnects.
 fn run_single(session: &mut Session<'_>, command: Command, words: &[OsString]) -> u8 {
     // The words are parsed again only if the span is logged.
     let matches = || Arguments::command().try_get_matches_from(words).unwrap_or_default();
@@ -207,5 +207,6 @@ fn run_single(session: &mut Session<'_>, command: Command, words: &[OsString]) -
         Ok(()) => session.run_command(None, command),
         Err(failure) => session.fail(failure),
     };
+    session.disconnect();
     u8::from(outcome != Outcome::Done)
 }

@@ -70,7 +70,7 @@ impl Shell for Session<'_> {
     }
 
     fn say_goodbye(&mut self) {
-        self.wait(async |cluster| cluster.close().await);
+        self.disconnect();
     }
 }
 

@@ -62,7 +62,7 @@ impl Shell for Session<'_> {
 
     fn say_goodbye(&mut self) {
         self.print_unless_quiet("disconnecting from servers, please wait...\n");
-        self.wait(async |cluster, _| cluster.close().await);
+        self.disconnect();
     }
 }
 

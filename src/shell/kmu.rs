@@ -46,6 +46,6 @@ impl Shell for Session<'_> {
 
     /// Disconnects silently, as AWS's tool does.
     fn say_goodbye(&mut self) {
-        self.wait(async |cluster, _| cluster.close().await);
+        self.disconnect();
     }
 }

@@ -8,6 +8,7 @@ mod error_messages;
 mod every_program;
 mod failover_timeout;
 mod failures;
+mod finalize;
 mod jce;
 mod long_running;
 mod openssl;

@@ -5,11 +5,13 @@
 //! that created it.
 
 use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use tokio::runtime::{Builder, Runtime};
 
 use crate::Settings;
-use crate::cluster::ServerError;
+use crate::cluster::{CLOSE_WAIT, EndingLogins, ServerError};
+use crate::connection::LOGOUT_WAIT;
 use crate::idle::{Idle, Lent};
 use crate::interrupt::Interrupt;
 use crate::state::Shared;
@@ -85,17 +87,26 @@ impl Client {
         Restrictions::new(self.settings(), self.cluster_type())
     }
 
-    /// Ends the login, and closes the pool's connections. A connection in use is closed after its call.
+    /// Ends the login, closes the pool's connections, and waits for up to a second until the HSMs have ended the login
+    /// too. A connection in use is closed after its call, and is not waited for.
     pub fn close(&self) {
-        self.shared.state().end_login();
-        for (mut connection, runtime) in self.idle.clear() {
-            runtime.block_on(connection.close());
-        }
+        Self::close_all([self]);
     }
 
-    /// Ends the login, and with it all session keys. Unlike [`close`](Self::close), this keeps one connection, so that
-    /// the next login needs no handshake.
+    /// [Closes](Self::close) several clients, and waits for up to a second for all of them together.
+    pub fn close_all<'a>(clients: impl IntoIterator<Item = &'a Self>) {
+        let mut logins = Vec::new();
+        for client in clients {
+            client.shared.state().end_login();
+            logins.extend(begin_close(client.idle.clear()));
+        }
+        wait_for_logins(logins, Instant::now() + CLOSE_WAIT);
+    }
+
+    /// Ends the login, and with it all session keys. Unlike [`close`](Self::close), this waits for the HSMs for only
+    /// 100 ms, and keeps one connection, so that the next login needs no handshake.
     pub fn log_out(&self) {
+        let deadline = Instant::now() + LOGOUT_WAIT;
         let mut idle = self.idle.clear();
         let mut kept = idle.pop();
         match &mut kept {
@@ -103,9 +114,8 @@ impl Client {
             None => self.shared.state().end_login(),
         }
         // Another thread may have opened a connection before the login ended.
-        for (mut connection, runtime) in idle.into_iter().chain(self.idle.clear()) {
-            runtime.block_on(connection.close());
-        }
+        idle.extend(self.idle.clear());
+        wait_for_logins(begin_close(idle), deadline);
         if let Some(kept) = kept {
             self.idle.put_back(self.idle.lend(kept));
         }
@@ -124,5 +134,19 @@ impl Client {
         let runtime =
             Builder::new_current_thread().enable_all().build().map_err(failed).map_err(Error::Unreachable)?;
         Ok(self.idle.lend((self.connection(Interrupt::default()), runtime)))
+    }
+}
+
+/// Closes all of these connections before any is waited for, so that the waits do not add up.
+fn begin_close(connections: Vec<(Connection, Runtime)>) -> Vec<(EndingLogins, Runtime)> {
+    connections
+        .into_iter()
+        .map(|(mut connection, runtime)| (runtime.block_on(connection.begin_close()), runtime))
+        .collect()
+}
+
+fn wait_for_logins(by_connection: Vec<(EndingLogins, Runtime)>, deadline: Instant) {
+    for (logins, runtime) in by_connection {
+        runtime.block_on(logins.wait_until(deadline));
     }
 }

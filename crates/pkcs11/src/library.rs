@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use client::Client;
 use cryptoki_sys::{CK_C_INITIALIZE_ARGS, CK_SESSION_HANDLE, CK_SLOT_ID};
 use embedding::ProcessLocal;
 
@@ -58,11 +59,11 @@ pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), 
     LIBRARY.set(Library::start()?).map(drop).map_err(|_| Error::AlreadyInitialized)
 }
 
-/// Closes all connections.
+/// Closes all connections, and waits briefly until the HSMs have ended the logins.
 pub(crate) fn finalize() -> Result<(), Error> {
     let library = library()?;
     LIBRARY.clear();
-    library.slots.iter().for_each(|slot| slot.client.close());
+    Client::close_all(library.slots.iter().map(|slot| &slot.client));
     Ok(())
 }
 

@@ -58,6 +58,9 @@ pub struct Link {
     notice: Notice,
 }
 
+/// A link that this side has closed, and whose other end the HSM may not have closed yet.
+pub struct ClosingLink(Link);
+
 /// An error from opening a link. Nothing has changed on the HSM.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
@@ -278,10 +281,26 @@ impl Link {
         tls.export_keying_material([0; 32], label, None).ok()
     }
 
-    /// Closes the connection, with a short timeout in case the HSM is not reading.
-    pub async fn close(mut self, limits: &Limits) {
+    /// Closes the connection, with a short timeout in case the HSM is not reading. This does not wait until the HSM has
+    /// ended the link's login.
+    pub async fn close(self, limits: &Limits) {
+        self.begin_close(limits).await;
+    }
+
+    /// Like [`close`](Self::close), but lets the caller wait for the HSM afterwards.
+    pub async fn begin_close(mut self, limits: &Limits) -> ClosingLink {
         let shutdown = self.frames.close();
         let _ = within("close", limits.hello, shutdown).await;
+        ClosingLink(self)
+    }
+}
+
+impl ClosingLink {
+    /// Waits, without a timeout, until the HSM has closed its end or the connection has failed. An HSM ends the link's
+    /// login before it closes its end.
+    pub async fn wait(mut self) {
+        // No call is unanswered, so an HSM sends nothing before the end of the stream.
+        let _ = self.0.frames.next().await;
     }
 }
 

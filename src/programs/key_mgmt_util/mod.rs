@@ -402,7 +402,7 @@ fn warn_of_unlisted_hsms(session: &mut Session<'_>, config: &Config, path: &Path
 fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
     session.console.commence();
     let outcome = single.run(session);
-    session.wait(async |cluster, _| cluster.close().await);
+    session.disconnect();
     match outcome {
         // The login before the command has failed.
         None => NOT_STARTED,

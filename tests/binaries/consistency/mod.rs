@@ -4,6 +4,7 @@ mod blocked_keys;
 mod compared_state;
 mod copy_warnings;
 mod drills;
+mod ended_logins;
 mod handle_collision;
 mod kill;
 mod new_member;

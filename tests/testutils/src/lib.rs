@@ -4,6 +4,7 @@
 #![allow(missing_docs, reason = "only the tests use this crate")]
 
 pub mod bulk_keys;
+pub mod close_relay;
 pub mod cluster;
 pub mod commit_relay;
 pub mod environment;

@@ -45,6 +45,7 @@
 
 mod call;
 mod change;
+mod close;
 mod history;
 mod identity;
 mod login;
@@ -67,7 +68,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::task::yield_now;
 use tokio::time::{Instant, Sleep};
@@ -94,6 +94,7 @@ pub use users::{authenticated_users, authenticated_users_uncounted};
 
 pub use crate::deprecated::cluster::*;
 
+pub(crate) use close::{CLOSE_WAIT, EndingLogins};
 pub(crate) use identity::{ClusterIdentity, foreign};
 pub(crate) use wait_policy::WaitPolicy;
 
@@ -420,13 +421,6 @@ impl Cluster {
     ) -> ServerResult<K::Reply> {
         let result = self.call_all::<O, K>(&[number], request).await.pop();
         result.unwrap_or_else(|| Err(ServerError::NotReached("no such server".to_owned())))
-    }
-
-    /// Closes all connections.
-    pub async fn close(&mut self) {
-        let limits = self.limits;
-        let links = self.servers.iter_mut().filter_map(Server::take_link);
-        join_all(links.map(|link| link.close(&limits)).collect::<Vec<_>>()).await;
     }
 }
 

@@ -18,7 +18,7 @@ use protocol::session::{Login, Logout};
 use protocol::user::ChangePassword;
 
 /// How long a logout waits for a response before it closes the link instead.
-const LOGOUT_WAIT: Duration = Duration::from_millis(100);
+pub(crate) const LOGOUT_WAIT: Duration = Duration::from_millis(100);
 
 impl Connection {
     /// Logs all connections of the client in, replacing any earlier login.
@@ -132,8 +132,8 @@ impl Connection {
         separate.open(&[0], |_| (), |_, _| ()).await;
         let result = send_to_one(&mut separate, 0, login).await;
         if result.is_ok() {
-            // Closing the link would end the login too, but perhaps only after the caller's next change has arrived. An
-            // HSM refuses some changes of a user who is logged in.
+            // Closing the link would end the login too, but on a slow or older HSM perhaps only after the caller's next
+            // change has arrived. An HSM refuses some changes of a user who is logged in.
             let _ = send_to_one(&mut separate, 0, Logout).await;
         }
         separate.close().await;

@@ -28,7 +28,9 @@ use std::mem::take;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::cluster::{Cluster, PendingServers, PreparedRequest, Server, ServerError, WaitPolicy};
+use crate::cluster::{
+    Cluster, EndingLogins, PendingServers, PreparedRequest, Server, ServerError, WaitPolicy,
+};
 use crate::dispatch::ServerResults;
 use crate::health::Observation;
 use crate::interrupt::Interrupt;
@@ -41,6 +43,7 @@ use protocol::{Operation, Refusal};
 pub use change::Coverage;
 pub(crate) use create::Creation;
 pub use keys::Key;
+pub(crate) use login::LOGOUT_WAIT;
 pub use session_keys::Presence;
 
 /// Lets one caller at a time use the cluster as if it were one HSM. A [`Client`](crate::Client) has any number of these
@@ -153,10 +156,17 @@ impl Connection {
         self.replies(&[], results)?.pop().map(|(_, reply)| reply).ok_or(Error::Unreachable(Missed::default()))
     }
 
-    /// Closes all links. The HSMs then delete the session keys and quorum tokens that belong to these links.
+    /// Closes all links. The HSMs then end the login, and delete the session keys and quorum tokens that belong to
+    /// these links. This waits for that as [`Cluster::close`] does.
     pub async fn close(&mut self) {
         self.probes.clear();
         self.cluster.close().await;
+    }
+
+    /// Closes all links without waiting for the HSMs.
+    pub(crate) async fn begin_close(&mut self) -> EndingLogins {
+        self.probes.clear();
+        self.cluster.begin_close().await
     }
 
     fn check_single_cluster(&self) -> Result<(), Error> {

@@ -19,6 +19,8 @@ pub(super) enum Responder {
     Client(Verdict, oneshot::Sender<Verdict>),
     /// A caller of [`Engine::transact`](super::Engine::transact).
     Transact(oneshot::Sender<Result<(), Refusal>>),
+    /// A caller of [`Engine::close`](super::Engine::close). The session ends even if the store fails.
+    Close(oneshot::Sender<()>),
     /// Nobody waits, as for the audit records that the core writes by itself.
     Nobody,
 }
@@ -70,6 +72,10 @@ impl Responder {
             Self::Transact(sender) => {
                 // The caller may have stopped waiting.
                 let _ = sender.send(if is_durable { Ok(()) } else { Err(Refusal::StoreFailure) });
+            }
+            Self::Close(sender) => {
+                // The caller may have stopped waiting.
+                let _ = sender.send(());
             }
             Self::Nobody => {}
         }

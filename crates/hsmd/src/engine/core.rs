@@ -148,13 +148,15 @@ impl Core {
                 // If the connection is gone already, its session stays open, without a login.
                 let _ = sender.send(session);
             }
-            Job::Close(session) => {
+            Job::Close(session, sender) => {
                 self.open_sessions.remove(&session);
                 self.hsm.close(session);
                 self.is_published = false;
                 if let Some(next) = &mut batch.next {
                     next.close(session);
                 }
+                // Dry runs read the published state, so the caller must wait until the batch is published.
+                batch.add(&self.hsm, Vec::new(), Responder::Close(sender));
             }
             Job::Snapshot(sender) => {
                 // The snapshot leaves out the changes of the current batch, because they are not durable yet.

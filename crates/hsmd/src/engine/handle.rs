@@ -117,10 +117,13 @@ impl Engine {
         receiver.await.ok()
     }
 
-    /// Closes a session, which logs it out.
+    /// Closes a session, which logs it out. Once this returns, no request sees the session's login.
     pub async fn close(&self, session: SessionId) {
-        // A stopped engine has no sessions.
-        let _ = self.serve(Job::Close(session)).await;
+        let (sender, receiver) = oneshot::channel();
+        // A stopped engine has no sessions. It drops the job, and the sender in it.
+        let _ = self.serve(Job::Close(session, sender)).await;
+        // Queuing the job is not enough, because a later job that finds the core idle overtakes the queue.
+        let _ = receiver.await;
     }
 
     /// Returns the HSM's durable state, as of the last acknowledged change; `None` if the HSM is stopping.
@@ -274,6 +277,24 @@ mod tests {
                 assert!(matches!(both.await, (Verdict::Reply(_), Verdict::Refused(Refusal::UserIsLoggedIn))));
             }
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn closing_a_session_of_a_busy_hsm_waits_until_its_login_has_ended() {
+        let (engine, officer) = start_with_officer().await;
+        let bob = engine.open(Ipv4Addr::LOCALHOST.into()).await.unwrap();
+        engine.decide(attempt(login(UserType::Cu, "bob").into_request().into(), COMMIT, bob)).await;
+        let delete = Arc::new(DeleteUser { user_type: UserType::Cu, name: "bob".to_owned() }.into_request());
+        let dry_run = || engine.decide(attempt(Arc::clone(&delete), Round::Rehearse, officer));
+        assert!(matches!(dry_run().await, Verdict::Refused(Refusal::UserIsLoggedIn)));
+
+        let busy = engine.core.lock().await;
+        let mut closing = pin!(engine.close(bob));
+        assert!(timeout(Duration::ZERO, &mut closing).await.is_err(), "the job is only queued");
+        drop(busy);
+
+        closing.await;
+        assert!(!matches!(dry_run().await, Verdict::Refused(_)));
     }
 
     /// Starts an HSM that has the CU bob, and returns it with the session of a CO.

@@ -19,7 +19,7 @@ pub(super) type Transaction = Box<dyn FnOnce(&Hsm, u64) -> Result<Vec<Event>, Re
 pub(super) enum Job {
     /// Opens a session for the client at this address.
     Open(IpAddr, oneshot::Sender<SessionId>),
-    Close(SessionId),
+    Close(SessionId, oneshot::Sender<()>),
     Snapshot(oneshot::Sender<Hsm>),
     Status(oneshot::Sender<Status>),
     Decide(Box<Attempt>, oneshot::Sender<Verdict>),

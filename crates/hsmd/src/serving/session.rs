@@ -126,6 +126,7 @@ pub(super) async fn serve(
         () = evicted.cancelled() => Err(SessionError::Evicted),
         served = serve_calls(&mut frames, tracked, shared, Client { session, version, has_certificate }, stop) => served,
     };
+    // A client takes the end of the stream as proof that its login has ended, so the session is closed first.
     shared.engine.close(session).await;
 
     // An injected fault imitates a failing server, which would send no TLS `close_notify`.
