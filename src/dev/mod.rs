@@ -167,6 +167,13 @@ impl DevCluster {
         if sockets.is_empty() {
             return Ok(None);
         }
+        // A copy of a directory has the addresses and the certificate of the original, so the original's HSMs would
+        // pass the handshake below. One stopped HSM proves nothing, because its server may be disabled.
+        let hsms = hsm_directories(directory)?;
+        if hsms.iter().all(|hsm| sharing::is_stopped(hsm)) {
+            return Ok(None);
+        }
+
         let config = Config::load(&directory.join(CONFIG))?;
         let dials = sockets.iter().zip(config.servers()).map(|(socket, server)| dial(*socket, server));
         let dials = dials.collect::<Result<Vec<_>, _>>()?;

@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use hsmd::storage::directory::CONFIG;
+use hsmd::storage::directory::{CONFIG, STORE};
 
 const SOCKETS: &str = "dev.json";
 
@@ -50,6 +50,12 @@ pub(super) fn register_client(directory: &Path) -> io::Result<File> {
 pub(super) fn has_clients(directory: &Path) -> bool {
     let config = File::open(directory.join(CONFIG));
     config.is_ok_and(|config| matches!(config.try_lock(), Err(TryLockError::WouldBlock)))
+}
+
+/// Returns whether it is certain that no program runs the HSM in this directory, because nobody has locked its store.
+/// On a file system without locks, that is never certain.
+pub(super) fn is_stopped(hsm: &Path) -> bool {
+    File::open(hsm.join(STORE)).is_ok_and(|store| store.try_lock().is_ok())
 }
 
 /// Takes the exclusive lock for starting, joining or stopping the HSMs. Dropping the file releases it.

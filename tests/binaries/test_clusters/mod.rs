@@ -1,6 +1,7 @@
 //! The clusters of `--dev` and `hsmd exec`, with their setups, directives and faults.
 
 mod dev;
+mod dev_dir_copies;
 mod exec;
 mod exec_net;
 mod faults;
