@@ -9,12 +9,14 @@
 
 mod cluster_type;
 mod error;
+mod pairing;
 mod sharing;
 mod throwaway;
 
 pub use crate::deprecated::dev::*;
 pub use cluster_type::{ClusterModeError, TypeArguments};
 pub use error::DevError;
+pub(crate) use sharing::injectors_in;
 pub(crate) use throwaway::{temporary_directory, temporary_parent, temporary_sockets};
 
 use std::fs::{self, File};
@@ -37,6 +39,7 @@ use hsmd::serving::run::RunningHsm;
 use hsmd::storage::directory::{CONFIG, hsm_directories};
 use hsmd::storage::private_files::Durability;
 use hsmd::storage::settings::HashCost;
+use pairing::{Pair, pair};
 use protocol::ClusterType;
 use protocol::message::PORT;
 use wire::Limits;
@@ -50,6 +53,8 @@ pub struct DevCluster {
     /// The connection parameters of each HSM.
     pub dials: Vec<Dial>,
     cluster_type: ClusterType,
+    /// The directory of the HSM that is server 0.
+    first_hsm: Option<PathBuf>,
     role: Role,
 }
 
@@ -64,7 +69,10 @@ enum Role {
 /// HSMs on their own runtime, so that they serve other programs while this one waits at its prompt.
 struct Hsms {
     runtime: Runtime,
+    /// The HSMs of the enabled servers, in the order of the servers.
     running: Vec<RunningHsm>,
+    /// The address to publish for each HSM directory.
+    sockets: Vec<SocketAddr>,
     /// The address just below that of the first HSM, or `None` if the HSMs listen on ephemeral ports.
     net: Option<Ipv4Addr>,
 }
@@ -175,17 +183,24 @@ impl DevCluster {
         }
 
         let config = Config::load(&directory.join(CONFIG))?;
-        let dials = sockets.iter().zip(config.servers()).map(|(socket, server)| dial(*socket, server));
+        let pairs = pair(&config, &hsms);
+        let socket_at = |position: usize| sockets.get(position).copied().unwrap_or(sharing::NOT_STARTED);
+        let dials = pairs.iter().map(|pair| dial(socket_at(pair.position), pair.server));
         let dials = dials.collect::<Result<Vec<_>, _>>()?;
         // A killed program leaves its addresses behind, and the ports may have been reused since. So join only if a
         // listener proves in a handshake that it is an HSM of this cluster.
         let runtime = Builder::new_current_thread().enable_all().build().map_err(DevError::Threads)?;
         let Some(cluster_type) = runtime.block_on(ask_cluster_type(&dials)) else { return Ok(None) };
-        check_size(directory, nodes, dials.len())?;
+        check_size(directory, nodes, hsms.len())?;
         let registration = sharing::register_client(directory);
         let registration = registration.map_err(|error| DevError::Sharing(directory.to_owned(), error))?;
-        let role = Role::Client(registration, Injector::all_in(directory)?);
-        Ok(Some(Self { config, dials, cluster_type, role }))
+
+        // The injectors of a temporary clone follow those of the directory's own HSMs.
+        let all = Injector::all_in(directory)?;
+        let enabled = pairs.iter().filter_map(|pair| all.get(pair.position));
+        let injectors = enabled.chain(all.iter().skip(hsms.len())).cloned().collect();
+        let first_hsm = pairs.first().map(|pair| pair.directory.to_owned());
+        Ok(Some(Self { config, dials, cluster_type, first_hsm, role: Role::Client(registration, injectors) }))
     }
 
     /// Returns whether another program runs the HSMs.
@@ -266,8 +281,8 @@ impl DevCluster {
         }
     }
 
-    /// Runs the HSMs of a directory. Each HSM listens on its entry in `sockets` if that is free, and otherwise on an
-    /// ephemeral port.
+    /// Runs the HSMs of a directory's enabled servers. `sockets` has an entry for each HSM directory. An HSM listens on
+    /// its entry if that is free, and otherwise on an ephemeral port.
     ///
     /// If `net` is given, it is the address just below the first HSM's, with which the cluster was created. Each HSM
     /// then listens on the address in its settings, and fails to start if it cannot.
@@ -283,18 +298,24 @@ impl DevCluster {
         let config = Config::load(&directory.join(CONFIG))?;
 
         let runtime = Runtime::new().map_err(DevError::Threads)?;
-        let mut started = Hsms { runtime, running: Vec::new(), net };
+        let mut started =
+            Hsms { runtime, running: Vec::new(), sockets: vec![sharing::NOT_STARTED; hsms.len()], net };
         let mut dials = Vec::new();
 
-        for (number, (hsm, server)) in hsms.iter().zip(config.servers()).enumerate() {
-            let listen = if net.is_some() { None } else { Some(free_address(sockets.get(number))) };
+        let pairs = pair(&config, &hsms);
+        let first_hsm = pairs.first().map(|pair| pair.directory.to_owned());
+        for Pair { server, directory: hsm, position } in pairs {
+            let listen = if net.is_some() { None } else { Some(free_address(sockets.get(position))) };
             let running = match durability {
                 Durability::Durable => started.block_on(RunningHsm::start(hsm, listen)),
                 Durability::Temporary => started.block_on(RunningHsm::start_temporary(hsm, listen)),
             };
             let running =
-                running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::Run(hsm.clone(), error))?;
+                running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::Run(hsm.to_owned(), error))?;
             dials.push(dial(running.address, server)?);
+            if let Some(socket) = started.sockets.get_mut(position) {
+                *socket = running.address;
+            }
             started.running.push(running);
         }
 
@@ -304,7 +325,7 @@ impl DevCluster {
             .find_map(RunningHsm::engine)
             .map(|hsm| hsm.cluster_type())
             .unwrap_or_default();
-        Ok(Self { config, dials, cluster_type, role: Role::Host(started, None) })
+        Ok(Self { config, dials, cluster_type, first_hsm, role: Role::Host(started, None) })
     }
 }
 

@@ -9,15 +9,32 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use hsmd::storage::directory::{CONFIG, STORE};
+use hsmd::faults::Injector;
+use hsmd::storage::directory::{CONFIG, DirectoryError, STORE, hsm_directories};
 
 const SOCKETS: &str = "dev.json";
 
-/// Publishes the addresses of the HSMs.
+/// The address that is published for an HSM whose server is disabled. Nothing can listen on port 0.
+pub(super) const NOT_STARTED: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+
+/// Returns the injectors of faults for the HSMs in a directory. If a development cluster runs there, the HSMs of its
+/// disabled servers are left out, as they are when its programs number the servers.
+pub(crate) fn injectors_in(directory: &Path) -> Result<Vec<Injector>, DirectoryError> {
+    let hsms = hsm_directories(directory)?;
+    let sockets = read_sockets(directory);
+    // The addresses may be those of a killed program, and `hsmd run` may have started all HSMs since.
+    let is_disabled = |position: usize| {
+        sockets.get(position) == Some(&NOT_STARTED) && hsms.get(position).is_some_and(|hsm| is_stopped(hsm))
+    };
+    let all = Injector::all_in(directory)?.into_iter().enumerate();
+    Ok(all.filter(|(position, _)| !is_disabled(*position)).map(|(_, injector)| injector).collect())
+}
+
+/// Publishes the addresses of the HSMs, one for each HSM directory.
 pub(super) fn write_sockets(directory: &Path, sockets: &[SocketAddr]) -> io::Result<()> {
     // `files::replace` would sync the file to disk. That is needless for addresses that end with this process, and a
     // temporary cluster is meant to sync nothing.

@@ -83,16 +83,20 @@ impl DevCluster {
         Some(u32::from(hsms.net?).saturating_add(count).into())
     }
 
-    /// Returns a backup of this cluster's first HSM. `directory` is that of the cluster.
-    pub(crate) fn backup(&self, directory: &Path) -> Result<Backup, DevError> {
+    /// Returns a backup of the HSM that is server 0. The cluster's directory must still exist.
+    pub(crate) fn backup(&self) -> Result<Backup, DevError> {
+        let directory = self.first_hsm.as_deref().ok_or(DevError::NotRunning)?;
+        if self.is_joined() {
+            return Ok(Backup::of(directory)?);
+        }
         let hsm = self.snapshots().into_iter().next().ok_or(DevError::NotRunning)?;
-        Ok(Backup::with(&directory.join("hsm0"), hsm)?)
+        Ok(Backup::with(directory, hsm)?)
     }
 
     /// Lets programs join the cluster by its directory, as `--dev-dir` does.
     pub(crate) fn announce(&self, directory: &Path) -> Result<(), DevError> {
-        let sockets: Vec<_> = self.dials.iter().filter_map(socket).collect();
-        sharing::write_sockets(directory, &sockets)
+        let Role::Host(hsms, _) = &self.role else { return Ok(()) };
+        sharing::write_sockets(directory, &hsms.sockets)
             .map_err(|error| DevError::Sharing(directory.to_owned(), error))
     }
 

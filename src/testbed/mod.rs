@@ -246,8 +246,8 @@ impl Testbed {
             return Ok(work(template));
         }
         let directory = self.directory.as_ref().ok_or(TestbedError::NotDevelopment)?;
-        let backup = match self.dev.as_ref().filter(|dev| !dev.is_joined()) {
-            Some(dev) => dev.backup(directory)?,
+        let backup = match &self.dev {
+            Some(dev) => dev.backup()?,
             // Another program runs the HSMs, so the backup is read from the first HSM's files.
             None => Backup::of(&directory.join("hsm0")).map_err(DevError::from)?,
         };

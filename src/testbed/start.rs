@@ -252,7 +252,7 @@ impl Testbed {
         match storage {
             Storage::None => {
                 // The files are removed when this function returns, so take the backup for a later clone now.
-                testbed.template = Some(dev.backup(&directory)?).into();
+                testbed.template = Some(dev.backup()?).into();
                 testbed.origins = Origins::new(NextRun::NewCluster);
             }
             Storage::Kept(_) => testbed.directory = Some(directory),

@@ -3,11 +3,12 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
-use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec, Injector};
+use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec};
 
 pub(super) use crate::testbed::FAULTS;
 
 use super::error::HsmdError;
+use crate::dev::injectors_in;
 use crate::sanitize::shell_argument;
 
 #[derive(clap::Args)]
@@ -29,7 +30,7 @@ pub(super) fn run(arguments: FaultArguments) -> Result<(), HsmdError> {
     let FaultArguments { dir, fired: only_check, .. } = arguments;
     let dir = dir.or_else(|| env::var_os(CLUSTER_VARIABLE).map(PathBuf::from));
     let dir = dir.ok_or(HsmdError::NoCluster)?;
-    let servers = Injector::all_in(&dir)?;
+    let servers = injectors_in(&dir)?;
     if !only_check {
         return Ok(faults::inject(&servers, &fault, None).map(drop)?);
     }

@@ -2,6 +2,7 @@
 
 mod dev;
 mod dev_dir_copies;
+mod disabled_servers;
 mod exec;
 mod exec_net;
 mod faults;

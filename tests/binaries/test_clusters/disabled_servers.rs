@@ -1,0 +1,79 @@
+//! With `--dev-dir`, each server keeps its own HSM if another server is disabled.
+
+use std::process::Command;
+
+use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers, listed_users};
+use testutils::process::{PROMPT, Process, console, hsmd, run, utf8};
+
+#[test]
+fn the_hsm_of_a_disabled_or_unlisted_server_is_the_one_that_does_not_run() {
+    let cluster = marked_cluster();
+    disable(&cluster, 1);
+    assert_eq!(marks(&cluster, ""), ["hsm0", "hsm2"]);
+
+    edit_servers(&cluster, |servers| drop(servers.remove(1)));
+    assert_eq!(marks(&cluster, ""), ["hsm0", "hsm2"]);
+}
+
+#[test]
+fn renamed_servers_are_in_the_order_of_the_directories() {
+    let cluster = marked_cluster();
+    disable(&cluster, 1);
+    edit_servers(&cluster, |servers| {
+        servers[0]["hostname"] = "localhost".into();
+        servers.insert(1, servers[0].clone());
+    });
+    assert_eq!(marks(&cluster, ""), ["hsm0", "hsm2"]);
+}
+
+#[test]
+fn joined_programs_clones_and_faults_skip_a_disabled_server() {
+    let cluster = marked_cluster();
+    disable(&cluster, 0);
+    assert_eq!(marks(&cluster, "#! clone 1\n"), ["hsm1", "hsm2", "hsm1"]);
+
+    let _host = start_host(&cluster);
+    assert_eq!(marks(&cluster, "#! clone 1\n"), ["hsm1", "hsm2", "hsm1"]);
+    assert_eq!(marks(&cluster, "#! server 0 lacks CU hsm1\n"), ["hsm2"]);
+    run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), "server 1 lacks CU hsm2"]), "").with_code(0);
+    assert!(marks(&cluster, "").is_empty());
+}
+
+#[test]
+fn a_joined_program_skips_a_server_that_was_disabled_after_the_start() {
+    let cluster = marked_cluster();
+    let _host = start_host(&cluster);
+    disable(&cluster, 1);
+    assert_eq!(marks(&cluster, ""), ["hsm0", "hsm2"]);
+    assert_eq!(marks(&cluster, "#! server 1 lacks CU hsm2\n"), ["hsm0"]);
+}
+
+/// Creates three HSMs. Each has a *mark*, which is a CU with the name of the HSM's directory.
+fn marked_cluster() -> Cluster {
+    let cluster = Cluster::activated(3);
+    let marks =
+        [0, 1, 2].map(|number| format!("server {number}\ncreateUser CU hsm{number} crypto12\ny\nexit\n"));
+    run(&mut on(&cluster), &format!("loginHSM CO admin {CO_PASSWORD}\n{}", marks.concat())).with_code(0);
+    cluster
+}
+
+/// Runs the directives, and returns the marks that the console then finds, in the order of its servers.
+fn marks(cluster: &Cluster, directives: &str) -> Vec<String> {
+    let output = run(&mut on(cluster), &format!("{directives}listUsers\n")).with_code(0).stdout;
+    let users = listed_users(&output).concat();
+    users.iter().filter_map(|user| Some(user.split_once(" CU ")?.1.to_owned())).collect()
+}
+
+fn disable(cluster: &Cluster, entry: usize) {
+    edit_servers(cluster, |servers| servers[entry]["enable"] = "no".into());
+}
+
+fn start_host(cluster: &Cluster) -> Process {
+    let mut host = Process::start(&mut on(cluster));
+    host.wait_for(PROMPT);
+    host
+}
+
+fn on(cluster: &Cluster) -> Command {
+    console(&["--dev-dir", utf8(&cluster.path(""))])
+}
