@@ -42,10 +42,24 @@ impl KeyTable {
     /// Reads a key's attributes, and records the key.
     pub(crate) fn load(&self, client: &Client, key: Key) -> Result<LoadedKey, client::Error> {
         let attributes = Arc::new(client.attributes(&key)?);
-        let loaded = LoadedKey { key, attributes };
+        Ok(self.record(client, LoadedKey { key, attributes }))
+    }
+
+    /// Adds a key or updates its entry, and returns the entry.
+    fn record(&self, client: &Client, mut loaded: LoadedKey) -> LoadedKey {
         let reference = self.reference(&loaded.key);
-        self.entries().insert(reference, loaded.clone());
-        Ok(loaded)
+        let mut entries = self.entries();
+        // A search during an outage finds a token key on fewer HSMs than have it. A key that has passed the
+        // availability check must stay usable, so it keeps its earlier list of HSMs.
+        if let Some(known) = entries.get(&reference)
+            && known.attributes.token
+            && known.key.is_available(client.settings())
+            && !loaded.key.is_available(client.settings())
+        {
+            loaded.key = known.key.clone();
+        }
+        entries.insert(reference, loaded.clone());
+        loaded
     }
 
     /// Returns the reference by which Java knows a key.

@@ -90,6 +90,22 @@ class OutageTest {
   }
 
   @Test
+  void aSearchDoesNotDisableAWorkingKey() throws Exception {
+    Provider provider = logIn(new CloudHsmProvider());
+    KeyStore store = keyStore(provider);
+    SecretKey key = generateAes(provider, KeyAttribute.TOKEN, true, KeyAttribute.LABEL, "working");
+    run("hsmd fault server 1 is down");
+    run("hsmd fault server 2 is down");
+
+    assertTrue(store.containsAlias("working"));
+    Cipher cipher = Cipher.getInstance("AES/GCM/NoPadding", provider);
+    cipher.init(Cipher.ENCRYPT_MODE, key);
+    assertEquals(17, cipher.doFinal(bytes(1)).length);
+    endFaults();
+    key.destroy();
+  }
+
+  @Test
   void throttlingIsAnInternalException() throws Exception {
     KeyPair pair = imported(softwarePair("EC"));
     run("hsmd fault server all is busy");
