@@ -9,6 +9,7 @@ use client::ops::{EcdsaFormat, KeyValue, LoadedKey, NewKey, WrappedKey};
 use client::{Client, Key};
 use files::config::Pkcs11Cluster;
 use protocol::Refusal;
+use protocol::attribute::{Attribute, Value};
 use protocol::derivation::Derivation;
 use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeySpec, KeyTemplate, KeyType, Lifetime};
@@ -105,21 +106,48 @@ impl JceCluster {
         }
         let [public, private] = halves;
         let pair = self.client.generate_key_pair(spec, public, private)?;
-        let load_with_lifetime = |(key, lifetime)| match lifetime {
-            Lifetime::Session => self.load(key),
-            Lifetime::Token => self.keys.persist(&self.client, self.load(key)?),
+
+        let load_with_lifetime = |(key, lifetime): (&Key, Lifetime)| {
+            let loaded = self.load(key.clone())?;
+            match lifetime {
+                Lifetime::Session => Ok(loaded),
+                Lifetime::Token => self.keys.persist(&self.client, key.id()),
+            }
         };
-        pair.into_iter().zip(wanted_lifetimes).map(load_with_lifetime).collect()
+        let loaded: Result<_, _> = pair.iter().zip(wanted_lifetimes).map(load_with_lifetime).collect();
+        if loaded.is_err() {
+            for key in pair {
+                self.roll_back(key);
+            }
+        }
+        loaded
+    }
+
+    /// Deletes one half of a pair whose generation has failed, because Java gets no object with which to delete it.
+    fn roll_back(&self, mut key: Key) {
+        let reference = key.id();
+        if let Ok(entry) = self.keys.get(&self.client, reference) {
+            // If the key has become a token key, only its entry has its new identity.
+            key = entry.key;
+            if !entry.attributes.destroyable {
+                // If this fails, the deletion fails too, and is reported.
+                let _ = self.client.set_attribute(&key, Attribute::Destroyable, Value::Byte(1));
+            }
+        }
+        if let Err(error) = self.client.run(async |connection| connection.discard(&key).await)
+            && !error.is_gone()
+        {
+            tracing::warn!("key {} of a failed generation may remain: {error}", key.handle);
+        }
+        self.keys.remove(reference);
     }
 
     fn use_key(&self, key: KeyRef, operation: KeyOperation) -> Result<JceResponse, JceError> {
         match operation {
-            KeyOperation::Describe => self.describe(&[self.load(self.keys.get(key)?.key)?]),
-            KeyOperation::Persist => {
-                self.describe(&[self.keys.persist(&self.client, self.keys.get(key)?)?])
-            }
+            KeyOperation::Describe => self.describe(&[self.load(self.keys.get(&self.client, key)?.key)?]),
+            KeyOperation::Persist => self.describe(&[self.keys.persist(&self.client, key)?]),
             KeyOperation::Delete => {
-                self.client.delete_key(&self.keys.get(key)?.key)?;
+                self.client.delete_key(&self.keys.get(&self.client, key)?.key)?;
                 self.keys.remove(key);
                 Ok(JceResponse::None)
             }

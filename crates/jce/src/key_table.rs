@@ -7,7 +7,7 @@
 //! when it drops an object. The table is also the only record of the session keys, because an HSM lists them only to
 //! the connection that created them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::Deserialize;
@@ -15,7 +15,7 @@ use serde::Deserialize;
 use crate::error::JceError;
 use client::ops::LoadedKey;
 use client::{Client, Key};
-use protocol::attribute::{Attribute, Value};
+use protocol::attribute::Attributes;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
 use protocol::key_id;
 use protocol::search::{KeyRef, SearchKeys};
@@ -27,6 +27,9 @@ pub(crate) struct KeyTable {
     /// A session key gets a new identity when it becomes a token key, but Java keeps using the original reference. This
     /// maps the new reference to the original one.
     original_references: Mutex<BTreeMap<KeyRef, KeyRef>>,
+    /// The keys for which [`persist`](Self::persist) has begun, but not succeeded. Such a key may be on too few HSMs.
+    /// If its HSM has failed meanwhile, it may also be a token key although its entry is still that of a session key.
+    unfinished: Mutex<BTreeSet<KeyRef>>,
 }
 
 /// The criteria of a search, all of which must match.
@@ -67,14 +70,16 @@ impl KeyTable {
         lock(&self.original_references).get(&key.id()).copied().unwrap_or(key.id())
     }
 
-    pub(crate) fn get(&self, reference: KeyRef) -> Result<LoadedKey, JceError> {
-        self.entries().get(&reference).cloned().ok_or(JceError::NoSuchKey)
+    /// Returns a key's entry. This contacts the HSMs only if the key may have become a token key unnoticed.
+    pub(crate) fn get(&self, client: &Client, reference: KeyRef) -> Result<LoadedKey, JceError> {
+        let entry = self.entries().get(&reference).cloned().ok_or(JceError::NoSuchKey)?;
+        Ok(self.with_current_identity(client, entry)?)
     }
 
     /// Returns a key that Java is about to use, after the *availability check*. That check fails if a token key is on
     /// fewer HSMs than the configuration demands.
     pub(crate) fn usable(&self, client: &Client, reference: KeyRef) -> Result<LoadedKey, JceError> {
-        let mut loaded = self.get(reference)?;
+        let mut loaded = self.get(client, reference)?;
         if !loaded.key.is_available(client.settings()) {
             client.check_availability(&mut loaded.key)?;
             // The check has updated the list of HSMs that have the key. Store it, so that the next use needs no check.
@@ -84,6 +89,7 @@ impl KeyTable {
     }
 
     pub(crate) fn remove(&self, reference: KeyRef) {
+        lock(&self.unfinished).remove(&reference);
         let removed = self.entries().remove(&reference);
         if let Some(entry) = removed {
             lock(&self.original_references).remove(&entry.key.id());
@@ -95,18 +101,64 @@ impl KeyTable {
         self.entries().retain(|_, entry| entry.attributes.token);
     }
 
-    /// Makes a session key a token key.
-    pub(crate) fn persist(&self, client: &Client, loaded: LoadedKey) -> Result<LoadedKey, JceError> {
-        if loaded.attributes.token {
-            return Ok(loaded);
+    /// Makes a session key a token key. After a failure, another call finishes the work.
+    pub(crate) fn persist(&self, client: &Client, reference: KeyRef) -> Result<LoadedKey, JceError> {
+        let mut loaded = self.get(client, reference)?;
+        if !loaded.attributes.token {
+            let changed = client.run(async |connection| connection.make_token_key(&loaded.key).await);
+            // Even after an error, the key may have become a token key.
+            lock(&self.unfinished).insert(reference);
+            loaded = self.with_current_identity(client, loaded)?;
+            if !loaded.attributes.token {
+                return Err(changed.err().map_or(JceError::NoSuchKey, JceError::from));
+            }
+            if changed.is_ok() {
+                lock(&self.unfinished).remove(&reference);
+            }
         }
-        client.set_attribute(&loaded.key, Attribute::Token, Value::Byte(1))?;
-        // The key has kept its handle, but has a new identity. Search for the key to learn that identity.
-        let search = FindKeys { label: Some(loaded.attributes.label.clone()), ..FindKeys::default() };
-        let found = client.find_keys(&SearchKeys::Held(search))?;
-        let key = found.into_iter().find(|key| key.handle == loaded.key.handle).ok_or(JceError::NoSuchKey)?;
-        lock(&self.original_references).insert(key.id(), loaded.key.id());
-        Ok(self.load(client, key)?)
+
+        if self.is_unfinished(reference) {
+            client.run(async |connection| connection.ensure_copies(&mut loaded.key).await)?;
+            lock(&self.unfinished).remove(&reference);
+        }
+        Ok(self.record(client, loaded))
+    }
+
+    /// If an unfinished session key has become a token key, records its new identity, and returns its new entry. Any
+    /// other entry is returned as it is.
+    fn with_current_identity(&self, client: &Client, entry: LoadedKey) -> Result<LoadedKey, client::Error> {
+        let reference = entry.key.id();
+        if entry.attributes.token || !self.is_unfinished(reference) {
+            return Ok(entry);
+        }
+
+        // A search by itself would skip an HSM that failed a moment ago, even if that HSM is back.
+        client.connect()?;
+        let search = SearchKeys::Held(FindKeys {
+            label: Some(entry.attributes.label.clone()),
+            lifetime: Some(Lifetime::Token),
+            ..FindKeys::default()
+        });
+        let (found, missed) = client.run(async |connection| connection.search(&search).await)?;
+        // The key keeps its handle. But if the session key was lost, another key may have its handle and its label by
+        // now, so the other attributes, such as the key check value, must match too.
+        let attributes = Arc::new(Attributes { token: true, ..Attributes::clone(&entry.attributes) });
+        for key in found.into_iter().filter(|key| key.handle == entry.key.handle) {
+            if client.attributes(&key)? == *attributes {
+                lock(&self.original_references).insert(key.id(), reference);
+                return Ok(self.record(client, LoadedKey { key, attributes }));
+            }
+        }
+
+        // Only if all HSMs have searched is it certain that there is no token key.
+        if missed.0.is_empty() {
+            lock(&self.unfinished).remove(&reference);
+        }
+        Ok(entry)
+    }
+
+    fn is_unfinished(&self, reference: KeyRef) -> bool {
+        lock(&self.unfinished).contains(&reference)
     }
 
     /// Returns the user's token keys and this login's session keys that match.
@@ -118,6 +170,11 @@ impl KeyTable {
         client: &Client,
         criteria: &SearchCriteria,
     ) -> Result<Vec<LoadedKey>, JceError> {
+        // A session key that has become a token key unnoticed would otherwise be taken for a lost key and a new key.
+        for entry in self.session_keys(criteria) {
+            self.with_current_identity(client, entry)?;
+        }
+
         let search = SearchKeys::Held(criteria.for_token_keys());
         let (token_keys, missed) = client.run(async |connection| connection.search(&search).await)?;
         // `missed` lists the HSMs on which the search has failed. A usable token key is on at least `copies` HSMs, so
@@ -126,7 +183,8 @@ impl KeyTable {
         let mut outage =
             (missed.0.len() >= client.settings().copies).then_some(client::Error::Unreachable(missed));
 
-        let session_keys = self.session_keys(criteria).into_iter().map(|key| (key, Lifetime::Session));
+        let session_keys =
+            self.session_keys(criteria).into_iter().map(|entry| (entry.key, Lifetime::Session));
         let token_keys = token_keys.into_iter().map(|key| (key, Lifetime::Token));
 
         let mut found = BTreeMap::new();
@@ -153,10 +211,10 @@ impl KeyTable {
         }
     }
 
-    fn session_keys(&self, criteria: &SearchCriteria) -> Vec<Key> {
+    fn session_keys(&self, criteria: &SearchCriteria) -> Vec<LoadedKey> {
         let entries = self.entries();
         let matching = entries.values().filter(|entry| !entry.attributes.token && criteria.matches(entry));
-        matching.map(|entry| entry.key.clone()).collect()
+        matching.cloned().collect()
     }
 
     fn entries(&self) -> MutexGuard<'_, BTreeMap<KeyRef, LoadedKey>> {

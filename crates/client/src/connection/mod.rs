@@ -17,6 +17,7 @@ mod fence;
 mod key_change;
 mod keys;
 mod login;
+mod persist;
 mod probe;
 mod quorum;
 mod refresh;

@@ -156,7 +156,7 @@ final class Cluster {
     return infos(use(key, "Describe")).get(0);
   }
 
-  /** Makes a session key a token key, and does nothing to a token key. */
+  /** Makes a session key a token key, or finishes an earlier attempt to do so. */
   KeyInfo persist(HsmKey key) {
     return infos(use(key, "Persist")).get(0);
   }
