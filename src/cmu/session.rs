@@ -16,8 +16,8 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 use super::advice::refused_login::RefusedLogins;
+use super::arguments::descriptors::PasswordDescriptors;
 use super::arguments::key_source::KeySource;
-use super::arguments::password::FdOffsets;
 use super::commands::enable_e2e::{limited_lines, warn_of_new_cluster};
 use super::compare::RecentUsers;
 use super::{Stop, Tally};
@@ -92,8 +92,8 @@ pub struct Session<'a> {
     /// Whether `--on-refusal ignore` applies, although `on_refusal` is `Ask`. `check` lets a session ask despite that
     /// option, because an answer that the transcript shows takes precedence.
     pub(crate) asks_despite_ignore: bool,
-    /// The offset of the next password in each file descriptor that `-fd` has named.
-    pub(super) fd_offsets: FdOffsets,
+    /// The position of the next password in each file descriptor that `-fd` has named.
+    pub(crate) descriptors: PasswordDescriptors,
     /// The quorum tokens that this session has obtained, each with the file that it was written to.
     pub(super) tokens: Vec<IssuedToken>,
     /// A note to show if the current command fails.
@@ -148,7 +148,7 @@ impl<'a> Session<'a> {
             caution: Caution::Asked,
             on_refusal: OnRefusal::Ask,
             asks_despite_ignore: false,
-            fd_offsets: FdOffsets::default(),
+            descriptors: PasswordDescriptors::default(),
             tokens: Vec::new(),
             remark: None,
             running: None,

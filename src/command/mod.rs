@@ -117,7 +117,7 @@ impl<A: ?Sized> Command<A> {
     }
 
     /// Returns the command's password argument, if it has one.
-    fn secret(&self) -> Option<&'static Argument> {
+    pub(crate) fn secret(&self) -> Option<&'static Argument> {
         self.arguments.iter().find(|argument| argument.kind.is_secret())
     }
 }

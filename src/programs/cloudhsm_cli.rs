@@ -100,6 +100,7 @@ type Cluster = (Option<String>, Settings);
 
 /// Runs the program.
 pub fn main() -> ExitCode {
+    files::accept_only_inherited_descriptors();
     let words = with_bare_dev(arguments(password_in));
     let arguments: Arguments = super::usage::parse(Tool::Cli, &words)
         .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &crate::cli::with_successor(error)));

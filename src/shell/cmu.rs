@@ -35,6 +35,7 @@ impl Shell for Session<'_> {
     /// Ignores blank lines.
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
+        self.descriptors.has_command_read = false;
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
                 // `COMMAND -h` becomes `help COMMAND`.
@@ -46,6 +47,11 @@ impl Shell for Session<'_> {
                 ("", Outcome::Failed)
             }
         };
+
+        // An unknown command may be a misspelling of a command that takes a password.
+        if !outcome.is_success() && COMMANDS.get(word).is_none_or(|command| command.secret().is_some()) {
+            self.skip_unread_password(arguments);
+        }
 
         // With `--output json`, this prints the line's JSON record.
         self.record(name, &mask_stray_password(self, line), outcome);
@@ -63,6 +69,7 @@ impl Shell for Session<'_> {
     fn say_goodbye(&mut self) {
         self.print_unless_quiet("disconnecting from servers, please wait...\n");
         self.disconnect();
+        self.descriptors.warn_of_unread_lines();
     }
 }
 

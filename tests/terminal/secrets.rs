@@ -177,3 +177,12 @@ fn a_password_stays_hidden_when_the_output_goes_elsewhere() {
     assert!(!session.everything().contains("password"), "{:?}", session.everything());
     session.assert_modes_restored();
 }
+
+#[test]
+fn a_person_who_corrects_a_refused_command_gets_the_same_line_of_a_descriptor() {
+    let line = format!("exec {} --terminal full 3< <(echo password)", console_line());
+    let mut session = Session::start(&["bash", "-c", &line].map(str::to_owned), "xterm");
+    session.wait_for(PROMPT);
+    assert!(CONSOLE.enter(&mut session, "loginHSM PRECO ad min -fd 3").contains("too many arguments"));
+    assert!(CONSOLE.enter(&mut session, "loginHSM PRECO admin -fd 3").contains(LOGGED_IN));
+}

@@ -8,6 +8,7 @@
 mod access_log;
 pub mod config;
 mod deprecated;
+mod descriptor;
 mod json;
 pub mod limit;
 mod line;
@@ -33,6 +34,7 @@ use rustix::io::Errno;
 use rustix::process::geteuid;
 
 pub use access_log::{AccessLog, Accesses};
+pub use descriptor::accept_only_inherited_descriptors;
 pub use json::json_error;
 pub use line::read_line;
 pub use old_copy::{keep_copy, keep_copy_before_write};
@@ -328,6 +330,7 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 ///
 /// Fails if the file cannot be written, or is a [store](is_store). The file then still has its old content.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
+    descriptor::refuse_unless_inherited(path.as_ref())?;
     access_log::note_write(path.as_ref());
     let (path, staged) = stage_write(path.as_ref(), content, readers)?;
 

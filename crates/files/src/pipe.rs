@@ -10,6 +10,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::fs::OFlags;
 
+use crate::descriptor::refuse_unless_inherited;
 use crate::{AccessError, is_standard_input};
 
 /// The device and inode numbers of the pipes from which the program reads scripts of commands. The list is shared by
@@ -39,8 +40,9 @@ pub(crate) fn is_pipe(file: &Metadata) -> bool {
     file.file_type().is_fifo() || file.file_type().is_socket()
 }
 
-/// Opens any file for reading, except a pipe that carries a script.
+/// Opens any file for reading, except a pipe that carries a script, or one of the program's own descriptors.
 pub(crate) fn open(path: &Path, flags: OFlags) -> io::Result<File> {
+    refuse_unless_inherited(path)?;
     let file = fs::metadata(path)?;
     if scripts().contains(&(file.dev(), file.ino())) {
         return Err(io::Error::other("this pipe carries the commands"));

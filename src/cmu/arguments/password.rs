@@ -4,9 +4,9 @@
 //! A file's byte order mark and line ending are not part of the password. Spaces at either end do belong to the
 //! password, and so does a line break at the end of an environment variable.
 
-use std::collections::BTreeMap;
 use std::env;
 
+use super::descriptors::descriptor_path;
 use super::rules::check_password;
 use crate::cmu::advice::forgotten_login::hint_at_missing_login;
 use crate::cmu::{Session, Stop, SyntaxCheck};
@@ -40,9 +40,6 @@ pub(in crate::cmu) enum Password {
     /// Read from the next line of this file descriptor, so that one descriptor can supply several passwords.
     Fd(u32),
 }
-
-/// The offset of the next line in each open file, by descriptor number.
-pub(in crate::cmu) type FdOffsets = BTreeMap<u32, u64>;
 
 /// An error in reading a password.
 #[derive(Debug, thiserror::Error)]
@@ -104,6 +101,11 @@ impl Password {
                 }
                 secret
             }
+            Self::Fd(number) => {
+                let secret = self.read(session)?;
+                session.descriptors.progress(number).has_given_new_password = true;
+                secret
+            }
             other => other.read(session)?,
         };
         files::warn_of_line_break(secret.expose());
@@ -157,12 +159,36 @@ impl Password {
                 Err(PasswordError::StandardInput.into())
             }
             Self::Fd(number) => {
-                let start = session.fd_offsets.get(&number).copied().unwrap_or_default();
-                // Opening `/dev/fd/N` starts at the beginning of a regular file, so track the offset here.
-                let (line, next) = read_password_line(session, format!("/dev/fd/{number}"), start)?;
-                session.fd_offsets.insert(number, next);
+                session.descriptors.has_command_read = true;
+                let start = session.descriptors.progress(number).offset;
+                let (line, next) = read_password_line(session, descriptor_path(number), start)?;
+                let progress = session.descriptors.progress(number);
+                progress.offset = next;
+                progress.lines_read += 1;
                 Ok(line)
             }
+        }
+    }
+}
+
+impl Session<'_> {
+    /// Call this after a command has failed. If a script's command has `-fd`, but was refused before it read its line,
+    /// the next command would get that line as its password. So this function consumes the line.
+    ///
+    /// A person corrects the command and enters it again, and then still needs the line.
+    pub(crate) fn skip_unread_password(&mut self, arguments: &str) {
+        if self.descriptors.has_command_read || self.console.has_person() {
+            return;
+        }
+        // The arguments may be invalid, so the flag is sought among all of their words.
+        let is_flag = |word: &str| FD.flag == Some(&word.replace(DASHES, "-"));
+        let value = arguments.split_whitespace().skip_while(|word| !is_flag(word)).nth(1);
+        let Some(number) = value.and_then(|value| value.parse().ok()) else { return };
+
+        if Password::Fd(number).read(self).is_ok() {
+            self.console.warn(&format!(
+                "One line of -fd {number} was skipped, because it was meant for this command."
+            ));
         }
     }
 }

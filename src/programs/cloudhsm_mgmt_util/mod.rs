@@ -40,6 +40,7 @@ const PROGRAM: &str = "cloudhsm_mgmt_util";
 
 /// Runs the program.
 pub fn main() -> ExitCode {
+    files::accept_only_inherited_descriptors();
     let mut arguments = arguments::parse();
     console::start_log();
 

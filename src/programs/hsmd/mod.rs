@@ -180,6 +180,7 @@ enum Command {
 /// The executable holds several programs, and runs as `hsmd` if its file name matches none of them. `explanation` then
 /// says so, and is printed before any usage error.
 pub(super) fn main(explanation: Option<&str>) -> ExitCode {
+    files::accept_only_inherited_descriptors();
     let usage_error =
         |kind, reason: &str| exit_with_usage(&Arguments::command().error(kind, reason), explanation);
     let arguments =

@@ -181,6 +181,7 @@ const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 
 /// Runs the program.
 pub fn main() -> ExitCode {
+    files::accept_only_inherited_descriptors();
     let arguments = Arguments::read();
     console::start_log();
     if let Some(artifact) = arguments.generate {

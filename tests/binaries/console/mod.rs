@@ -6,6 +6,7 @@ mod exit_code;
 mod interrupt;
 mod lenient_config;
 mod lifecycle;
+mod password_descriptors;
 mod password_files;
 mod quiet;
 mod quorum_and_mfa;
