@@ -23,7 +23,7 @@ pub async fn log_in(cluster: &mut Cluster, login: Login) -> Result<ServerResults
     Ok(results)
 }
 
-/// If an HSM has refused a login, and the password begins or ends with whitespace, warns of that whitespace.
+/// If an HSM has refused a login, warns of any whitespace or quotation marks around the password.
 pub fn warn_if_refused(password: &Secret, results: &[(usize, ServerResult<()>)]) {
     if results.iter().any(|(_, result)| matches!(result, Err(ServerError::Refused(_)))) {
         files::warn_of_line_break(password.expose());

@@ -48,7 +48,9 @@ pub use standard_stream::{StdoutRule, write_blocking};
 pub use store::{check_not_store, is_store};
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
-pub use warning::{line_break_note, report_warnings_with, warn_of_line_break, whitespace_notes};
+pub use warning::{
+    line_break_note, password_notes, report_warnings_with, warn_of_line_break, whitespace_notes,
+};
 
 #[expect(deprecated, reason = "keeps the earlier paths")]
 pub use deprecated::{InUtf8, NotWritten, Unreadable, UnreadableFile, without_number};

@@ -17,12 +17,30 @@ pub(crate) fn warn(message: &str) {
     }
 }
 
-/// Warns if a password begins or ends with whitespace, such as a line break or a script's indentation. Call this
+/// Gives each of the [`password_notes`] as a warning, such as that about a line break at the password's end. Call this
 /// function when a password is set, and when a login is refused.
 pub fn warn_of_line_break(password: &str) {
-    for note in whitespace_notes(password) {
+    for note in password_notes(password) {
         warn(note);
     }
+}
+
+/// Returns a sentence for each part of a password that was probably not meant to belong to it:
+/// [whitespace](whitespace_notes) at either end, and quotation marks around it.
+#[must_use]
+pub fn password_notes(password: &str) -> Vec<&'static str> {
+    let mut notes = whitespace_notes(password);
+    if is_quoted(password.trim()) {
+        notes.push("The password is enclosed in quotation marks, which are part of the password.");
+    }
+    notes
+}
+
+fn is_quoted(text: &str) -> bool {
+    /// The opening and closing marks of a shell, and those that word processors put in their place.
+    const MARKS: [(char, char); 4] =
+        [('"', '"'), ('\'', '\''), ('\u{201c}', '\u{201d}'), ('\u{2018}', '\u{2019}')];
+    MARKS.into_iter().any(|(open, close)| text.strip_prefix(open).is_some_and(|rest| rest.ends_with(close)))
 }
 
 /// Returns a sentence for each end of a password that has whitespace. The whitespace is easy to overlook. But it is

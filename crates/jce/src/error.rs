@@ -94,13 +94,14 @@ impl From<InputError> for JceError {
 }
 
 impl JceError {
-    /// Converts the error of a login. If the login was refused, and the password is empty or has whitespace at an end,
-    /// the message says so. The note goes into the exception because few applications read the provider's log.
+    /// Converts the error of a login. If the login was refused, and the password is empty, is in quotation marks or has
+    /// whitespace at an end, the message says so. The note goes into the exception because few applications read the
+    /// provider's log.
     pub(crate) fn of_login(error: client::Error, password: &str) -> Self {
         let notes = if password.is_empty() {
             vec!["The password is empty."]
         } else {
-            files::whitespace_notes(password)
+            files::password_notes(password)
         };
         match Self::from(error) {
             Self::Client(error @ client::Error::Refused(_)) if !notes.is_empty() => {

@@ -58,7 +58,7 @@ impl Action for LoginHsm {
         let success = success_formatter(session, COMMAND.name);
         let responses = send_to_all(session, login.clone())?;
 
-        // If the login was refused and the password begins or ends with whitespace, warn of that whitespace.
+        // If the login was refused, warn of any whitespace or quotation marks around the password.
         client::login::warn_if_refused(&login.password, &responses);
         keep_credentials(session, &login, &responses);
 

@@ -71,6 +71,25 @@ fn indentation_is_part_of_a_password_and_is_reported() {
     assert!(!cluster.play("loginHSM CO admin officer99\n").with_code(1).stderr.contains("whitespace"));
 }
 
+#[test]
+fn quotation_marks_are_part_of_a_password_and_are_reported() {
+    let cluster = Cluster::activated(1);
+    let _daemon = cluster.run();
+    let note = "The secret is enclosed in quotation marks, which are part of the secret.\n";
+
+    for (name, password, expected) in [
+        ("double", "\"crypto123\"", note),
+        ("single", "'crypto123'", note),
+        ("curly", "\u{201c}crypto123\u{201d}", note),
+        ("unpaired", "'crypto'123\"", ""),
+    ] {
+        let create = format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU {name} {password}\ny\n");
+        assert_eq!(cluster.play(&create).with_code(0).stderr, expected);
+        assert_eq!(cluster.play(&format!("loginHSM CU {name} {password}\n")).with_code(0).stderr, "");
+    }
+    assert!(cluster.play(&format!("loginHSM CO admin '{CO_PASSWORD}'\n")).with_code(1).stderr.contains(note));
+}
+
 /// A terminal shows the notes among the output, so a session that was copied from there has them.
 #[test]
 fn a_copied_session_passes_with_its_notes_about_whitespace() {
@@ -88,5 +107,6 @@ fn a_copied_session_passes_with_its_notes_about_whitespace() {
     check("The password ends with whitespace, which is part of the password.").with_code(0);
     check("The secret ends with whitespace, which is part of the secret.").with_code(0);
     check("The secret begins with whitespace, which is part of the secret.").with_code(0);
+    check("The secret is enclosed in quotation marks, which are part of the secret.").with_code(0);
     check("The secret is fine.").with_code(1);
 }

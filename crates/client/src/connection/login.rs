@@ -113,7 +113,7 @@ impl Connection {
     /// Checks a password by logging in to one member on a separate link, and logging out again. A wrong password counts
     /// as a failed login on that member.
     ///
-    /// Unlike [`log_in`](Self::log_in), this method does not warn if a refused password begins or ends with whitespace.
+    /// Unlike [`log_in`](Self::log_in), this method gives no [notes](files::password_notes) about a refused password.
     /// It serves to find out whether a user already has a password that is about to be set, and the caller has already
     /// warned of whitespace in that password.
     ///
