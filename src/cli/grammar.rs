@@ -7,6 +7,7 @@ use std::iter;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Subcommand};
+use protocol::Secret;
 
 use super::{Line, LineCommand};
 
@@ -28,6 +29,13 @@ pub(crate) fn command_name_in(line: &str) -> String {
 pub(crate) fn command_name(matches: &ArgMatches) -> String {
     let levels = iter::successors(matches.subcommand(), |(_, matches)| matches.subcommand());
     levels.map(|(name, _)| name).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns whether the line is a valid command that has a password among its parsed arguments.
+pub(super) fn has_password(line: &str) -> bool {
+    let parsed = shlex::split(line).and_then(|words| matches(&words));
+    let mut levels = iter::successors(parsed.as_ref(), |level| level.subcommand().map(|(_, inner)| inner));
+    levels.any(|level| level.ids().any(|id| matches!(level.try_get_one::<Secret>(id.as_str()), Ok(Some(_)))))
 }
 
 fn matches(words: &[String]) -> Option<ArgMatches> {

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use clap::{CommandFactory, ValueHint};
 
-use super::grammar::accepts;
+use super::grammar::{accepts, has_password};
 use super::line::Line;
 use super::redact::{Word, redact, without_secrets, words};
 use crate::console::{Completion, Language};
@@ -16,7 +16,9 @@ pub fn language() -> Language {
         redact,
         is_answer: |_| false,
         recall: without_secrets,
-        is_kept: |line| accepts(line) && redact(line) == line && !line.contains(char::is_control),
+        is_kept: |line| {
+            accepts(line) && !has_password(line) && redact(line) == line && !line.contains(char::is_control)
+        },
         complete: Rc::new(complete),
         hint: |_| None,
     }

@@ -68,7 +68,7 @@ pub(super) fn without_secrets(line: &str) -> String {
     for Word { text, .. } in words(line) {
         let is_secret = visible_length(text, before) != WHOLE_WORD;
         before = Some(text);
-        if !is_secret && !is_password_flag(text) {
+        if !is_secret && !is_password_option(text) {
             kept.push(text);
         }
     }
@@ -102,7 +102,7 @@ fn resembles_password_command(word: &str) -> bool {
 /// Returns whether the line has something like the name of a command with a password, or like a password option.
 fn may_have_password(line: &str) -> bool {
     line.split_whitespace().take(LEADING_WORDS).any(resembles_password_command)
-        || line.split(|it: char| it.is_whitespace() || it == '=').any(is_password_flag)
+        || line.split(|it: char| it.is_whitespace() || it == '=').any(is_password_option)
 }
 
 /// Returns how many characters at the start of a word stay visible. That is none if the word `before` it is a password
@@ -112,18 +112,24 @@ fn may_have_password(line: &str) -> bool {
 /// meant it to, so a password option is also recognized next to such a space.
 fn visible_length(word: &str, before: Option<&str>) -> usize {
     let is_unusual_space = |it: char| it.is_whitespace() && !it.is_ascii_whitespace();
-    if before.and_then(|before| before.rsplit(is_unusual_space).next()).is_some_and(is_password_flag) {
+    if before.and_then(|before| before.rsplit(is_unusual_space).next()).is_some_and(is_password_option) {
         return 0;
     }
     let is_separator = |it: char| it == '=' || is_unusual_space(it);
     let mut length = 0;
     for piece in word.split_inclusive(is_separator) {
         length += piece.chars().count();
-        if piece.strip_suffix(is_separator).is_some_and(is_password_flag) {
+        if piece.strip_suffix(is_separator).is_some_and(is_password_option) {
             return length;
         }
     }
     WHOLE_WORD
+}
+
+/// Returns whether a word is meant as a password option. The parser removes quotation marks and backslashes, so they
+/// are ignored here too, as in `'--password'`.
+fn is_password_option(word: &str) -> bool {
+    is_password_flag(&word.replace(['"', '\'', '\\'], ""))
 }
 
 /// A word of a line, with its quotation marks, and the blanks after it.

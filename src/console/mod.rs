@@ -92,6 +92,12 @@ pub trait Console {
     /// Prints `prompt` exactly once, and reads one command line without its line ending.
     fn line(&mut self, prompt: &str) -> Input<String>;
 
+    /// Like [`line`](Self::line), for the next line of a command. `begun` has the command's earlier lines, from which a
+    /// terminal can tell that this line begins with a password.
+    fn continuation_line(&mut self, prompt: &str, _begun: &str) -> Input<String> {
+        self.line(prompt)
+    }
+
     /// Prints `prompt` and reads the answer, with echo.
     fn answer(&mut self, prompt: &str) -> Input<String>;
 

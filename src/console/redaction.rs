@@ -1,5 +1,7 @@
 //! The parts of password redaction that all tools share.
 
+use zeroize::Zeroizing;
+
 use super::Redact;
 
 /// The hyphen, and the dashes that word processors put in its place.
@@ -13,10 +15,25 @@ pub(crate) const PASSWORD_WORDS: [&str; 7] = ["pass", "passwd", "password", "pin
 
 /// Redacts a line that is complete. The newline tells `redact` that nothing more will be typed, so that it can
 /// recognize an invalid line and hide more of it.
-pub(crate) fn redact_complete_line(redact: Redact, line: &str) -> String {
+pub(crate) fn redact_complete_line(redact: impl Fn(&str) -> String, line: &str) -> String {
     let mut redacted = redact(&format!("{line}\n"));
     redacted.pop();
     redacted
+}
+
+/// Redacts a line that continues a command. `begun` has the command's earlier lines, which may end with the option
+/// whose password is in this line. `begun` is empty for a command's first line.
+pub(super) fn redact_continued(redact: Redact, begun: &str, line: &str) -> String {
+    if begun.is_empty() {
+        return redact(line);
+    }
+    let whole = redact(&Zeroizing::new([begun, line].concat()));
+    // If the last line had no blank before its backslash, an option at the start of this line is joined to another
+    // word, as in `admin--password`. So also hide the passwords of this line alone, taken as an incomplete command.
+    let alone = redact(line.trim_end_matches('\n'));
+    let mut alone = alone.chars();
+    let in_line = whole.chars().skip(begun.chars().count());
+    in_line.map(|shown| if alone.next() == Some('*') { '*' } else { shown }).collect()
 }
 
 /// Redacts a line that may be a password as a whole.

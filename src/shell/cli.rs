@@ -33,7 +33,9 @@ impl Shell for Session<'_> {
         while !self.console.masks_line()
             && let Some(beginning) = line.strip_suffix('\\')
         {
-            let Input::Given(next) = self.console.line("> ") else { return Outcome::Failed };
+            let Input::Given(next) = self.console.continuation_line("> ", beginning) else {
+                return Outcome::Failed;
+            };
             line = format!("{beginning}{next}");
         }
         if line.trim().is_empty() {

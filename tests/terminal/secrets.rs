@@ -5,7 +5,7 @@ use testutils::needs;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console, console_line, wait_for_text};
 
-use crate::tools::{CONSOLE, TOOLS};
+use crate::tools::{CLI, CONSOLE, TOOLS};
 use crate::{LEFT, LOGGED_IN, LOGIN, UP, assert_echoed_once};
 
 #[test]
@@ -185,4 +185,53 @@ fn a_person_who_corrects_a_refused_command_gets_the_same_line_of_a_descriptor() 
     session.wait_for(PROMPT);
     assert!(CONSOLE.enter(&mut session, "loginHSM PRECO ad min -fd 3").contains("too many arguments"));
     assert!(CONSOLE.enter(&mut session, "loginHSM PRECO admin -fd 3").contains(LOGGED_IN));
+}
+
+#[test]
+fn a_secret_that_is_joined_to_another_word_is_neither_shown_nor_recalled() {
+    const ALT_B: &str = "\x1bb";
+    for (tool, keys) in [
+        (CONSOLE, format!("loginHSM CU alcie Qx7zWv9k{ALT_B}\x17a")),
+        (CONSOLE, format!("loginHSM CU alice Qx7zWv9k{ALT_B}\x7f")),
+        (CONSOLE, format!("loginHSM CU alice Qx7zWv9kk\x7f{ALT_B}\x7f\x05\x7f\x7f")),
+        (CLI, format!("login --password Qx7zWv9k{ALT_B}\x7f")),
+        (CLI, format!("login --password=Qx7zWv9k{ALT_B}\x7f")),
+    ] {
+        let mut session = tool.start("full");
+        tool.enter(&mut session, tool.list);
+        // The `#` turns the line into a comment, which prompts for nothing.
+        tool.enter(&mut session, &format!("{keys}\x01#"));
+        assert!(!session.everything().contains("Qx7z"), "{:?}", session.everything());
+        session.send(UP);
+        session.wait_for_row(&format!("{}{}", tool.prompt, tool.list));
+    }
+}
+
+#[test]
+fn the_factory_password_does_not_hide_the_words_of_a_command() {
+    let mut session = CLI.start("full");
+    session.send(&format!("user change-password --password password{LEFT}\x01 "));
+    session.wait_for_row("aws-cloudhsm >  user change-password --password ********");
+}
+
+#[test]
+fn a_password_after_a_quoted_option_or_on_the_next_line_is_neither_shown_nor_kept() {
+    for lines in [
+        "'--password=password1'",
+        "\"--password\" password1",
+        "--pass'word'=password1",
+        "--password \\\rpassword1",
+        "--password=pass\\\rword1",
+        "--password \\\r\\\rpassword1x\x7f",
+    ] {
+        let mut session = CLI.start("full");
+        session.send(&format!("{} {lines}\r", CLI.prompted_login));
+        session.wait_for("\"error_code\": 0");
+        session.wait_for(CLI.prompt);
+        session.send(&format!("{}\x03", UP.repeat(3)));
+        session.wait_for("^C");
+        CLI.enter(&mut session, "");
+        let seen = session.everything() + &session.kept("cloudhsm-cli");
+        assert!(!seen.contains("word1"), "{seen:?}");
+    }
 }

@@ -212,7 +212,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
     }
 
     /// Runs the pending directives, then echoes the redacted line after its prompt.
-    fn echo_line(&mut self, read: RawLine, redact: Redact) -> Input<String> {
+    fn echo_line(&mut self, read: RawLine, redact: impl Fn(&str) -> String) -> Input<String> {
         self.run_directives();
         // If a directive has ended the session, the line is left for the next session.
         let read = match read {

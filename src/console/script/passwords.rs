@@ -17,6 +17,7 @@ use super::{EchoedBy, Origin, Script};
 use crate::console::diagnostics::report_advice;
 use crate::console::line::{RawLine, starts_with_hash};
 use crate::console::line_rules::{LineRules, expects_password_line, is_remark};
+use crate::console::redaction::redact_continued;
 use crate::console::{Console, Input, Stream, redact_complete_line, redact_every_word, report};
 
 /// The reason why a password prompt has not taken the next line.
@@ -94,7 +95,9 @@ impl<R: Read, W: Write> Script<R, W> {
                 self.passwords.is_password_next.then(|| redact_complete_line(self.redact, line));
             self.note_command(begun.as_deref().map(String::as_str), line);
         }
-        self.echo_line(read, if self.passwords.is_masked { redact_every_word } else { self.redact })
+        let redact = if self.passwords.is_masked { redact_every_word } else { self.redact };
+        let begun = begun.unwrap_or_default();
+        self.echo_line(read, |line| redact_continued(redact, &begun, line))
     }
 
     /// Decides whether to mask a line that was read as a command, and notes what the line says about the next one.

@@ -12,8 +12,10 @@ use super::{Audience, Terminal};
 use crate::console::Input;
 
 impl Terminal {
-    pub(super) fn read_command(&mut self, prompt: &str) -> Input<String> {
+    /// Reads one line of a command. `begun` has the command's earlier lines, if any.
+    pub(super) fn read_command(&mut self, prompt: &str, begun: &str) -> Input<String> {
         let mut line = TypedLine::new(Echo::Redacted(self.redact));
+        line.begun.push_str(begun);
         self.write_prompt(prompt);
         self.detector.prompt_shown();
 

@@ -33,6 +33,7 @@ use super::signals::exit_by_signal;
 use super::state_label::StateLabel;
 use super::typed_line::TypedLine;
 use crate::console::pump::Pump;
+use crate::console::redaction::redact_continued;
 use crate::console::tty::Tty;
 use crate::console::tty_modes::TtyPhase;
 use crate::console::{Complete, Input, Language};
@@ -79,15 +80,25 @@ impl LineEditor {
     }
 
     /// Adds the line to the session's history without its secrets. The line is also saved in the history file if it is
-    /// a valid command, and contained no secret at any time while it was edited.
-    pub(super) fn add_to_history(&mut self, line: &str) {
+    /// a valid command, and contained no secret at any time while it was edited. `begun` has the command's earlier
+    /// lines, if any.
+    pub(super) fn add_to_history(&mut self, begun: &str, line: &str) {
         // `recall` removes the words that are secrets according to the command's syntax.
         let recalled = (self.language.recall)(line);
         let secrets = mem::take(&mut self.secrets);
+        // `recall` sees only this line, and so misses a password whose option is in an earlier line.
+        let redact = self.language.redact;
+        if redact_continued(redact, begun, line) != redact(line) {
+            return;
+        }
         // `recall` can miss a word that was a secret earlier during the editing, for example because the command before
         // that word was erased. A line with such a word stays out of the history. If `recall` has found no secret at
         // all, the secret may also have been cut short or split, so a word that is only a part of it counts too.
-        let is_secret = |word| secrets.contains(word) || (recalled == line && secrets.contains_part(word));
+        let is_secret = |word| {
+            secrets.contains(word)
+                || secrets.occur_within(word)
+                || (recalled == line && secrets.contains_part(word))
+        };
         if recalled.split_ascii_whitespace().any(is_secret) {
             return;
         }
@@ -135,7 +146,7 @@ impl LineEditor {
     ) -> io::Result<(Input<String>, VecDeque<u8>)> {
         self.open_history();
         let pump = Pump::start(tty, keys)?;
-        self.with_helper(|helper| helper.begin(pump.receiver(), prompt, tty, label))?;
+        self.with_helper(|helper| helper.begin(pump.receiver(), prompt, &typed.begun, tty, label))?;
 
         // These handlers erase the label before Tab lists its choices, reveal the label at an editing key, and erase a
         // prompt that is pasted together with a command.

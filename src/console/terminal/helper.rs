@@ -20,6 +20,7 @@ use rustyline::{
     Modifiers, RepeatCount,
 };
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
+use zeroize::Zeroizing;
 
 use super::paste::without_prompt;
 use super::secrets::Secrets;
@@ -27,11 +28,14 @@ use super::state_label::{StateLabel, dim, has_colours};
 use crate::console::Language;
 use crate::console::complete::{Suggestion, complete_last_word};
 use crate::console::fold::truncate;
+use crate::console::redaction::redact_continued;
 use crate::console::tty::Tty;
 
 /// The rustyline helper, which highlights, hints and completes.
 pub(super) struct EditorHelper {
     language: Language,
+    /// The earlier lines of the command that the current line continues, if any.
+    begun: Zeroizing<String>,
     /// The words that have been secrets at any time while the current line was edited.
     secrets: RefCell<Secrets>,
     /// Set once any line has contained a secret.
@@ -58,6 +62,7 @@ impl EditorHelper {
         let redirect = RefCell::default();
         Self {
             language,
+            begun: Zeroizing::default(),
             secrets,
             has_seen_secret: Arc::default(),
             redirect,
@@ -72,12 +77,14 @@ impl EditorHelper {
         &mut self,
         input: BorrowedFd<'_>,
         prompt: &str,
+        begun: &str,
         tty: &Arc<Tty>,
         label: &StateLabel,
     ) -> io::Result<()> {
         self.redirect = RefCell::new(Some(input.try_clone_to_owned()?));
         self.position =
             Some(LinePosition { tty: Arc::clone(tty), prompt: prompt.to_owned(), label: label.clone() });
+        self.begun = Zeroizing::new(begun.to_owned());
         self.widths.take();
         Ok(())
     }
@@ -108,8 +115,9 @@ impl EditorHelper {
 
     /// Returns the redacted line, which is as wide as the original.
     ///
-    /// A word that has been a secret stays hidden while the line is edited. If the line currently has no secret, parts
-    /// of such words are hidden too, because the command before them may have been erased.
+    /// A word that has been a secret stays hidden while the line is edited, even if it is joined to another word. If
+    /// the line currently has no secret, parts of such words are hidden too, because the command before them may have
+    /// been erased.
     fn redact_keeping_width(&self, line: &str) -> String {
         let redacted = self.redact(line);
         let has_a_secret = redacted != line;
@@ -126,7 +134,8 @@ impl EditorHelper {
     fn redact(&self, line: &str) -> String {
         let prompt = self.position.as_ref().map_or("", |position| &position.prompt);
         let command = if prompt.starts_with(line.trim_start()) { "" } else { without_prompt(line, prompt) };
-        format!("{}{}", line.strip_suffix(command).unwrap_or_default(), (self.language.redact)(command))
+        let redacted = redact_continued(self.language.redact, &self.begun, command);
+        format!("{}{redacted}", line.strip_suffix(command).unwrap_or_default())
     }
 
     /// Returns a word as it is displayed, and records the word if it is a secret. `word` includes the space that
@@ -138,8 +147,16 @@ impl EditorHelper {
             self.secrets.borrow_mut().insert(bare_word);
             return widen_stars(word, shown.chars());
         }
-        let secrets = self.secrets.borrow();
-        if secrets.contains(bare_word) || (!line_has_a_secret && secrets.contains_part(bare_word)) {
+        let mut secrets = self.secrets.borrow_mut();
+        let is_joined = secrets.occur_within(bare_word);
+        if is_joined && !line_has_a_secret {
+            // Record the joined word, so that it stays hidden while it is erased from its end.
+            secrets.insert(bare_word);
+        }
+        if is_joined
+            || secrets.contains(bare_word)
+            || (!line_has_a_secret && secrets.contains_part(bare_word))
+        {
             widen_stars(word, bare_word.chars().map(|_| '*').chain(" ".chars()))
         } else {
             word.to_owned()

@@ -213,9 +213,13 @@ impl Terminal {
 
 impl Console for Terminal {
     fn line(&mut self, prompt: &str) -> Input<String> {
+        self.continuation_line(prompt, "")
+    }
+
+    fn continuation_line(&mut self, prompt: &str, begun: &str) -> Input<String> {
         prompt.clone_into(&mut self.pasted_commands.prompt);
         self.keyboard.resume_paste();
-        let input = match self.with_prompt_modes(|terminal| terminal.read_command(prompt)) {
+        let input = match self.with_prompt_modes(|terminal| terminal.read_command(prompt, begun)) {
             // A line that was copied from a session may begin with the prompt. That copy is usually removed as it
             // arrives, but not if it was already echoed, or was pasted before other text.
             Input::Given(mut line) if self.has_screen() => {
@@ -229,7 +233,7 @@ impl Console for Terminal {
             if self.reader == Audience::Person {
                 editor.open_history();
             }
-            editor.add_to_history(line);
+            editor.add_to_history(begun, line);
         }
         self.run_if_directive(&input);
         input

@@ -6,11 +6,14 @@ use unicode_width::UnicodeWidthChar;
 use zeroize::Zeroizing;
 
 use crate::console::Redact;
+use crate::console::redaction::redact_continued;
 
 /// The text of a line, and how much of it has been echoed. It changes only at its end, and is zeroized on drop because
 /// it may hold a password.
 pub(super) struct TypedLine {
     text: Zeroizing<String>,
+    /// The earlier lines of the command that this line continues, if any.
+    pub(super) begun: Zeroizing<String>,
     echo: Echo,
     /// The number of characters that have been echoed.
     echoed: usize,
@@ -30,7 +33,12 @@ const RESERVED_BYTES: usize = 512;
 
 impl TypedLine {
     pub(super) fn new(echo: Echo) -> Self {
-        Self { text: Zeroizing::new(String::with_capacity(RESERVED_BYTES)), echo, echoed: 0 }
+        Self {
+            text: Zeroizing::new(String::with_capacity(RESERVED_BYTES)),
+            begun: Zeroizing::default(),
+            echo,
+            echoed: 0,
+        }
     }
 
     pub(super) fn push(&mut self, character: char) {
@@ -95,7 +103,7 @@ impl TypedLine {
     /// Returns the whole line as it appears on the screen.
     pub(super) fn visible(&self) -> String {
         match self.echo {
-            Echo::Redacted(redact) => redact(&self.text),
+            Echo::Redacted(redact) => redact_continued(redact, &self.begun, &self.text),
             Echo::Nothing => String::new(),
         }
     }

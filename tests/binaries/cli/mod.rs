@@ -4,6 +4,7 @@ mod approvals;
 mod digests;
 mod filters;
 mod keys;
+mod lines;
 mod members;
 mod membership_changes;
 mod mtls;
