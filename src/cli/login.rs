@@ -116,9 +116,9 @@ impl Login {
 }
 
 impl Session<'_> {
-    /// Returns the name and role of the user who is logged in to the selected cluster.
+    /// Returns the name and role of the user who is logged in to the [shown cluster](Self::shown_cluster).
     pub(crate) fn login_name(&self) -> Option<String> {
-        self.account().map(|account| format!("{}({})", account.name, role(account.user_type)))
+        self.shown_cluster().user().map(|account| format!("{}({})", account.name, role(account.user_type)))
     }
 
     /// Logs in from environment variables, on each cluster on which `command` needs a login. `selected` is the cluster

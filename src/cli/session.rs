@@ -152,18 +152,33 @@ impl<'a> Session<'a> {
         ids
     }
 
-    /// Returns the prompt. With several clusters, it shows who is logged in to which.
+    /// Returns the prompt. With several clusters, it shows the selected cluster and who is logged in there.
     #[must_use]
     pub fn prompt(&self) -> String {
-        match (self.account(), &self.current.id) {
+        self.prompt_for(&self.current)
+    }
+
+    /// Returns the prompt for a person with line editing. The selected cluster is that of the last command, but a
+    /// person takes the prompt to say where the next command goes. So this prompt shows the default cluster, if any.
+    pub(crate) fn prompt_with_line_editing(&self) -> String {
+        self.prompt_for(self.default_or_selected())
+    }
+
+    fn prompt_for(&self, entry: &ClusterEntry) -> String {
+        match (entry.cluster.user(), &entry.id) {
             (Some(account), Some(id)) if !self.others.is_empty() => format!("{}@{id} > ", account.name),
             _ => "aws-cloudhsm > ".to_owned(),
         }
     }
 
-    /// Returns the numbers of the selected cluster's HSMs that are known to be down.
-    pub(crate) fn unavailable(&self) -> Vec<usize> {
-        self.cluster().unavailable_members()
+    /// Returns the connection to the cluster that the [prompt with line editing](Self::prompt_with_line_editing) shows.
+    pub(crate) fn shown_cluster(&self) -> &Connection {
+        &self.default_or_selected().cluster
+    }
+
+    fn default_or_selected(&self) -> &ClusterEntry {
+        let is_default = |entry: &&ClusterEntry| entry.id.is_some() && entry.id == self.default_id;
+        self.others.iter().find(is_default).unwrap_or(&self.current)
     }
 
     /// Returns the connection to the selected cluster.

@@ -92,6 +92,12 @@ pub trait Console {
     /// Prints `prompt` exactly once, and reads one command line without its line ending.
     fn line(&mut self, prompt: &str) -> Input<String>;
 
+    /// Returns which of two command prompts to pass to [`line`](Self::line): the one for programs, or the one for a
+    /// person with line editing. A transcript may have either.
+    fn select_prompt<'p>(&self, for_programs: &'p str, with_line_editing: &'p str) -> &'p str {
+        if self.screen().is_some() { with_line_editing } else { for_programs }
+    }
+
     /// Like [`line`](Self::line), for the next line of a command. `begun` has the command's earlier lines, from which a
     /// terminal can tell that this line begins with a password.
     fn continuation_line(&mut self, prompt: &str, _begun: &str) -> Input<String> {

@@ -16,7 +16,7 @@ impl Shell for Session<'_> {
     }
 
     fn state(&mut self) -> String {
-        state::summary(self.login_name(), &self.unavailable(), "server")
+        state::summary(self.login_name(), &self.shown_cluster().unavailable_members(), "server")
     }
 
     fn console(&mut self) -> &mut dyn Console {
@@ -25,6 +25,12 @@ impl Shell for Session<'_> {
 
     fn begin(&mut self) {
         self.interrupt.clear();
+    }
+
+    fn read_line(&mut self, prompt: &str) -> Input<String> {
+        let with_line_editing = self.prompt_with_line_editing();
+        let prompt = self.console.select_prompt(prompt, &with_line_editing);
+        self.console.line(prompt)
     }
 
     /// A line that ends with a backslash continues on the next line, unless the line may be a password.

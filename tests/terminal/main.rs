@@ -12,6 +12,7 @@ mod aliases;
 mod background;
 mod clones;
 mod cluster;
+mod cluster_prompt;
 mod comparing;
 mod completion;
 mod copied_sessions;

@@ -17,6 +17,7 @@
 //! | earlier help and messages; the width of `cloudhsm-cli`'s help | any file | [`earlier_wording::with_earlier_wording`] |
 //! | the hints that this run would give a person, and those of earlier releases | any file | [`hints::blanked`] |
 //! | the key labels that only a person sees, and the prompts that a person is spared | any file | a second play, by `PlayedAs::Person` |
+//! | the default cluster in the prompt of `cloudhsm-cli`, in place of the last one used | any file | `Console::select_prompt` |
 //! | a startup banner without its beginning, or none | a transcript | `banner::trim` |
 //! | the same, and a session without the tool's last line | a page | `Form::may_omit_banner`, `Omissions::Beginning` |
 //! | no output of a command that succeeds | a page | `evaluation::shows_nothing` |

@@ -294,6 +294,13 @@ impl<S: Stage> Console for Player<S> {
         }
     }
 
+    /// Selects the prompt that comes first in the remaining lines.
+    fn select_prompt<'p>(&self, for_programs: &'p str, with_line_editing: &'p str) -> &'p str {
+        let wanted = LineKind::Command(tool_of(for_programs.trim_end()));
+        let position = |prompt| self.find(prompt, wanted).map_or(self.end, |(at, _)| at);
+        if position(with_line_editing) < position(for_programs) { with_line_editing } else { for_programs }
+    }
+
     fn print(&mut self, text: &str) {
         self.journal.print(text);
     }
@@ -367,6 +374,10 @@ impl<S: Stage> Console for SharedPlayer<'_, S> {
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         self.0.borrow_mut().secret(prompt)
+    }
+
+    fn select_prompt<'p>(&self, for_programs: &'p str, with_line_editing: &'p str) -> &'p str {
+        self.0.borrow().select_prompt(for_programs, with_line_editing)
     }
 
     fn print(&mut self, text: &str) {
