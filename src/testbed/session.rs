@@ -53,7 +53,7 @@ pub(crate) struct Environment {
     /// The IDs of those `clusters` for which the file has the port 2223, as for AWS's client. Our client connects to
     /// 2225 instead. If no HSM of such a cluster responds, a hint mentions the replaced port.
     pub(crate) clusters_with_port_2223: Vec<Option<String>>,
-    /// The cluster for commands of `cloudhsm-cli` that name none.
+    /// The cluster for commands of `cloudhsm-cli` that name none, and for the other tools' sessions that name no site.
     pub(crate) cluster_id: Option<String>,
     /// The directory of the script or transcript, to which `#! setup-file` is relative.
     pub(crate) directory: PathBuf,
@@ -74,7 +74,8 @@ pub(crate) enum PinUse {
 /// was created from a backup of the original.
 ///
 /// A session that names no site is for the original. The exception is a session of the console, which then gets the
-/// servers of both clusters, because `syncKey` copies keys from one to the other.
+/// servers of both clusters, because `syncKey` copies keys from one to the other. If the program is `cloudhsm-cli` with
+/// `--cluster-id`, every session that names no site is for that cluster instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Site {
     /// The original cluster.
@@ -276,11 +277,23 @@ impl Sites {
     }
 
     fn dials(&self, tool: Tool, site: Option<Site>) -> Result<Vec<Dial>, TestbedError> {
+        if site.is_none()
+            && let Some(chosen) = self.chosen_cluster()
+        {
+            return Ok(chosen.seeds);
+        }
         Ok(match (site, &self.clone) {
             (Some(Site::Clone), clone) => clone.clone().ok_or(TestbedError::NoClone)?,
             (None, Some(clone)) if tool == Tool::Console => [&self.original[..], clone].concat(),
             (Some(Site::Original) | None, _) => self.original.clone(),
         })
+    }
+
+    /// Returns the cluster that `--cluster-id` has chosen on the program's command line.
+    fn chosen_cluster(&self) -> Option<Settings> {
+        let chosen_id = self.environment.cluster_id.as_ref()?;
+        let (clusters, _) = self.cli_clusters(None);
+        clusters.into_iter().find(|(id, _)| id.as_ref() == Some(chosen_id)).map(|(_, settings)| settings)
     }
 
     fn clusters(&self) -> Vec<(Option<String>, Settings)> {

@@ -4,7 +4,8 @@ use std::fs;
 
 use serde_json::{Value, json};
 use testutils::cluster::Cluster;
-use testutils::process::{hsmd, run, utf8};
+use testutils::family::Family;
+use testutils::process::{cli, hsmd, run, utf8};
 
 use super::{ADMIN, ALICE, Fixture};
 
@@ -53,4 +54,23 @@ fn a_clone_gets_users_and_keys_of_the_original() {
         found["matched_keys"],
         json!([{ "key-reference": "0x0000000000000006", "attributes": { "label": "moved" } }])
     );
+}
+
+#[test]
+fn another_tool_continues_on_the_cluster_of_the_command_line() {
+    let family = Family::start();
+    let original = family.contents(0);
+    let script = format!(
+        "#! tool key_mgmt_util\nloginHSM -u CU -s alice -p crypto123\ndeleteKey -k 6\n\
+         #! tool cloudhsm_mgmt_util\nloginHSM CO admin {}\ndeleteUser CU alice\n",
+        ADMIN.2
+    );
+    let config = family.config_for_cli();
+    run(&mut cli(&["--config", utf8(&config), "--cluster-id", "west", "interactive"]), &script).with_code(0);
+
+    assert_eq!(family.contents(0), original);
+    for server in [2, 3] {
+        let left = family.contents(server);
+        assert!(!left.iter().any(|row| row.contains("alice") || row.contains("payments")), "{left:?}");
+    }
 }
