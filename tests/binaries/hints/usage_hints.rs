@@ -122,6 +122,15 @@ fn a_password_with_a_space_is_given_in_the_advised_ways() {
 }
 
 #[test]
+fn flags_at_the_console_are_not_taken_for_a_password_with_a_space() {
+    for arguments in ["-u CU -s alice -p crypto123", "CU -s alice crypto123", "CU alice -p crypto123"] {
+        let log = play(&format!("loginHSM {arguments}")).with_code(1).stderr;
+        assert!(log.contains("too many arguments") && !log.contains(SPACE_HINT), "{log}");
+    }
+    assert!(play("loginHSM CU alice two -words").stderr.contains(SPACE_HINT));
+}
+
+#[test]
 fn a_syntax_check_gives_the_hints_about_a_comment_and_a_space() {
     for (line, hint) in [("listUsers # verify", COMMENT_HINT), ("loginHSM CU bob two words99", SPACE_HINT)] {
         let log = run(&mut console(&["--syntax-check", "-c", line]), "").with_code(1).stderr;
