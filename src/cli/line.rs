@@ -90,6 +90,19 @@ pub(crate) fn is_login_by_pin(line: &str) -> bool {
     matches!(&*command, Command::Login(login) if login.pin().is_some())
 }
 
+/// The options whose value is a password.
+pub(crate) const PASSWORD_OPTIONS: [&str; 2] = ["--password", "--change-password"];
+
+/// Returns a tip for an invalid command with these words, if the parser has taken its password for an option, as in
+/// `--password -Xyz12345`. The tip does not name the option, because an expect script would take that for a prompt.
+pub(crate) fn leading_dash_tip(words: &[String]) -> Option<&'static str> {
+    // If a real option follows, as in `--password --role admin`, the password is missing instead.
+    let is_option = |word: &str| word.trim_start_matches('-').split('=').next().is_some_and(grammar::knows);
+    let password = words.iter().skip_while(|word| !PASSWORD_OPTIONS.contains(&word.as_str())).nth(1)?;
+    (password.starts_with('-') && !is_option(password))
+        .then_some("If the secret begins with a dash, join it to its option with =, as in --OPTION=-VALUE")
+}
+
 /// Adds a tip to the error for an unknown command, if that is a command of the Client SDK 3 tools.
 #[must_use]
 pub fn with_successor(mut error: clap::Error) -> clap::Error {

@@ -34,7 +34,7 @@ pub use crate::deprecated::cli::*;
 pub(crate) use grammar::{accepts, command_name, command_name_in, is_command, names_command};
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};
-pub(crate) use line::{LineError, is_login_by_pin, parse};
+pub(crate) use line::{LineError, PASSWORD_OPTIONS, is_login_by_pin, leading_dash_tip, parse};
 pub(crate) use quoting::Quoting;
 pub(crate) use redact::{lacks_password, redact, without_quoted_secrets};
 pub use response::{CliError, CliResult, text};

@@ -15,7 +15,7 @@ use super::error::{ProgramError, exit};
 use super::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use super::sessions::Program;
 use crate::arguments::arguments;
-use crate::cli::{Command, Session, language};
+use crate::cli::{Command, PASSWORD_OPTIONS, Session, language, leading_dash_tip, with_successor};
 use crate::command::CompletionData;
 use crate::console::{self, Console, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
@@ -88,10 +88,12 @@ const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm-cli.cfg";
 
 /// Returns the password in a command-line argument, if it has one. `before` has the arguments that precede `word`.
 fn password_in(before: &[String], word: &str) -> Option<String> {
-    const OPTIONS: [&str; 2] = ["--password", "--change-password"];
     match word.split_once('=') {
-        Some((option, value)) if OPTIONS.contains(&option) => Some(value.to_owned()),
-        _ => before.last().filter(|option| OPTIONS.contains(&option.as_str())).map(|_| word.to_owned()),
+        Some((option, value)) if PASSWORD_OPTIONS.contains(&option) => Some(value.to_owned()),
+        _ => before
+            .last()
+            .filter(|option| PASSWORD_OPTIONS.contains(&option.as_str()))
+            .map(|_| word.to_owned()),
     }
 }
 
@@ -103,7 +105,7 @@ pub fn main() -> ExitCode {
     files::accept_only_inherited_descriptors();
     let words = with_bare_dev(arguments(password_in));
     let arguments: Arguments = super::usage::parse(Tool::Cli, &words)
-        .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &crate::cli::with_successor(error)));
+        .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &with_tips(error, &words)));
     // An error of `--generate` is a failure to write. Any other error counts as wrong usage or configuration.
     let error_code = if arguments.generate.is_some() { code::FAILED } else { code::WRONG };
     let result = match (arguments.generate, arguments.mode.is_some()) {
@@ -116,6 +118,15 @@ pub fn main() -> ExitCode {
         (None, false) => Err(ProgramError::NoCommand),
     };
     exit(PROGRAM, result, error_code)
+}
+
+/// Adds our own tips to clap's error about these arguments.
+fn with_tips(mut error: clap::Error, words: &[OsString]) -> clap::Error {
+    let words: Vec<String> = words.iter().map(|word| word.to_string_lossy().into()).collect();
+    if let Some(tip) = leading_dash_tip(&words) {
+        super::usage::replace_tip(&mut error, tip);
+    }
+    with_successor(error)
 }
 
 fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {

@@ -2,7 +2,7 @@
 
 use super::{Shell, state};
 use crate::cli::{
-    Command, Failure, Line, LineCommand, LineError, Session, command_name_in, parse, text,
+    Command, Failure, Line, LineCommand, LineError, Session, command_name_in, leading_dash_tip, parse, text,
     without_quoted_secrets,
 };
 use crate::console::{Console, Input, redact_every_word};
@@ -117,6 +117,9 @@ impl Session<'_> {
             && (is_masked || !prints_error)
         {
             self.console.hint(&tip);
+        }
+        if let Some(tip) = shlex::split(line).and_then(|words| leading_dash_tip(&words)) {
+            self.console.hint(tip);
         }
         Outcome::Failed
     }
