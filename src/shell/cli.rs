@@ -2,8 +2,8 @@
 
 use super::{Shell, state};
 use crate::cli::{
-    Command, Failure, Line, LineCommand, LineError, Session, command_name_in, leading_dash_tip, parse, text,
-    without_quoted_secrets,
+    Command, Failure, Line, LineCommand, LineError, Quoting, Session, command_name_in, leading_dash_tip,
+    parse, text, without_quoted_secrets,
 };
 use crate::console::{Console, Input, redact_every_word};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
@@ -33,17 +33,8 @@ impl Shell for Session<'_> {
         self.console.line(prompt)
     }
 
-    /// A line that ends with a backslash continues on the next line, unless the line may be a password.
     fn run_line(&mut self, line: &str) -> Outcome {
-        let mut line = line.to_owned();
-        while !self.console.masks_line()
-            && let Some(beginning) = line.strip_suffix('\\')
-        {
-            let Input::Given(next) = self.console.continuation_line("> ", beginning) else {
-                return Outcome::Failed;
-            };
-            line = format!("{beginning}{next}");
-        }
+        let Some(line) = self.read_whole_command(line) else { return Outcome::Failed };
         if line.trim().is_empty() {
             return Outcome::Done;
         }
@@ -86,6 +77,34 @@ impl Session<'_> {
     /// Marks the start of a command that runs outside the command loop. See [`Console::commence`].
     pub fn commence(&mut self) {
         self.console.commence();
+    }
+
+    /// Returns the command that begins with this line, or `None` if its end does not arrive. A line that ends with a
+    /// backslash continues on the next line, unless the line may be a password.
+    fn read_whole_command(&mut self, first_line: &str) -> Option<String> {
+        let mut line = first_line.to_owned();
+        if self.console.masks_line() {
+            return Some(line);
+        }
+
+        while let Some(beginning) = line.strip_suffix('\\') {
+            match self.console.continuation_line("> ", beginning) {
+                Input::Given(next) => line = format!("{beginning}{next}"),
+                Input::Ended if self.console.ended_by().is_none() && !self.console.is_lost() => {
+                    self.console
+                        .warn("The command was not run, because no line follows its final backslash.");
+                    return None;
+                }
+                Input::Ended | Input::Interrupted => return None,
+            }
+        }
+
+        // As in a shell, a backslash before a blank makes that blank part of a word. The command may be valid, and is
+        // still run. But at the end of a line the blank is invisible, and hardly ever intended.
+        if line.trim_end().chars().fold(Quoting::default(), Quoting::after).is_escaped {
+            self.console.warn("The backslash does not continue the line, because a blank follows it.");
+        }
+        Some(line)
     }
 
     /// Prints why a line is not a command.

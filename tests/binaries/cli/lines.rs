@@ -35,3 +35,15 @@ fn a_password_that_begins_with_a_dash_is_given_in_the_advised_form() {
     }
     assert!(!activate(&["--password", "--allow-unreachable"]).with_code(2).stderr.contains(TIP));
 }
+
+#[test]
+fn a_backslash_that_continues_nothing_is_named() {
+    let log = |lines: &str| run(&mut cli(&["--dev", "1", "interactive"]), lines).with_code(1).stderr;
+    for lines in ["user list \\ \n--allow-unreachable\n", "user \\\nlist\\\t \n"] {
+        assert!(log(lines).contains("The backslash does not continue the line"), "{lines}");
+    }
+    for lines in ["user list \\\n", "user \\\nlist \\"] {
+        assert!(log(lines).contains("no line follows its final backslash"), "{lines}");
+    }
+    assert!(!log("user list \\\\ \n").contains("backslash"));
+}
