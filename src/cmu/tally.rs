@@ -54,7 +54,7 @@ pub enum Row {
     /// The server counts as successful, and the command supplies the JSON data itself instead of passing on a reply.
     /// For example, `info` supplies what the console knows about the server. The data may be null.
     Known(Value),
-    /// The server accepted the dry run, but received no commit.
+    /// The server accepted the dry run, but received no commit. Or the command has left the server out.
     NotAttempted,
     /// The server rejected the request or did not respond.
     Failed(ServerError),
@@ -140,6 +140,12 @@ impl Tally {
     /// Records why a server's response is unusable.
     pub(super) fn unusable(&mut self, number: usize, reason: &str) {
         self.unusable.insert(number, reason.to_owned());
+    }
+
+    /// Records why the command leaves out a server that has not failed.
+    pub(super) fn left_out(&mut self, number: usize, reason: &str) {
+        self.rows.insert(number, Row::NotAttempted);
+        self.unusable(number, reason);
     }
 
     /// Records a prompt and its answer.

@@ -12,8 +12,8 @@ use crate::cmu::advice::{Comparison, NO_SOURCE};
 use crate::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::cmu::compare::others::{self, SettingDifferences};
 use crate::cmu::compare::{
-    self, CopyPlan, Difference, Inventories, Items, Labels, Name, Selection, Skipped, fetch_inventories,
-    find_differences, format_differences, format_for_screen, format_servers, plan_copies,
+    self, CopyPlan, Difference, Inventories, Items, Labels, Name, NotCompared, Selection, Skipped,
+    fetch_inventories, find_differences, format_differences, format_for_screen, format_servers, plan_copies,
 };
 use crate::cmu::fan_out::members::warn_of_unlisted;
 use crate::cmu::session::no_such_server;
@@ -210,7 +210,7 @@ fn print_conclusion(
         let location = session.server(*number).map(ToString::to_string).unwrap_or_default();
         let reason = match failure {
             // A clone family is a cluster and its clones. Only servers of the same family can be compared.
-            ServerError::Refused(Refusal::MaskedObjectForeign) => {
+            NotCompared::Failed(ServerError::Refused(Refusal::MaskedObjectForeign)) => {
                 "it belongs to another clone family".to_owned()
             }
             other => other.to_string(),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Value, json};
 
-use crate::cmu::compare::{self, format_ranges};
+use crate::cmu::compare::{self, format_ranges, logged_in_crypto_user};
 use crate::cmu::failure::print_failure;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::{Argument, Kind, ParsedArgs, Permission};
@@ -62,6 +62,7 @@ impl Action for ListKeys {
             let rows = key_table.rows(self.word.as_deref().unwrap_or_default());
             session.tally.add_json_field("keys", || rows.iter().map(KeyRow::json_data).collect());
             session.console.list(&format_table(&key_table.servers, &rows));
+            warn_of_unseen_keys(session, &key_table.servers, &rows);
             if rows.is_empty() && self.word.is_some() && session.console.screen().is_some() {
                 session
                     .console
@@ -73,6 +74,21 @@ impl Action for ListKeys {
             print_failure(session, COMMAND.name, *number, failure);
         }
         if failures.is_empty() { Ok(()) } else { Err(Stop::Servers) }
+    }
+}
+
+/// Warns of each server on which the table calls a key missing, although the CU who is logged in there could not see
+/// that key. This happens if the servers have different logins.
+fn warn_of_unseen_keys(session: &mut Session<'_>, servers: &[usize], rows: &[KeyRow<'_>]) {
+    for number in servers {
+        let Some(user) = logged_in_crypto_user(session, *number) else { continue };
+        let name = user.word();
+        if rows.iter().any(|row| row.missing.contains(number) && !row.key.is_visible_to(&name)) {
+            session.console.warn(&format!(
+                "Server {number} may have keys that are listed as missing, because {user} is logged in there and \
+                 cannot see them; log in as the same user on all servers"
+            ));
+        }
     }
 }
 
@@ -150,6 +166,13 @@ impl KeyTable {
             }
         }
         rows
+    }
+}
+
+impl KeyVersion {
+    /// Returns whether an HSM lists this key for the CU who has this name, in lowercase.
+    fn is_visible_to(&self, name: &str) -> bool {
+        self.class == KeyClass::Public || self.owner == name || self.shared_with.contains(name)
     }
 }
 

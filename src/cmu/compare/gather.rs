@@ -17,10 +17,23 @@ use protocol::user::UserType;
 pub(in crate::cmu) struct Inventories {
     /// The contents of the servers of one clone family, in server order.
     pub(in crate::cmu) compared: Vec<Inventory>,
-    /// The servers that were not compared, because they failed or belong to another family, each with the reason.
-    pub(in crate::cmu) missing: Vec<(usize, ServerError)>,
+    /// The servers that were not compared, each with the reason.
+    pub(in crate::cmu) missing: Vec<(usize, NotCompared)>,
     /// The logged-in user, if that is a CU. Only this user's keys are compared.
     pub(in crate::cmu) crypto_user: Option<Name>,
+}
+
+/// The reason why a server was not compared.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::cmu) enum NotCompared {
+    /// The server has failed, or belongs to another clone family.
+    #[error(transparent)]
+    Failed(#[from] ServerError),
+    /// The keys of `owner` are compared, but the server shows only the keys of `login`, who is another CU.
+    #[error(
+        "{login} is logged in there, but {owner} on server {owners_server}; log in as the same CU on both, or as a CO"
+    )]
+    OtherCryptoUser { login: Name, owner: Name, owners_server: usize },
 }
 
 impl Inventories {
@@ -63,21 +76,45 @@ pub(in crate::cmu) fn fetch_inventories(
     }
 
     missing.extend(add_keys(session, &mut found)?);
-    missing.sort_by_key(|(number, _)| *number);
 
-    // A CU sees only their own keys. If a CU is logged in on any server, the comparison is limited to that CU's keys on
-    // all servers, even on those where a CO is logged in.
-    let crypto_user = found
-        .values()
-        .find(|inventory| !inventory.shows_users())
-        .and_then(|inventory| logged_in_crypto_user(session, inventory.number));
-    if let Some(owner) = &crypto_user {
-        found.values_mut().for_each(|inventory| inventory.keep_keys_of(owner));
-    }
-    Ok(Inventories { compared: found.into_values().collect(), missing, crypto_user })
+    let mut inventories = Inventories {
+        compared: found.into_values().collect(),
+        missing: missing.into_iter().map(|(number, failure)| (number, failure.into())).collect(),
+        crypto_user: None,
+    };
+    limit_to_one_crypto_user(session, &mut inventories, source);
+    inventories.missing.sort_by_key(|(number, _)| *number);
+    Ok(inventories)
 }
 
-fn logged_in_crypto_user(session: &Session<'_>, number: usize) -> Option<Name> {
+/// A CU sees only their own keys. If a CU is logged in on any server, the comparison is limited to that CU's keys on
+/// all servers, even on those where a CO is logged in. Among several CUs, the source's CU is chosen, or else the first.
+/// A server on which another CU is logged in would seem to lack all those keys, so that server is not compared.
+fn limit_to_one_crypto_user(session: &mut Session<'_>, inventories: &mut Inventories, source: Option<usize>) {
+    let logins: Vec<(usize, Name)> = inventories
+        .compared
+        .iter()
+        .filter(|inventory| !inventory.shows_users())
+        .filter_map(|inventory| Some((inventory.number, logged_in_crypto_user(session, inventory.number)?)))
+        .collect();
+    let on_source = logins.iter().find(|(number, _)| Some(*number) == source);
+    let Some((owners_server, owner)) = on_source.or(logins.first()).cloned() else { return };
+
+    for (number, login) in logins.into_iter().filter(|(_, login)| *login != owner) {
+        let reason = NotCompared::OtherCryptoUser { login, owner: owner.clone(), owners_server };
+        session.tally.left_out(number, &reason.to_string());
+        inventories.compared.retain(|inventory| inventory.number != number);
+        inventories.missing.push((number, reason));
+    }
+
+    for inventory in &mut inventories.compared {
+        inventory.keep_keys_of(&owner);
+    }
+    inventories.crypto_user = Some(owner);
+}
+
+/// Returns the user who is logged in on a server, if that is a CU.
+pub(in crate::cmu) fn logged_in_crypto_user(session: &Session<'_>, number: usize) -> Option<Name> {
     let who = session.server(number)?.login()?;
     (who.user_type == UserType::Cu).then(|| Name::new(who.user_type, &who.name))
 }

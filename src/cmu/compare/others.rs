@@ -242,7 +242,7 @@ fn exclude_failed<R>(
             Err(failure) => {
                 session.tally.failed(number, &failure);
                 inventories.compared.retain(|inventory| inventory.number != number);
-                inventories.missing.push((number, failure));
+                inventories.missing.push((number, failure.into()));
             }
         }
     }

@@ -7,6 +7,7 @@ mod drills;
 mod ended_logins;
 mod handle_collision;
 mod kill;
+mod mixed_logins;
 mod new_member;
 mod overlapping;
 mod partial_change;
