@@ -6,6 +6,14 @@
 use crate::sanitize::shown;
 use protocol::user::{LOCKOUT, UserRow, UserType};
 
+/// The option that `changePswd` needs to unlock a CO who has a second factor. Without the option, the command removes
+/// the second factor, which is also the CO's key for approvals.
+pub(crate) const SECOND_FACTOR_OPTION: &str = "-2fa <file>";
+
+/// The line that follows advice with [`SECOND_FACTOR_OPTION`].
+pub(crate) const WHO_SIGNS: &str =
+    "The locked CO signs that file with their present key, and so keeps their second factor.";
+
 /// Returns advice for a user whose login was rejected, given each HSM's users, or `None` if no HSM has the user.
 /// `in_tool` says where a CO runs the unlock command, as in `" in cloudhsm_mgmt_util"`, and is empty in that tool
 /// itself. `secret_word` is the advice's word for a password.
@@ -19,7 +27,12 @@ pub(crate) fn after_login(
     let (users, user) = nearest_to_lockout(hsms, user_type, name)?;
     let who = format!("{user_type} {}", shown(&user.name));
     Some(tries_left(user, &who).unwrap_or_else(|| {
-        let how = unlock_advice(users, user, &who, in_tool, secret_word);
+        // The advised command goes to all HSMs, so it must keep a second factor that only some of them have.
+        let is_same =
+            |other: &&UserRow| other.user_type == user_type && other.name.eq_ignore_ascii_case(name);
+        let second_factor = hsms.iter().flatten().filter(is_same).any(|other| other.second_factor);
+        let user = UserRow { second_factor, ..user.clone() };
+        let how = unlock_advice(users, &user, &who, in_tool, secret_word);
         format!("{who} is locked out; {how}")
     }))
 }
@@ -52,7 +65,11 @@ fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, se
     let is_unlocked_co = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
     // No CO can change the AU's password.
     if user.user_type != UserType::Au && users.iter().any(|other| is_unlocked_co(&other)) {
-        return format!("a CO unlocks{in_tool}: changePswd {who} -hpswd");
+        let advice = format!("a CO unlocks{in_tool}: changePswd {who} -hpswd");
+        if user.user_type == UserType::Co && user.second_factor {
+            return format!("{advice} {SECOND_FACTOR_OPTION}\n{WHO_SIGNS}");
+        }
+        return advice;
     }
     format!(
         "the owner of each HSM unlocks, which resets no {secret_word}: hsmd unlock <HSM's directory> {who}"

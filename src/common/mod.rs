@@ -24,7 +24,7 @@ pub(crate) use key_copy::{
     remaining_differences,
 };
 pub(crate) use key_text::length_advice;
-pub(crate) use lockout::{after_login, nearest_to_lockout, tries_left};
+pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left};
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;
 pub(crate) use similar::{did_you_mean, similar_user};

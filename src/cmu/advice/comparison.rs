@@ -12,6 +12,7 @@ use super::steps::{Steps, on_each};
 use crate::cmu::Session;
 use crate::cmu::compare::others::OtherDifference;
 use crate::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, format_servers};
+use crate::common::{SECOND_FACTOR_OPTION, WHO_SIGNS};
 use crate::plural::counted;
 use protocol::key::KeyHandle;
 
@@ -107,22 +108,33 @@ impl Comparison<'_> {
     /// Returns a hint for each user who would stay locked out on some servers. The hint unlocks the user in server
     /// mode, because `changePswd` in global mode would reach the source too.
     fn unlock_hints(&self, session: &Session<'_>) -> Vec<String> {
-        let mut locked = BTreeMap::<&Name, Vec<usize>>::new();
+        // A CO may have a second factor on only some of the servers, which then need a hint of their own.
+        let mut locked = BTreeMap::<(&Name, bool), Vec<usize>>::new();
         for plan in self.plans {
+            let Some(destination) = self.inventories.of(plan.destination) else { continue };
             for name in self.still_locked(plan) {
-                locked.entry(name).or_default().push(plan.destination);
+                let has_second_factor = destination.is_co_with_second_factor(name);
+                locked.entry((name, has_second_factor)).or_default().push(plan.destination);
             }
         }
-        let unlock = |(name, numbers): (&Name, Vec<usize>)| {
-            let line = format!("changePswd {} {} -hpswd", name.user_type, name.word());
-            format!(
+
+        let mut hints = Vec::new();
+        for ((name, has_second_factor), numbers) in locked {
+            let mut line = format!("changePswd {} {} -hpswd", name.user_type, name.word());
+            if has_second_factor {
+                line = format!("{line} {SECOND_FACTOR_OPTION}");
+            }
+            hints.push(format!(
                 "To unlock {name} on {}, set the same {} again: {}",
                 format_servers(&numbers),
                 session.secret_word(),
                 on_each(session, &numbers, &[line])
-            )
-        };
-        locked.into_iter().map(unlock).collect()
+            ));
+            if has_second_factor {
+                hints.push(WHO_SIGNS.to_owned());
+            }
+        }
+        hints
     }
 
     /// Returns the users who are locked on the plan's destination but not on the source, and whom the plan does

@@ -2,7 +2,9 @@
 
 use super::recent_users::users_of_both;
 use crate::cmu::Session;
-use crate::common::{explain_remaining_differences, remaining_differences, stays_locked};
+use crate::common::{
+    SECOND_FACTOR_OPTION, WHO_SIGNS, explain_remaining_differences, remaining_differences, stays_locked,
+};
 use protocol::amendment::InspectKey;
 use protocol::key::KeyHandle;
 use protocol::masked::InsertOutcome;
@@ -63,5 +65,8 @@ pub(in crate::cmu) fn warn_if_user_stays_locked(
             "{name} is still locked on server {destination}, because an identical copy changes nothing; unlock the user \
              with changePswd"
         ));
+        if to.is_co_with_second_factor(name) {
+            session.console.warn(&format!("Add {SECOND_FACTOR_OPTION} to that command. {WHO_SIGNS}"));
+        }
     }
 }

@@ -110,6 +110,10 @@ impl Inventory {
         self.users.get(name)?.details.as_ref()
     }
 
+    pub(in crate::cmu) fn is_co_with_second_factor(&self, name: &Name) -> bool {
+        name.user_type == UserType::Co && self.details(name).is_some_and(|details| details.second_factor)
+    }
+
     /// Returns whether every user has the same ID on both servers.
     pub(super) fn has_same_user_ids(&self, other: &Self) -> bool {
         self.names == other.names

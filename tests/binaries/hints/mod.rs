@@ -6,5 +6,6 @@ pub(crate) mod followed_hints;
 mod next_step;
 mod recovery_hints;
 mod searched_sentences;
+mod unlocking;
 mod usage_hints;
 mod user_hints;

@@ -36,10 +36,10 @@ struct Sentence {
 }
 
 impl Sentence {
-    /// Returns the sentence for a line of a hint that this run has given. A file may also have the line without `-2fa`,
-    /// as earlier releases gave it.
+    /// Returns the sentence for a line of a hint that this run has given. A file may also have the line as earlier
+    /// releases gave it.
     fn given(line: &str) -> Self {
-        let earlier = without_second_factor(line);
+        let earlier = without_later_additions(line);
         let mut wordings = vec![wording(line), wording(&earlier)];
         wordings.dedup();
         Self { keywords: plain_words(&earlier), wordings }
@@ -48,6 +48,13 @@ impl Sentence {
     fn retired(line: &str) -> Self {
         Self { keywords: plain_words(line), wordings: in_each_mode(line) }
     }
+}
+
+/// Returns a line of a hint without the parts that earlier releases did not give. These hints have a step for each
+/// server, so [`RETIRED`] cannot list all their forms.
+fn without_later_additions(line: &str) -> String {
+    // The advice that unlocks a CO has this option with a placeholder.
+    without_second_factor(line).replace(" -2fa <file>", "")
 }
 
 /// Returns the expected text with blank lines in place of hints: those that this run has given, and the retired ones.

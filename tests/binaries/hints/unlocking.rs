@@ -1,0 +1,58 @@
+//! The advice that unlocks a CO keeps the CO's second factor.
+
+use std::fs;
+
+use testutils::process::{Exited, console, run};
+
+const SIGNED: &str = "-2fa auth\n#! sign --officer carol auth\nauth";
+const WHO_SIGNS: &str = "The locked CO signs that file with their present key";
+
+/// Returns a script that creates the CO carol with this option, and locks her out on server 1.
+fn lock_out(option: &str) -> String {
+    let wrong_logins = format!("loginHSM CO carol wrong1234 {option}\n").repeat(5);
+    format!(
+        "#! setup cluster activate --password password1\nloginHSM CO admin password1\n\
+         createUser CO carol carolpw1 {option}\nserver 1\n{wrong_logins}exit\n"
+    )
+}
+
+fn play(arguments: &[&str], script: &str) -> Exited {
+    let home = tempfile::tempdir().unwrap();
+    run(console(arguments).args(["--dev", "2", "--yes"]).current_dir(&home), script)
+}
+
+#[test]
+fn only_a_co_with_a_second_factor_is_advised_to_sign() {
+    let lines = "compareHSM 0\nserver 0\nsyncUser carol 1\n";
+    let log = play(&[], &(lock_out(SIGNED) + lines)).stderr;
+    assert_eq!(log.matches("changePswd CO carol -hpswd -2fa <file>").count(), 2, "{log}");
+    assert_eq!(log.matches(WHO_SIGNS).count(), 3, "{log}");
+
+    let log = play(&[], &(lock_out("") + lines)).stderr;
+    assert_eq!(log.matches("changePswd CO carol -hpswd").count(), 2, "{log}");
+    assert!(!log.contains("-2fa") && !log.contains(WHO_SIGNS), "{log}");
+}
+
+#[test]
+fn the_advised_command_changes_nothing_but_the_lock() {
+    let log = play(&[], &lock_out(SIGNED)).stderr;
+    let advised = log.lines().find_map(|line| line.split_once("a CO unlocks: ")).unwrap().1;
+    let command = advised.replace("-hpswd", "carolpw1").replace("-2fa <file>", SIGNED);
+
+    let output = play(&[], &format!("{}server 1\n{command}\nexit\ncompareHSM\n", lock_out(SIGNED))).stdout;
+    assert!(output.contains("are the same on servers 0,1"), "{output}");
+}
+
+#[test]
+fn a_session_that_was_copied_with_the_earlier_advice_passes() {
+    let recorded = play(&["record", "-"], &(lock_out(SIGNED) + "compareHSM 0\nquit\n")).stdout;
+    let after_login = "CO carol is locked out; a CO unlocks:\n  changePswd CO carol -hpswd\nserver1>exit";
+    let after_comparison = "To unlock carol(CO) on server 1, set the same password again:\n  server 1\n  \
+        changePswd CO carol -hpswd\n  exit\naws-cloudhsm>quit";
+    let copied = recorded.replace("server1>exit", after_login).replace("aws-cloudhsm>quit", after_comparison);
+    assert_eq!(copied.matches("-hpswd").count(), 2, "{copied}");
+
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("a.transcript"), copied).unwrap();
+    run(console(&["check", "a.transcript"]).current_dir(&home), "").with_code(0);
+}
