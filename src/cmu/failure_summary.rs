@@ -8,10 +8,8 @@ use crate::outcome::Outcome;
 pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, tally: &Tally) -> Vec<String> {
     match stop {
         Stop::Declined | Stop::Quit => Vec::new(),
-        Stop::Different => {
-            [vec![format!("{command} found differences")], server_failure_lines(command, outcome, tally)]
-                .concat()
-        }
+        Stop::Different => difference_lines(command, outcome, tally),
+        Stop::Servers if tally.has_differences() => difference_lines(command, outcome, tally),
         Stop::Interrupted => vec![format!("{command} failed: interrupted")],
         Stop::NotExpected => vec![format!("{command} failed: {NOT_CONFIRMED}")],
         Stop::Failed(error) => vec![format!("{command} failed: {}", without_kind(&error.to_string()))],
@@ -23,6 +21,10 @@ pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, ta
 }
 
 const NOT_CONFIRMED: &str = "not confirmed; put y on the next line, or pass --yes";
+
+fn difference_lines(command: &str, outcome: Outcome, tally: &Tally) -> Vec<String> {
+    [vec![format!("{command} found differences")], server_failure_lines(command, outcome, tally)].concat()
+}
 
 /// Returns one line for each distinct reason, such as `listUsers failed on server 0, server 2: REASON`.
 fn server_failure_lines(command: &str, outcome: Outcome, tally: &Tally) -> Vec<String> {

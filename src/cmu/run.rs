@@ -96,7 +96,7 @@ impl Session<'_> {
     fn report_stop(&mut self, name: &str, stop: &Stop) -> Outcome {
         self.console.print(&stop.text(name));
         // The tally has each server's result, and so can tell a plain failure from a partial success, for example.
-        let outcome = self.tally.refine(stop.outcome(), &self.scope());
+        let outcome = self.tally.refine(stop, &self.scope());
         for line in summarize_failure(name, stop, outcome, &self.tally) {
             self.fail(ErrorKind::Execution, &line);
         }

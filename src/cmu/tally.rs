@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
+use super::Stop;
 use super::prompt::AnswerSource;
 use crate::outcome::Outcome;
 use client::cluster::ServerError;
@@ -22,6 +23,10 @@ pub struct Tally {
     unusable: BTreeMap<usize, String>,
     /// Whether a server has rejected the change because an earlier run of the same command had already made it.
     is_repetition: bool,
+    /// Whether the command has compared servers, and found that they differ.
+    has_differences: bool,
+    /// The servers that the command addresses, if it chooses them regardless of the console's mode.
+    addressed: Option<Vec<usize>>,
     retention: Retention,
     unreachable: Unreachable,
 }
@@ -92,6 +97,22 @@ impl Tally {
         self.prompts.clear();
         self.unusable.clear();
         self.is_repetition = false;
+        self.has_differences = false;
+        self.addressed = None;
+    }
+
+    /// Records that the compared servers differ. That is a failure of its own, whether or not a server has failed too.
+    pub(super) fn note_differences(&mut self) {
+        self.has_differences = true;
+    }
+
+    pub(super) fn has_differences(&self) -> bool {
+        self.has_differences
+    }
+
+    /// Records that the command addresses these servers regardless of the console's mode, as `info` does.
+    pub(super) fn note_addressed(&mut self, numbers: &[usize]) {
+        self.addressed = Some(numbers.to_vec());
     }
 
     /// Records that an identical command has made the change earlier.
@@ -206,30 +227,45 @@ impl Tally {
         failures
     }
 
-    /// Turns [`Outcome::Failed`] into a more precise outcome, by the results of the servers in `scope`. Any other
-    /// outcome is returned as it is.
+    /// Returns the outcome of a command that has ended with `stop`. [`Outcome::Failed`] becomes a more precise outcome,
+    /// by the results of the servers in `scope`. Any other outcome is returned as it is.
     ///
     /// The difference matters to a script: it can safely repeat a command that reached no server, but not a command
     /// that succeeded on some.
     #[must_use]
-    pub(super) fn refine(&self, outcome: Outcome, scope: &[usize]) -> Outcome {
+    pub(super) fn refine(&self, stop: &Stop, scope: &[usize]) -> Outcome {
+        let outcome = stop.outcome();
         if outcome != Outcome::Failed || self.rows.is_empty() {
             return outcome;
         }
+        if self.lacks_only_skipped_servers(stop, self.addressed.as_deref().unwrap_or(scope)) {
+            return Outcome::Without;
+        }
+
         let (done, others): (Vec<_>, Vec<_>) =
             scope.iter().map(|number| self.rows.get(number)).partition(|row| row.is_some_and(Row::is_done));
         match (done.len(), others.len()) {
             (0, _) if self.rows.values().all(Row::is_unreached) => Outcome::Unreached,
             // Either no server succeeded, or all did and a later step failed, such as writing a file.
             (0, _) | (_, 0) => Outcome::Failed,
-            // The command went on without the unreachable servers, as the operator allows, and succeeded on the rest.
-            _ if self.unreachable == Unreachable::GoOn
-                && others.iter().all(|row| row.is_some_and(Row::is_unreached)) =>
-            {
-                Outcome::Without
-            }
             _ => Outcome::Partial,
         }
+    }
+
+    /// Returns whether the command went on without the unreachable ones among `servers`, as the operator allows, and
+    /// nothing else has gone wrong.
+    fn lacks_only_skipped_servers(&self, stop: &Stop, servers: &[usize]) -> bool {
+        let has_own_failure = self.has_differences || !matches!(stop, Stop::Servers | Stop::Unchanged);
+        if self.unreachable == Unreachable::GiveUp || has_own_failure {
+            return false;
+        }
+
+        let (skipped, reached): (Vec<usize>, Vec<usize>) =
+            servers.iter().partition(|number| self.row(**number).is_some_and(Row::is_unreached));
+        let has_succeeded = |number: &usize| {
+            self.row(*number).is_some_and(Row::is_done) && !self.unusable.contains_key(number)
+        };
+        !skipped.is_empty() && !reached.is_empty() && reached.iter().all(has_succeeded)
     }
 }
 

@@ -169,7 +169,11 @@ fn conclude_settings(session: &mut Session<'_>, settings: &SettingDifferences) -
         session.console.hint(QUORUM_ORDER);
     }
 
-    if certificates.is_empty() && quorums.is_empty() { Ok(()) } else { Err(Stop::Different) }
+    if certificates.is_empty() && quorums.is_empty() {
+        return Ok(());
+    }
+    session.tally.note_differences();
+    Err(Stop::Different)
 }
 
 /// Prints the differences of users and keys, summarized if `screen` is too small for them.
@@ -232,6 +236,9 @@ fn print_conclusion(
     }
 
     session.console.print(&format_summary(inventories, differences.len()));
+    if !differences.is_empty() {
+        session.tally.note_differences();
+    }
     if !inventories.missing.is_empty() {
         return Err(Stop::Servers);
     }

@@ -4,9 +4,11 @@
 //! A server is *trusted* once it has proved that it belongs to the cluster. The messages call this "E2E enabled", for
 //! end-to-end encryption. A server that is connected without that proof is in *limited commands mode*.
 
+use serde_json::Value;
+
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::console::Console;
-use client::cluster::{Limitation, OpenOutcome, Server};
+use client::cluster::{Limitation, OpenOutcome, Server, ServerError};
 use wire::anchor::AnchorError;
 
 pub(super) static COMMAND: Command = Command {
@@ -62,7 +64,35 @@ impl Action for EnableE2e {
         }
 
         let are_all_trusted = untrusted.iter().all(|number| is_connected_and_trusted(session, *number));
-        if are_all_trusted { Ok(()) } else { Err(Stop::Servers) }
+        if are_all_trusted {
+            return Ok(());
+        }
+        record_skipped_servers(session);
+        Err(Stop::Servers)
+    }
+}
+
+/// If all untrusted servers are merely unreachable, and `--allow-unreachable` skips them, this records each server's
+/// result, so that a script goes on. Otherwise it records nothing, and the command fails as a whole.
+fn record_skipped_servers(session: &mut Session<'_>) {
+    let (trusted, untrusted): (Vec<usize>, Vec<usize>) =
+        session.scope().into_iter().partition(|number| is_connected_and_trusted(session, *number));
+
+    let mut skipped = Vec::new();
+    for server in untrusted.into_iter().filter_map(|number| session.server(number)) {
+        let has_failed_authentication = server.has_certificate_error() || server.is_misdirected();
+        let outage = ServerError::NotReached(server.down_reason().to_owned());
+        if has_failed_authentication || session.interrupt.is_raised() || !session.tally.can_skip(&outage) {
+            return;
+        }
+        skipped.push((server.number(), outage));
+    }
+
+    for number in trusted {
+        session.tally.record_data(number, Value::Null);
+    }
+    for (number, outage) in skipped {
+        session.tally.failed(number, &outage);
     }
 }
 

@@ -41,6 +41,7 @@ impl Action for Info {
             }
             Some(number) => vec![number],
         };
+        session.tally.note_addressed(&numbers);
         session.reconnect(&numbers);
         let mut text = HEADER.to_owned();
         let mut result = Ok(());

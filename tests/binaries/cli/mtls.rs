@@ -123,6 +123,9 @@ fn enforcement_that_has_missed_an_hsm_is_completed_by_a_repeat() {
         );
         others.push(fixture.cluster.run_hsm(1));
         assert_eq!(enforcement()["mtls-enforcement-level"], "inconsistent");
+        // One HSM requires the client certificate that the console lacks. That is no outage, so `enable_e2e` fails.
+        let mut program = console(&["--allow-unreachable", "-c", "enable_e2e"]);
+        run(program.arg(fixture.cluster.config()), "").with_code(1);
 
         fixture.expect_ok(ADMIN, &set);
         assert_eq!(enforcement()["mtls-enforcement-level"], level);

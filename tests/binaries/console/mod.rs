@@ -3,6 +3,7 @@
 mod commands;
 mod debug_log;
 mod exit_code;
+mod failing_servers;
 mod interrupt;
 mod lenient_config;
 mod lifecycle;

@@ -75,6 +75,7 @@ use tracing::{Instrument, debug, debug_span};
 
 use crate::interrupt::Interrupt;
 use protocol::Operation;
+use server::Attempt;
 use wire::Limits;
 
 pub use call::CompletedCall;
@@ -230,7 +231,7 @@ impl Cluster {
                 let dial = server.dial();
                 let pending = self.pending();
                 let opening = async move {
-                    pending.track(number, Arc::clone(&dial), async { dial.open(&limits).await }).await
+                    pending.track(number, Arc::clone(&dial), async { dial.attempt(&limits).await }).await
                 };
                 // Each connection gets a task, so that all proceed while the loop below waits for the first.
                 (number, tokio::spawn(opening.instrument(debug_span!("connect", server = number))))
@@ -241,10 +242,10 @@ impl Cluster {
             let Some(server) = self.servers.get(number) else { continue };
             before(server);
 
-            let interrupted = || OpenOutcome::Failed("interrupted".to_owned());
-            let mut opened = tokio::select! {
+            let interrupted = || Attempt::abandoned("interrupted".to_owned());
+            let Attempt { outcome: mut opened, has_certificate_error } = tokio::select! {
                 biased;
-                opened = &mut opening => opened.unwrap_or_else(|error| OpenOutcome::Failed(error.to_string())),
+                opened = &mut opening => opened.unwrap_or_else(|error| Attempt::abandoned(error.to_string())),
                 () = self.interrupt.raised_after(deadline) => {
                     opening.abort();
                     // The aborted task must first drop its connection and leave the list of pending servers. How it
@@ -257,6 +258,7 @@ impl Cluster {
             // The address may now lead to an HSM or a cluster that this server must not use.
             let misdirection = self.misdirection(server, &mut opened);
             let Some(server) = self.servers.get_mut(number) else { continue };
+            server.has_certificate_error = has_certificate_error;
             if let Some(reason) = misdirection {
                 after(server, &OpenOutcome::Failed(reason.clone()));
                 server.refuse_connection(reason);

@@ -81,6 +81,7 @@ pub struct Server {
     hsm_id: Option<String>,
     cluster_type: ClusterType,
     login: Option<LoggedInUser>,
+    pub(super) has_certificate_error: bool,
     pub(super) history: History,
     /// The task of a call that its caller has stopped waiting for. The task still holds the link. When it ends, it
     /// returns the link, and the call's effect on the login.
@@ -96,6 +97,20 @@ enum ConnectionState {
     Down(String),
     /// The address has led to the wrong HSM, so the connection was closed.
     Misdirected(String),
+}
+
+/// A finished attempt to connect.
+pub(super) struct Attempt {
+    pub(super) outcome: OpenOutcome,
+    /// See [`Server::has_certificate_error`].
+    pub(super) has_certificate_error: bool,
+}
+
+impl Attempt {
+    /// Returns an attempt that has ended before it had a result, for this reason.
+    pub(super) fn abandoned(reason: String) -> Self {
+        Self { outcome: OpenOutcome::Failed(reason), has_certificate_error: false }
+    }
 }
 
 impl Limitation {
@@ -130,17 +145,31 @@ impl Dial {
 
     /// Connects and authenticates the server. If that fails, connects in limited commands mode.
     pub async fn open(&self, limits: &Limits) -> OpenOutcome {
+        self.attempt(limits).await.outcome
+    }
+
+    /// Like [`open`](Self::open), but also tells whether a certificate is at fault.
+    pub(super) async fn attempt(&self, limits: &Limits) -> Attempt {
         let limitation = match self.anchor() {
             Err(error) => Limitation::NoAnchor(error),
             Ok(anchor) => match self.open_trusted(anchor, limits).await {
-                Ok(link) => return OpenOutcome::Trusted(link),
+                Ok(link) => {
+                    return Attempt { outcome: OpenOutcome::Trusted(link), has_certificate_error: false };
+                }
                 Err(OpenError::Distrust(reason)) => Limitation::Distrust(reason),
-                Err(error) => return OpenOutcome::Failed(error.to_string()),
+                Err(error) => {
+                    let has_certificate_error =
+                        matches!(error, OpenError::ClientCertificate(_) | OpenError::OwnCertificate(_));
+                    return Attempt {
+                        outcome: OpenOutcome::Failed(error.to_string()),
+                        has_certificate_error,
+                    };
+                }
             },
         };
         // A handshake that failed on the certificate cannot continue, so limited commands mode needs a second
         // connection.
-        match self.open_limited(limits).await {
+        let outcome = match self.open_limited(limits).await {
             Ok(link) => OpenOutcome::Limited(link, limitation),
             Err(error) => match limitation {
                 Limitation::NoAnchor(_) => OpenOutcome::Failed(error.to_string()),
@@ -148,7 +177,8 @@ impl Dial {
                     OpenOutcome::Failed(format!("Certificate ERROR: [{reason}], and {error}"))
                 }
             },
-        }
+        };
+        Attempt { outcome, has_certificate_error: true }
     }
 
     /// Returns the CA certificate by which this server is trusted.
@@ -194,6 +224,7 @@ impl Server {
             hsm_id: None,
             cluster_type: ClusterType::default(),
             login: None,
+            has_certificate_error: false,
             history: History::default(),
         }
     }
@@ -284,6 +315,13 @@ impl Server {
             ConnectionState::Down(reason) | ConnectionState::Misdirected(reason) => reason,
             ConnectionState::Trusted(_) | ConnectionState::Limited(_) => "the connection was lost",
         }
+    }
+
+    /// Returns whether a certificate was missing or rejected in the last [`Cluster::open`](super::Cluster::open): the
+    /// server's, the CA's or the client's. The server is then in limited commands mode, or counts as down.
+    #[must_use]
+    pub fn has_certificate_error(&self) -> bool {
+        self.has_certificate_error
     }
 
     /// Returns whether the server counts as down because its address has led to the wrong HSM.
