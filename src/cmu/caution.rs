@@ -36,7 +36,7 @@ pub(super) fn confirm_without_banner(session: &mut Session<'_>) -> Result<(), St
     let tally = &mut session.tally;
     let confirmed = match session.caution {
         Caution::Taken => Ok(CONTINUE.answer_with(Confirmed::Yes, console, verbosity, tally)),
-        Caution::Asked => CONTINUE.ask(console, verbosity, tally),
+        Caution::Asked => CONTINUE.ask(Caution::Asked, console, verbosity, tally),
     };
 
     match confirmed {

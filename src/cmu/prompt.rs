@@ -1,6 +1,6 @@
 //! Multiple-choice prompts. The answer comes from a command-line option, a person, or the next line of a script.
 
-use super::{COMMANDS, Tally};
+use super::{COMMANDS, Caution, Tally};
 use crate::console::{Console, Input, Verbosity};
 use client::cluster::Choice;
 
@@ -84,12 +84,19 @@ impl<T: Copy + PartialEq> Prompt<T> {
     /// Repeats the prompt until it gets a valid answer.
     pub(super) fn ask(
         &self,
+        caution: Caution,
         console: &mut dyn Console,
         verbosity: Verbosity,
         tally: &mut Tally,
     ) -> Result<T, PromptError> {
+        // `--yes` answers a confirmation without reading a line, so a script's own `y` may still be unread. An
+        // unread `n` is not skipped: the script has meant to decline, so this prompt gets its safe answer.
+        let is_leftover = |line: &str| {
+            caution == Caution::Taken
+                && CONTINUE.parse(line).is_some_and(|answer| answer.value == Confirmed::Yes)
+        };
         loop {
-            match console.choose(self.text, &|line| self.parse(line).is_some()) {
+            match console.choose_skipping(self.text, &|line| self.parse(line).is_some(), &is_leftover) {
                 None => {
                     // The script's next line is not an answer. Print the safe answer as if the script had given it, so
                     // that the output can be replayed.

@@ -90,6 +90,7 @@ impl SyntaxCheck {
         match self.caution {
             Caution::Taken => Ok(()),
             Caution::Asked => caution::proceed_after(CONTINUE.ask(
+                Caution::Asked,
                 &mut self.script,
                 Verbosity::Quiet,
                 &mut Tally::default(),

@@ -103,6 +103,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let prompt_state = PromptState {
             on_refusal: session.on_refusal,
             has_ignore_option: session.on_refusal == OnRefusal::Ignore || session.asks_despite_ignore,
+            caution: session.caution,
             verbosity: session.verbosity,
             is_stopped: false,
             has_failed: false,

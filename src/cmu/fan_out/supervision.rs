@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::change_wording::Change;
 use crate::cmu::failure::failure_lines;
 use crate::cmu::session::{logged_in_again, report_reconnection};
-use crate::cmu::{OnRefusal, Tally};
+use crate::cmu::{Caution, OnRefusal, Tally};
 use crate::console::{Console, Verbosity};
 use client::cluster::{Choice, LoggedInUser, ReconnectOutcome, Server, ServerError, Supervisor};
 use client::interrupt::Interrupt;
@@ -40,6 +40,8 @@ pub(in crate::cmu) struct PromptState {
     pub(in crate::cmu) on_refusal: OnRefusal,
     /// Whether `--on-refusal ignore` was given, even if a transcript answers the prompt.
     pub(in crate::cmu) has_ignore_option: bool,
+    /// Whether `--yes` has answered the confirmation before the change.
+    pub(in crate::cmu) caution: Caution,
     pub(in crate::cmu) verbosity: Verbosity,
     /// Set once the operator has aborted or cannot answer. No more prompts are shown.
     pub(in crate::cmu) is_stopped: bool,
@@ -243,7 +245,9 @@ impl ChangeSupervisor<'_, '_> {
             verbosity.print_unless_quiet(console, "\n");
 
             let answer = match self.prompt_state.on_refusal {
-                OnRefusal::Ask => prompt.ask(console, verbosity, self.tally).unwrap_or(Choice::Stop),
+                OnRefusal::Ask => prompt
+                    .ask(self.prompt_state.caution, console, verbosity, self.tally)
+                    .unwrap_or(Choice::Stop),
                 OnRefusal::Abort => prompt.answer_with(Choice::Stop, console, verbosity, self.tally),
                 OnRefusal::Ignore => prompt.answer_with(Choice::LeaveOut, console, verbosity, self.tally),
             };

@@ -49,3 +49,20 @@ fn a_script_goes_on_if_a_skipped_server_is_the_only_failure() {
     let successful = play(&["--allow-unreachable", "--output", "json"], "enable_e2e").with_code(0);
     assert_eq!(last_object(&successful)["servers"], json!([]));
 }
+
+#[test]
+fn the_failure_prompt_skips_only_a_yes_that_the_option_has_left_unread() {
+    for (options, answers, is_created) in [
+        (&["--yes"][..], "y\nI\nI", true),
+        (&["--yes"], " YES\nI\nI", true),
+        (&["--yes"], "I\nI", true),
+        (&["--yes"], "n\nI\nI", false),
+        (&["--yes"], "y", false),
+        (&[], "y\ny\nI\nI", false),
+    ] {
+        let lines = format!("#! server 1 lacks CU bob\ncreateUser CU bob password1\n{answers}\nlistUsers");
+        let output = play(options, &lines).stdout;
+        assert_eq!(output.contains("createUser success on server 1"), is_created, "{answers}: {output}");
+        assert!(output.contains("Users on server 0"), "{output}");
+    }
+}
