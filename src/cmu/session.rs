@@ -18,7 +18,7 @@ use tokio::runtime::Runtime;
 use super::advice::refused_login::RefusedLogins;
 use super::arguments::descriptors::PasswordDescriptors;
 use super::arguments::key_source::KeySource;
-use super::commands::enable_e2e::{limited_lines, warn_of_new_cluster};
+use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json, warn_of_new_cluster};
 use super::compare::RecentUsers;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
@@ -285,7 +285,7 @@ impl<'a> Session<'a> {
             });
             let Some(server) = self.core.cluster.servers().get(number) else { continue };
             if let Some(outcome) = outcome {
-                report_reconnection(self.core.console, server, outcome);
+                report_reconnection(self.core.console, &self.tally, server, outcome);
             }
             if let Some(user) = resumed_user {
                 self.core.console.hint(&logged_in_again(server, &user));
@@ -379,7 +379,12 @@ pub(super) fn no_such_server(session: &Session<'_>, number: usize) -> Stop {
 }
 
 /// Reports that a server is connected again. If reconnecting has failed, this prints nothing: the command reports that.
-pub(super) fn report_reconnection(console: &mut dyn Console, server: &Server, outcome: ReconnectOutcome) {
+pub(super) fn report_reconnection(
+    console: &mut dyn Console,
+    tally: &Tally,
+    server: &Server,
+    outcome: ReconnectOutcome,
+) {
     let text = match (outcome, server.limitation()) {
         (ReconnectOutcome::No, _) => return,
         // A limited server is connected, but has not proved that it belongs to the cluster.
@@ -394,6 +399,7 @@ pub(super) fn report_reconnection(console: &mut dyn Console, server: &Server, ou
         }
     };
     console.print(&text);
+    warn_of_limitation_beside_json(console, tally, server);
     warn_of_new_cluster(console, server);
 }
 

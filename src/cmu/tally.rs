@@ -21,6 +21,8 @@ pub struct Tally {
     prompts: Vec<Value>,
     /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
     unusable: BTreeMap<usize, String>,
+    /// The failure of the last retry on each server whose row keeps a lost response.
+    failed_retries: BTreeMap<usize, ServerError>,
     /// Whether a server has rejected the change because an earlier run of the same command had already made it.
     is_repetition: bool,
     /// Whether the command has compared servers, and found that they differ.
@@ -96,6 +98,7 @@ impl Tally {
         self.extra.clear();
         self.prompts.clear();
         self.unusable.clear();
+        self.failed_retries.clear();
         self.is_repetition = false;
         self.has_differences = false;
         self.addressed = None;
@@ -151,6 +154,22 @@ impl Tally {
     /// Records that a server failed, even if only in a request that prepares the command's own operation.
     pub(super) fn failed(&mut self, number: usize, failure: &ServerError) {
         self.rows.insert(number, Row::Failed(failure.clone()));
+    }
+
+    /// Records that one attempt at a change has failed on a server. If the response to an earlier attempt was lost, the
+    /// server may have the change all the same, so the lost response remains the server's result.
+    pub(super) fn attempt_failed(&mut self, number: usize, failure: &ServerError) {
+        if matches!(self.row(number), Some(Row::Failed(ServerError::NoAnswer(_)))) {
+            self.failed_retries.insert(number, failure.clone());
+        } else {
+            self.failed(number, failure);
+        }
+    }
+
+    /// If the command has failed on a server, returns the failure of the last attempt there, which advice is about.
+    pub(super) fn latest_failure(&self, number: usize) -> Option<&ServerError> {
+        let Row::Failed(failure) = self.row(number)? else { return None };
+        Some(self.failed_retries.get(&number).unwrap_or(failure))
     }
 
     /// Records that a server rejected a change that it already has, and that this counts as success.

@@ -108,6 +108,33 @@ impl<'a> Session<'a> {
         self.call_client(scope, async |cluster| dispatch::send_to_each(cluster, scope, operation).await)
     }
 
+    /// Sends an operation to every node, and returns the [`first`] successful response or the most informative error.
+    ///
+    /// Only an error that is returned is recorded. The other errors do not explain why the command fails. For example,
+    /// all nodes but one reject the handle of a session key.
+    pub(super) fn first_reply<O: Operation>(&mut self, operation: O) -> Result<O::Reply, Code> {
+        let responses = self.query(operation);
+        let failures: Vec<(usize, ServerError)> = responses
+            .iter()
+            .filter_map(|(node, response)| Some((*node, response.as_ref().err()?.clone())))
+            .collect();
+
+        let result = first(responses);
+        if let Err(code) = &result {
+            let causes = failures.iter().filter(|(_, failure)| Code::from(failure) == *code);
+            self.record_errors(causes.map(|(node, failure)| (*node, failure)));
+        }
+        result
+    }
+
+    /// Sends an operation to every node, and records no error.
+    pub(super) fn query<O: Operation>(&mut self, operation: O) -> ServerResults<O::Reply> {
+        let scope = self.node_numbers();
+        let responses =
+            self.watched(async |cluster| dispatch::send_to_each(cluster, &scope, operation).await);
+        responses.unwrap_or_else(|error| not_sent(&scope, &error))
+    }
+
     /// Runs a function of the client library on these nodes, and records the last HSM error in its responses.
     pub(super) fn call_client<R>(
         &mut self,

@@ -187,9 +187,10 @@ pub(super) fn quiet_step<O: Operation>(
     done.map_err(|reason| operation_error(session, call, &reason))
 }
 
-/// Returns a key's attributes, if any HSM lets the user read them.
+/// Returns a key's attributes, if any HSM lets the user read them. The command goes on in either case, so no error is
+/// recorded as its cause of failure.
 pub(super) fn attributes(session: &mut Session<'_>, handle: KeyHandle) -> Option<Attributes> {
-    let responses = session.execute(&session.node_numbers(), ReadAttributes { handle });
+    let responses = session.query(ReadAttributes { handle });
     responses.into_iter().find_map(|(_, response)| response.ok())
 }
 

@@ -31,7 +31,7 @@ pub(super) use self::owner::for_limited_server;
 
 use self::failed_command::FailedCommand;
 use self::remedy::{Remedy, remedy_for};
-use super::{COMMANDS, Row, Session};
+use super::{COMMANDS, Session};
 use client::cluster::ServerError;
 
 /// Shows the advice for the failure that has just been printed, and then any note that the command has left in
@@ -64,11 +64,7 @@ fn for_running_command(session: &mut Session<'_>) -> Option<String> {
 
 /// Returns the first HSM error, or else the first failure, with all servers that failed in the same way.
 fn first_failure(session: &Session<'_>) -> Option<(ServerError, Vec<usize>)> {
-    let failure = |number: usize| match session.tally.row(number) {
-        Some(Row::Failed(failure)) => Some((number, failure)),
-        Some(Row::Done(_) | Row::Known(_) | Row::Excused(_) | Row::NotAttempted | Row::Missing(..))
-        | None => None,
-    };
+    let failure = |number: usize| Some((number, session.tally.latest_failure(number)?));
     let failures: Vec<_> = session.cluster.server_numbers().into_iter().filter_map(failure).collect();
     let first_refusal = failures.iter().find(|(_, failure)| matches!(failure, ServerError::Refused(_)));
     let (_, first) = first_refusal.or_else(|| failures.first())?;

@@ -1,7 +1,7 @@
 //! Builds the instructions that repair a server which has missed a change.
 
 use super::steps::{Steps, current_user, login_line, suitable_user};
-use crate::cmu::{Row, Session};
+use crate::cmu::Session;
 use client::cluster::ServerError;
 use protocol::quorum::Service;
 
@@ -25,7 +25,7 @@ pub(in crate::cmu) fn repair_instructions(
 
 /// If a server did not respond to the command, shows a hint that its repair has to wait until the server is back.
 pub(in crate::cmu) fn hint_at_outage(session: &mut Session<'_>, number: usize) {
-    let Some(Row::Failed(failure)) = session.tally.row(number) else { return };
+    let Some(failure) = session.tally.latest_failure(number) else { return };
     let outage = match failure {
         ServerError::NotReached(_) => format!("Server {number} is down, so"),
         // Perhaps only the response was lost.

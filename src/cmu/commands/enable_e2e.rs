@@ -6,7 +6,7 @@
 
 use serde_json::Value;
 
-use crate::cmu::{Action, Command, Session, Stop};
+use crate::cmu::{Action, Command, Session, Stop, Tally};
 use crate::console::Console;
 use client::cluster::{Limitation, OpenOutcome, Server, ServerError};
 use wire::anchor::AnchorError;
@@ -116,6 +116,21 @@ pub fn limited_lines(server: &Server, limitation: &Limitation) -> String {
         server.name(),
         setup_failure_lines(limitation),
     )
+}
+
+/// `--output json` omits the text of a successful command or start, and with it any [`limited_lines`]. In that format,
+/// this function says on standard error why a server that has just connected is in limited commands mode.
+pub(in crate::cmu) fn warn_of_limitation_beside_json(
+    console: &mut dyn Console,
+    tally: &Tally,
+    server: &Server,
+) {
+    // Replies are kept only for `--output json`.
+    if tally.keeps_replies()
+        && let Some(limitation) = server.limitation()
+    {
+        console.warn(&format!("warning: {server} is in limited commands mode: {limitation}"));
+    }
 }
 
 /// Warns if a server's address now leads to another cluster than it did before. A return to the first cluster is no

@@ -4,6 +4,8 @@
 //! each destination needs. After a dry run and a confirmation, it makes the copies. Finally it plans once more, to find
 //! out what still differs.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use crate::cmu::arguments::user_ref::UserRef;
@@ -22,10 +24,10 @@ use crate::cmu::transfer::summary::{describe_result, format_verdict, json_data, 
 use crate::cmu::transfer::{TransferProgress, TransferResult, execute_plans};
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Permission};
-use client::cluster::{PreparedRequest, ServerError, ServerResult};
+use client::cluster::{PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
-use protocol::Refusal;
 use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
+use protocol::{Operation, Refusal};
 
 pub(super) static COMMAND: Command = Command {
     name: "syncHSM",
@@ -95,7 +97,7 @@ impl Action for SyncHsm {
 
         let plans = sync.plans(&inventories);
         let count_before_dry_run = plans.len();
-        let plans = sync.dry_run(plans);
+        let plans = sync.dry_run(plans)?;
         let covers_all_servers = inventories.missing.is_empty() && plans.len() == count_before_dry_run;
 
         print_plans(sync.session, &plans);
@@ -171,6 +173,9 @@ impl SyncHsm {
     }
 }
 
+/// A failure, with the number of the server that has failed: the source or a destination.
+type ServerFailure = (usize, ServerError);
+
 /// A `syncHSM` command in progress.
 struct SyncRun<'a, 'b> {
     session: &'a mut Session<'b>,
@@ -224,31 +229,38 @@ impl SyncRun<'_, '_> {
 
     /// Does a dry run for each plan, and drops the plans for which it fails. A destination may reject a copy, for
     /// example, because the copy needs approvals.
-    fn dry_run(&mut self, mut plans: Vec<CopyPlan>) -> Vec<CopyPlan> {
-        plans.retain_mut(|plan| self.passes_dry_run(plan).unwrap_or(false));
-        plans
+    fn dry_run(&mut self, plans: Vec<CopyPlan>) -> Result<Vec<CopyPlan>, Stop> {
+        let mut accepted = Vec::new();
+        let mut reported_servers = BTreeSet::new();
+        for mut plan in plans {
+            let Some((number, failure)) = self.dry_run_plan(&mut plan)? else {
+                accepted.push(plan);
+                continue;
+            };
+            // The source may fail for several plans, but is reported only once.
+            if reported_servers.insert(number) {
+                let text =
+                    failure_lines(COMMAND.name, default_context, self.session.server(number), &failure);
+                self.session.console.print(&text);
+            }
+        }
+        Ok(accepted)
     }
 
-    /// Returns whether the plan's destination accepts a dry run, and prints the first failure if not. The dry run is
-    /// only a sample: an empty request to insert keys if the plan has keys, and one user if the plan has users.
-    fn passes_dry_run(&mut self, plan: &mut CopyPlan) -> Result<bool, Stop> {
-        let scope = [plan.destination];
-        let mut responses = match plan.keys.is_empty() {
-            true => Vec::new(),
-            false => self.session.dry_run(&scope, &PreparedRequest::new(InsertKeys { copies: Vec::new() })?),
+    /// Does a plan's dry run, and returns the first failure, if any. The dry run is only a sample: an empty request to
+    /// insert keys if the plan has keys, and one user if the plan has users.
+    fn dry_run_plan(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
+        let key_failure = match plan.keys.is_empty() {
+            true => None,
+            false => self.dry_run_on(plan.destination, InsertKeys { copies: Vec::new() })?,
         };
-        responses.extend(self.dry_run_user(plan)?);
-
-        let Some(failure) = responses.into_iter().find_map(Result::err) else { return Ok(true) };
-        let server = self.session.server(plan.destination);
-        let text = failure_lines(COMMAND.name, default_context, server, &failure);
-        self.session.console.print(&text);
-        Ok(false)
+        let user_failure = self.dry_run_user(plan)?;
+        Ok(key_failure.or(user_failure))
     }
 
     /// Does a dry run with the plan's first user. If another client has deleted that user from the source since the
-    /// comparison, the user is removed from the plan, and the next user is tried. Returns at most one result.
-    fn dry_run_user(&mut self, plan: &mut CopyPlan) -> Result<Vec<ServerResult<()>>, Stop> {
+    /// comparison, the user is removed from the plan, and the next user is tried.
+    fn dry_run_user(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
         while let Some(&(id, _, on_conflict)) = plan.users.first() {
             let source = self.source;
             let extracted = self
@@ -257,18 +269,26 @@ impl SyncRun<'_, '_> {
                 .pop();
             match extracted {
                 Some(Ok(object)) => {
-                    let insert = PreparedRequest::new(InsertUser { object, existing: on_conflict })?;
-                    return Ok(self.session.dry_run(&[plan.destination], &insert));
+                    return self.dry_run_on(plan.destination, InsertUser { object, existing: on_conflict });
                 }
                 Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => drop(plan.users.remove(0)),
                 Some(Err(failure)) => {
                     self.session.tally.failed(source, &failure);
-                    return Ok(vec![Err(failure)]);
+                    return Ok(Some((source, failure)));
                 }
                 None => break,
             }
         }
-        Ok(Vec::new())
+        Ok(None)
+    }
+
+    fn dry_run_on(
+        &mut self,
+        number: usize,
+        operation: impl Operation,
+    ) -> Result<Option<ServerFailure>, Stop> {
+        let responses = self.session.dry_run(&[number], &PreparedRequest::new(operation)?);
+        Ok(responses.into_iter().find_map(Result::err).map(|failure| (number, failure)))
     }
 
     /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. Otherwise
@@ -353,8 +373,10 @@ impl SyncRun<'_, '_> {
     ) -> Result<(), Stop> {
         let mut all_match = covers_all_servers;
         let mut text = String::new();
-        // The source counts as successful, but has no data of its own for `--output json`.
-        self.session.tally.record_data(self.source, Value::Null);
+        // Unless the source has failed, it counts as successful, but has no data of its own for `--output json`.
+        if self.session.tally.latest_failure(self.source).is_none() {
+            self.session.tally.record_data(self.source, Value::Null);
+        }
         for result in results {
             let server_name =
                 self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();

@@ -111,13 +111,32 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
         self.dry_run.results.insert(server.number(), result);
     }
 
+    fn servers_to_retry_first(&mut self, server: &Server, failure: &ServerError) -> Vec<usize> {
+        // One Retry may have covered all servers. If `server` has failed again in the same way, the next prompt would
+        // again report all of them. So the later servers must have their retry before that prompt.
+        let is_prompt_due = !self.dry_run.pending_answers.contains_key(&server.number());
+        if !is_prompt_due || !self.is_failure_of_all(failure) {
+            return Vec::new();
+        }
+
+        let answers = &mut self.dry_run.pending_answers;
+        let numbers: Vec<usize> = answers
+            .iter()
+            .filter(|(_, choice)| **choice == Choice::Retry)
+            .map(|(number, _)| *number)
+            .collect();
+        answers.retain(|_, choice| *choice != Choice::Retry);
+        self.prompt_state.retried.extend(&numbers);
+        numbers
+    }
+
     fn done(&mut self, server: &Server, reply: O::Reply) {
         self.tally.done::<O>(server.number(), &reply);
         self.print(&(self.format_success)(server));
     }
 
     fn reconnected(&mut self, server: &Server, outcome: ReconnectOutcome) {
-        report_reconnection(*self.console.borrow_mut(), server, outcome);
+        report_reconnection(*self.console.borrow_mut(), self.tally, server, outcome);
     }
 
     fn logged_in_again(&mut self, server: &Server, user: &LoggedInUser) {
@@ -270,7 +289,7 @@ impl ChangeSupervisor<'_, '_> {
             // Record the server as successful. It has sent no reply, so its data in the JSON output is null.
             self.tally.record_data(server.number(), Value::Null);
         } else {
-            self.tally.failed(server.number(), &self.as_shown(failure));
+            self.tally.attempt_failed(server.number(), &self.as_shown(failure));
         }
     }
 

@@ -6,6 +6,7 @@
 use serde_json::{Value, json};
 
 use super::data::reply_data;
+use crate::cmu::commands::enable_e2e::warn_of_limitation_beside_json;
 use crate::cmu::{COMMANDS, Outcome, Row, Session};
 use crate::console::redact_complete_line;
 use client::cluster::{Server, ServerError};
@@ -52,8 +53,12 @@ impl Session<'_> {
         });
     }
 
-    /// Prints a JSON line for the start of a session, if it failed.
+    /// Prints a JSON line for the start of a session, if it failed. Certificate errors go to standard error.
     pub fn record_start(&mut self, has_started: bool) {
+        for server in self.core.cluster.servers() {
+            warn_of_limitation_beside_json(self.core.console, &self.tally, server);
+        }
+
         let row = |server: &Server| {
             let (outcome, text) = match server.is_connected() {
                 true => ("ok", ""),

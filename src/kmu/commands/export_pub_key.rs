@@ -1,7 +1,6 @@
 //! The `exportPubKey` command, which writes a public key to a file.
 
 use crate::command::{Argument, Kind, Permission};
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{check_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
@@ -36,9 +35,9 @@ impl Action for ExportPubKey {
         session.result.record_origin(Origin::Key(self.handle));
         check_writable(&self.out)?;
         // Any node's response will do, because they all hold the same key.
-        let responses = session.execute(&session.node_numbers(), ReadPublicKey { handle: self.handle });
+        let reply = session.first_reply(ReadPublicKey { handle: self.handle });
         let PublicKeyInfo(der) =
-            first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+            reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write_public(&self.out, key_file::encode("PUBLIC KEY", &der).as_bytes())?;
         let message = format!("\nPEM formatted public key is written to {}\n", self.out);
         Ok(message + &session.build.returned(CALL, Code::SUCCESS))

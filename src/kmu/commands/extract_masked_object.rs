@@ -5,7 +5,6 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use files::{Readers, write};
@@ -39,9 +38,9 @@ const CALL: &str = "ExtractMaskedObject";
 impl Action for ExtractMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // The masked object from any HSM will do, because they all hold the same key.
-        let responses = session.execute(&session.node_numbers(), ExtractKey { handle: self.handle });
+        let reply = session.first_reply(ExtractKey { handle: self.handle });
         let MaskedObject(object) =
-            first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+            reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         write(&self.file, &object, Readers::Everybody).map_err(|reason| {
             let failed = "\n\tFailed to write masked object to a file. \n";
             Stop::failed(failed.to_owned() + &line(&format!("{}: {reason}", self.file)))

@@ -7,7 +7,6 @@ use data_encoding::HEXLOWER;
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{printed, random_attributes};
 use crate::kmu::attest::{ATTEST, attest};
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session};
 use crate::outcome::Origin;
@@ -55,10 +54,10 @@ const CALL: &str = "GetAttribute";
 impl Action for GetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         session.result.record_origin(Origin::Key(self.handle));
-        let responses = session.execute(&session.node_numbers(), ReadAttributes { handle: self.handle });
+        let reply = session.first_reply(ReadAttributes { handle: self.handle });
         let build = session.build;
         let failed = |code| Stop::returned(code, build.returned(CALL, code));
-        let attributes = first(responses).map_err(failed)?;
+        let attributes = reply.map_err(failed)?;
         let dump =
             dump(build, &attributes, self.number).ok_or_else(|| failed(Refusal::InvalidInput.into()))?;
         // The check value and the modulus differ for each generated key. Record them as they are written, so that a

@@ -3,7 +3,6 @@
 //! A fake PEM file looks like a private key, but holds the key's handle in place of its secret numbers.
 
 use crate::command::{Argument, Kind, Permission};
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{check_writable, write_public};
 use crate::kmu::{Action, Code, Command, Session};
@@ -37,9 +36,9 @@ struct GetCaviumPrivKey {
 impl Action for GetCaviumPrivKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         check_writable(&self.out)?;
-        let responses = session.execute(&session.node_numbers(), ReadAttributes { handle: self.handle });
+        let reply = session.first_reply(ReadAttributes { handle: self.handle });
         let failed = |code| Stop::returned(code, session.build.returned(COMMAND.name, code));
-        let attributes = first(responses).map_err(failed)?;
+        let attributes = reply.map_err(failed)?;
         let text = match fake_pem::encode(self.handle, &attributes) {
             Some(text) if attributes.class == KeyClass::Private => text,
             // The key is not private, or is of a type that has no fake PEM form.

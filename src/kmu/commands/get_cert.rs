@@ -3,7 +3,6 @@
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{OutputFile, certificate_kind};
 use crate::kmu::frame::line;
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use crate::outcome::Origin;
@@ -39,8 +38,8 @@ struct GetCert {
 impl Action for GetCert {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         session.result.record_origin(Origin::Cluster);
-        let responses = session.execute(&session.node_numbers(), GetCertificate { kind: self.kind });
-        let certificate = first(responses).map_err(failed)?;
+        let reply = session.first_reply(GetCertificate { kind: self.kind });
+        let certificate = reply.map_err(failed)?;
         // Check that the HSM has sent exactly one X.509 certificate, because users trust the file that they get.
         let certificate = certificate.checked().map_err(|error| Stop::Failed(line(&error.to_string())))?;
         self.file.write(&certificate.pem()).map_err(|error| Stop::Failed(line(&error.to_string())))?;

@@ -1,7 +1,6 @@
 //! The `getKeyInfo` command, which shows a key's owner, the users it is shared with, and the approvals that it needs.
 
 use crate::command::{Argument, Kind, Permission};
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session};
 use protocol::key::{DescribeKey, KeyDescription, KeyHandle};
@@ -25,9 +24,8 @@ struct GetKeyInfo {
 
 impl Action for GetKeyInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let responses = session.execute(&session.node_numbers(), DescribeKey { handle: self.handle });
-        let key =
-            first(responses).map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
+        let reply = session.first_reply(DescribeKey { handle: self.handle });
+        let key = reply.map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
         Ok(session.build.returned("GetKey", Code::SUCCESS) + &format_key_info(session.build, &key))
     }
 }

@@ -4,7 +4,6 @@
 //! secret.
 
 use crate::command::{Argument, Kind, Permission};
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::read_error;
 use crate::kmu::{Action, Code, Command, Session};
@@ -41,7 +40,7 @@ impl Action for IsValidKeyHandlefile {
         // These errors mean that the user has no key with this handle. Any other error leaves the question open.
         let invalid_handle_codes: [Code; 2] =
             [Refusal::InvalidHandle.into(), Refusal::KeyAccessDenied.into()];
-        match first(session.execute(&session.node_numbers(), ReadAttributes { handle })) {
+        match session.first_reply(ReadAttributes { handle }) {
             // The handle may belong to a different key by now, or the file may come from another cluster. The key must
             // therefore have the public numbers that are in the file.
             Ok(key) if key.class == KeyClass::Private && reference.matches(&key) => {

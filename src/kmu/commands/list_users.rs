@@ -1,7 +1,6 @@
 //! The `listUsers` command, which shows the users of one HSM.
 
 use crate::command::Permission;
-use crate::kmu::session::first;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
 use crate::sanitize::shown;
@@ -24,9 +23,8 @@ const CALL: &str = "ListUsers";
 
 impl Action for ListUsers {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let responses = session.execute(&session.node_numbers(), user::ListUsers);
-        let users =
-            first(responses).map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+        let reply = session.first_reply(user::ListUsers);
+        let users = reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
         Ok(format_user_table(&users) + &session.build.returned(CALL, Code::SUCCESS))
     }
 }

@@ -2,7 +2,6 @@
 
 use crate::command::{Argument, Kind, Permission};
 use crate::kmu::frame::line;
-use crate::kmu::session::first;
 use crate::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::read_error;
@@ -57,7 +56,7 @@ impl Action for Verify {
             read(&self.signature, MAX_SIGNATURE).map_err(|reason| read_error(&self.signature, &reason))?;
         // Any node's response will do, because they all hold the same key.
         let verify = Operation { handle: self.handle, mechanism, hash, signature };
-        match first(session.execute(&session.node_numbers(), verify)) {
+        match session.first_reply(verify) {
             Ok(()) => Ok(session.build.verified() + &session.build.returned(CALL, Code::SUCCESS)),
             // For a bad signature, AWS's KMU prints the code and its message on separate lines.
             Err(code) if code == Refusal::BadSignature.into() => {

@@ -66,3 +66,61 @@ fn the_failure_prompt_skips_only_a_yes_that_the_option_has_left_unread() {
         assert!(output.contains("Users on server 0"), "{output}");
     }
 }
+
+#[test]
+fn a_failed_retry_leaves_a_lost_answer_in_doubt() {
+    let lines =
+        "#! server 1 loses an answer after 1\ncreateUser CU carol password1\n#! server 1 is down\nR\nA";
+    for (mode, row, code) in [("server 1", 0, 1), ("", 1, 4)] {
+        let ended = play(&["--yes", "--output", "json"], &format!("{mode}\n{lines}")).with_code(code);
+        assert_eq!(last_object(&ended)["servers"][row]["outcome"], "no_answer");
+        assert!(ended.stderr.contains("Server 1 is down, so"), "{}", ended.stderr);
+    }
+}
+
+#[test]
+fn a_retry_after_an_outage_of_all_servers_tries_each_before_reporting_it() {
+    let outage = "#! server all refuses\n#! server all restarts\ncreateUser CU carol password1";
+    let failures = |output: &str| {
+        [0, 1, 2].map(|server| output.matches(&format!("creating user on server {server}")).count())
+    };
+
+    let lines = format!("{outage}\n#! server 1 is back\n#! server 2 is back\nR\nI");
+    let output = play(&["--yes"], &lines).with_code(4).stdout;
+    assert_eq!(failures(&output), [2, 1, 1], "{output}");
+    assert_eq!(output.matches("createUser success").count(), 2, "{output}");
+
+    // If all servers are still down, one prompt covers them again.
+    let output = play(&["--yes"], &format!("{outage}\nR\nI")).with_code(3).stdout;
+    assert_eq!((failures(&output), output.matches("(R/I/A)").count()), ([2, 2, 2], 2), "{output}");
+}
+
+#[test]
+fn sync_hsm_names_the_source_whenever_the_source_dies() {
+    for requests in 0..6 {
+        let lines = format!(
+            "#! server 1 lacks CU bob\n#! server 2 lacks CU bob\nserver 0\n\
+             #! server 0 dies after {requests}\nsyncHSM all"
+        );
+        let ended = play(&["--yes"], &lines);
+        for text in [ended.stdout, ended.stderr] {
+            let is_named =
+                [0, 1, 2].map(|server| text.contains(&format!("syncHSM failed on server {server}")));
+            assert_eq!(is_named, [true, false, false], "after {requests}: {text}");
+        }
+    }
+}
+
+#[test]
+fn json_output_leaves_a_certificate_error_on_standard_error() {
+    let warning = "server 1(127.0.1.2) is in limited commands mode: Certificate ERROR";
+    let lines = "#! server 1 has another key\n#! server 1 restarts\nlistUsers";
+    let reconnected = play(&["--output", "json"], lines).with_code(0);
+    assert!(reconnected.stderr.contains(warning), "{}", reconnected.stderr);
+    assert_eq!(last_object(&reconnected)["text"], json!([]));
+    assert!(!play(&[], lines).stderr.contains(warning));
+
+    let options = ["--dev", "2", "--output", "json", "--fault", "server 1 has another key"];
+    let started = run(&mut console(&options), "listUsers\n").with_code(0);
+    assert!(started.stderr.contains(warning), "{}", started.stderr);
+}

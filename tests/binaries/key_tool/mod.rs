@@ -5,6 +5,7 @@ pub(crate) mod keys;
 mod kmu_options;
 mod quorum_keys;
 mod rejected_keys;
+mod reported_causes;
 mod signatures;
 mod trusted_keys;
 mod wrapped_keys;

@@ -4,6 +4,7 @@
 //! one key, so that no other client's change comes in between. The *commit* then makes the change. No server commits
 //! before all have passed the dry run, or the caller's [`Supervisor`] has left out those that failed.
 
+use std::collections::VecDeque;
 use std::mem::replace;
 use std::time::Instant;
 
@@ -32,6 +33,13 @@ pub trait Supervisor<O: Operation> {
     /// The earlier name of [`dry_run_completed`](Self::dry_run_completed).
     #[deprecated = "implement `dry_run_completed`"]
     fn rehearsed(&mut self, _server: &Server, _result: Result<(), &ServerError>) {}
+
+    /// Returns the later servers whose dry run is to be retried before [`failed`](Self::failed) decides about this
+    /// failure in the dry run. Their new results go to [`dry_run_completed`](Self::dry_run_completed). A supervisor
+    /// that decides about several servers at once can thus decide by their current results.
+    fn servers_to_retry_first(&mut self, _server: &Server, _error: &ServerError) -> Vec<usize> {
+        Vec::new()
+    }
 
     /// Reports that a server has committed the change.
     fn done(&mut self, _server: &Server, _reply: O::Reply) {}
@@ -152,8 +160,9 @@ impl Cluster {
 
         let mut prepared = PreparedChange { reserved, ..PreparedChange::default() };
         let mut is_vetoed = false;
-        for (number, result) in scope.iter().copied().zip(results) {
-            match self.retry_while_chosen::<O, DryRun>(number, result, request, supervisor).await {
+        let mut undecided: VecDeque<_> = scope.iter().copied().zip(results).collect();
+        while let Some((number, result)) = undecided.pop_front() {
+            match self.settle_dry_run(number, result, &mut undecided, request, supervisor).await {
                 Ok(()) => {
                     if let Some(server) = self.servers.get(number) {
                         supervisor.dry_run_completed(server, Ok(()));
@@ -171,6 +180,39 @@ impl Cluster {
 
         // After a veto nothing is committed, but by now the supervisor has received every server's result.
         if is_vetoed { PreparedChange::default() } else { prepared }
+    }
+
+    /// Retries the dry run on one server for as long as it fails and the supervisor chooses to retry. `result` is the
+    /// server's latest result, and `later` has those of the servers after it. A failure is returned with the
+    /// supervisor's last choice.
+    async fn settle_dry_run<O: Operation>(
+        &mut self,
+        number: usize,
+        mut result: ServerResult<()>,
+        later: &mut VecDeque<(usize, ServerResult<()>)>,
+        request: &PreparedRequest<O>,
+        supervisor: &mut impl Supervisor<O>,
+    ) -> Result<(), (ServerError, Choice)> {
+        while let Err(error) = result {
+            let Some(server) = self.servers.get(number) else { return Err((error, Choice::Stop)) };
+            let retried_first = supervisor.servers_to_retry_first(server, &error);
+            for (other, other_result) in &mut *later {
+                if !retried_first.contains(other) {
+                    continue;
+                }
+                *other_result = self.retry::<O, DryRun>(*other, request, supervisor).await;
+                if let Some(server) = self.servers.get(*other) {
+                    supervisor.dry_run_completed(server, other_result.as_ref().copied());
+                }
+            }
+
+            let choice = self.choice_after::<O>(number, &error, supervisor);
+            if choice != Choice::Retry {
+                return Err((error, choice));
+            }
+            result = self.retry::<O, DryRun>(number, request, supervisor).await;
+        }
+        Ok(())
     }
 
     /// Runs the second phase of [`change`](Self::change): commits on the servers that passed the dry run.
@@ -211,7 +253,7 @@ impl Cluster {
         // The commits were sent concurrently, so `Stop` can no longer prevent any of them. Even after an interrupt, the
         // operator must learn the outcome on each server.
         for (number, result) in servers.into_iter().zip(results) {
-            match self.retry_while_chosen::<O, Execute>(number, result, request, supervisor).await {
+            match self.settle_commit(number, result, request, supervisor).await {
                 Ok(reply) => {
                     outcome.done.push(number);
                     if let Some(server) = self.servers.get(number) {
@@ -225,15 +267,15 @@ impl Cluster {
         outcome
     }
 
-    /// Retries a request on one server for as long as it fails and the supervisor chooses to retry. `result` is that of
+    /// Retries a commit on one server for as long as it fails and the supervisor chooses to retry. `result` is that of
     /// the first attempt. A failure is returned with the supervisor's last choice.
-    async fn retry_while_chosen<O: Operation, K: RoundKind<O>>(
+    async fn settle_commit<O: Operation>(
         &mut self,
         number: usize,
-        mut result: ServerResult<K::Reply>,
+        mut result: ServerResult<O::Reply>,
         request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-    ) -> Result<K::Reply, (ServerError, Choice)> {
+    ) -> Result<O::Reply, (ServerError, Choice)> {
         let mut no_answer_error = None;
         loop {
             let error = match result {
@@ -241,12 +283,7 @@ impl Cluster {
                 Err(error) => error,
             };
 
-            let choice = match self.servers.get(number) {
-                Some(server) => supervisor.failed(server, &error),
-                None => Choice::Stop,
-            };
-            tracing::debug!(server = number, ?choice, "after a failure");
-
+            let choice = self.choice_after::<O>(number, &error, supervisor);
             if matches!(error, ServerError::NoAnswer(_)) {
                 // The server may have made the change, and only a later success settles that. A later refusal does not,
                 // because the lost call may still be under way and succeed afterwards. So this error is returned in
@@ -257,8 +294,23 @@ impl Cluster {
                 return Err((no_answer_error.unwrap_or(error), choice));
             }
 
-            result = self.retry::<O, K>(number, request, supervisor).await;
+            result = self.retry::<O, Execute>(number, request, supervisor).await;
         }
+    }
+
+    /// Lets the supervisor decide about a server's failure.
+    fn choice_after<O: Operation>(
+        &self,
+        number: usize,
+        error: &ServerError,
+        supervisor: &mut impl Supervisor<O>,
+    ) -> Choice {
+        let choice = match self.servers.get(number) {
+            Some(server) => supervisor.failed(server, error),
+            None => Choice::Stop,
+        };
+        tracing::debug!(server = number, ?choice, "after a failure");
+        choice
     }
 
     /// Sends a request again, after reconnecting if necessary. It logs in again only if the server requires that,
