@@ -93,9 +93,9 @@ impl Action for SyncHsm {
 
         let inventories = sync.compare_servers()?;
         sync.selection = self.selection(sync.session, &inventories, source)?;
-        sync.covered_users = sync.selected_users(&inventories);
 
         let plans = sync.plans(&inventories);
+        sync.covered_users = sync.selected_users(&inventories, &plans);
         let count_before_dry_run = plans.len();
         let plans = sync.dry_run(plans)?;
         let covers_all_servers = inventories.missing.is_empty() && plans.len() == count_before_dry_run;
@@ -183,7 +183,8 @@ struct SyncRun<'a, 'b> {
     /// The servers that take part, with the source first.
     scope: Vec<usize>,
     selection: Selection,
-    /// All users of the source, even those who need no copy. The list is empty if the command copies only keys.
+    /// The source's users, even those who need no copy, except those whom a plan skips. The list is empty if the
+    /// command copies only keys.
     covered_users: Vec<Name>,
 }
 
@@ -204,11 +205,12 @@ impl SyncRun<'_, '_> {
         }
     }
 
-    /// Returns the source's users, or none if only keys are selected.
-    fn selected_users(&self, inventories: &Inventories) -> Vec<Name> {
+    /// Returns the source's users whom no plan skips, or none if only keys are selected.
+    fn selected_users(&self, inventories: &Inventories, plans: &[CopyPlan]) -> Vec<Name> {
+        let is_skipped = |name: &Name| plans.iter().any(|plan| plan.skips_user(name));
         match (&self.selection, inventories.of(self.source)) {
             (Selection::Everything | Selection::Users, Some(source)) => {
-                source.users.keys().cloned().collect()
+                source.users.keys().filter(|name| !is_skipped(name)).cloned().collect()
             }
             (Selection::Keys | Selection::KeysOf(_), _) | (_, None) => Vec::new(),
         }

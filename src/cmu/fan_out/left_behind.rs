@@ -70,7 +70,9 @@ pub(in crate::cmu) fn warn_after_sync_user(
     let copied = [Name::new(user.user_type, &user.name)];
     for ((mismatch, _), servers) in find_mismatches(session, route.source, &copied, &listed, lists) {
         let subject = format!("{shown_user} {}", mismatch.predicate(copied.len()));
-        warn_of_servers(session, &subject, &servers, |number| format!("{command} {number}"));
+        warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), |number| {
+            format!("{command} {number}")
+        });
     }
 
     let lists = session.watched(async |_| authenticated_users(&unlisted, LOOK_UP_TIMEOUT).await);
@@ -89,7 +91,7 @@ pub(in crate::cmu) fn warn_after_sync_user(
 }
 
 /// After `syncHSM N`, warns of the other servers of the destination's cluster that lack some of `covered_users`, or
-/// have other credentials for them. `covered_users` are the source's users, whether or not they needed a copy.
+/// have other credentials for them. `covered_users` are the source's users who were copied, or needed no copy.
 /// `command_for` returns the command that makes the same copy to another server.
 pub(in crate::cmu) fn warn_after_sync_hsm(
     session: &mut Session<'_>,
@@ -112,7 +114,7 @@ pub(in crate::cmu) fn warn_after_sync_hsm(
     for ((mismatch, users), servers) in find_mismatches(session, route.source, covered_users, &others, lists)
     {
         let subject = format!("{} {}", format_users(&users), mismatch.predicate(users.len()));
-        warn_of_servers(session, &subject, &servers, &command_for);
+        warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), &command_for);
     }
 }
 
@@ -200,6 +202,17 @@ impl Mismatch {
         }
     }
 
+    /// Returns the words that precede the advised copies in a warning. A copy replaces the other credentials, which may
+    /// be the newer ones, so the operator has to decide.
+    fn condition(self, source: usize) -> String {
+        match self {
+            Self::Missing => String::new(),
+            Self::OtherCredentials | Self::IncomparablePassword => {
+                format!("; if those on server {source} are right")
+            }
+        }
+    }
+
     /// Returns the words that follow the names of this many users in a warning, such as `are still missing`.
     fn predicate(self, user_count: usize) -> &'static str {
         match (self, user_count) {
@@ -224,10 +237,15 @@ fn warn_of_servers(
     session: &mut Session<'_>,
     subject: &str,
     servers: &[usize],
+    condition: &str,
     command_for: impl Fn(usize) -> String,
 ) {
     let commands: Vec<String> = servers.iter().copied().map(command_for).collect();
-    session.console.warn(&format!("{subject} on {}: {}", format_servers(servers), commands.join(", then ")));
+    session.console.warn(&format!(
+        "{subject} on {}{condition}: {}",
+        format_servers(servers),
+        commands.join(", then ")
+    ));
 }
 
 /// Returns what to say of a copied user on an HSM that is not in the configuration, or `None` if no warning is due.

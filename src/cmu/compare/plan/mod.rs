@@ -290,6 +290,12 @@ impl CopyPlan {
         self.users.is_empty() && self.keys.is_empty()
     }
 
+    pub(in crate::cmu) fn skips_user(&self, name: &Name) -> bool {
+        self.skipped
+            .iter()
+            .any(|skipped| matches!(&skipped.items, Items::Users(names) if names.contains(name)))
+    }
+
     /// Returns whether the destination already has everything that the source has.
     pub(in crate::cmu) fn is_fulfilled(&self) -> bool {
         self.is_empty() && self.skipped.iter().all(|skipped| skipped.reason == SkipReason::OnlyOnDestination)

@@ -54,7 +54,14 @@ impl Sentence {
 /// server, so [`RETIRED`] cannot list all their forms.
 fn without_later_additions(line: &str) -> String {
     // The advice that unlocks a CO has this option with a placeholder.
-    without_second_factor(line).replace(" -2fa <file>", "")
+    let line = without_second_factor(line).replace(" -2fa <file>", "");
+    // This searches for the condition in the console's warning of other credentials after a copy.
+    if let Some((finding, rest)) = line.split_once("; if those on server ")
+        && let Some((_, steps)) = rest.split_once(" are right")
+    {
+        return format!("{finding}{steps}");
+    }
+    line
 }
 
 /// Returns the expected text with blank lines in place of hints: those that this run has given, and the retired ones.

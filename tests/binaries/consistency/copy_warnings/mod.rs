@@ -84,14 +84,14 @@ fn sync_user_names_a_lock_and_the_servers_left_behind() {
             command: "syncUser bob 2",
             role: Admin,
             history: &[Officer(EAST, NEW_PASSWORD), Locked(WEST)],
-            warning: "bob(CU) still has other credentials on server 3: syncUser bob 3",
+            warning: "bob(CU) still has other credentials on server 3; if those on server 0 are right: syncUser bob 3",
             control: &[Officer(EAST, NEW_PASSWORD), Officer(&[0], "syncUser bob 3")],
         },
         Case {
             command: "syncUser bob 2",
             role: Admin,
             history: &[RegisteredKey(EAST)],
-            warning: "bob(CU) still has other credentials on server 3: syncUser bob 3",
+            warning: "bob(CU) still has other credentials on server 3; if those on server 0 are right: syncUser bob 3",
             // Server 1 is not in the destination's cluster.
             control: &[Officer(&[1], NEW_PASSWORD)],
         },
@@ -118,7 +118,7 @@ fn sync_hsm_names_the_servers_left_behind() {
             role: Admin,
             history: &[Officer(EAST, NEW_PASSWORD), Officer(EAST, NEW_USERS)],
             warning: "carol(CU), dave(CU) are still missing on server 3: syncHSM 3\n\
-                bob(CU) still has other credentials on server 3: syncHSM 3",
+                bob(CU) still has other credentials on server 3; if those on server 0 are right: syncHSM 3",
             control: &[NewKey, Locked(&[3]), Officer(&[3], NEW_USERS)],
         },
         Case {
@@ -126,7 +126,7 @@ fn sync_hsm_names_the_servers_left_behind() {
             role: Admin,
             // There is nothing to copy to server 2.
             history: &[Officer(&[0, 1, 2], NEW_PASSWORD)],
-            warning: "bob(CU) still has other credentials on server 3: syncHSM 3 users",
+            warning: "bob(CU) still has other credentials on server 3; if those on server 0 are right: syncHSM 3 users",
             control: &[Officer(&[0, 1, 3], NEW_PASSWORD)],
         },
     ]);
@@ -135,6 +135,17 @@ fn sync_hsm_names_the_servers_left_behind() {
     for (command, role) in [("syncHSM 2 keys", Admin), ("syncHSM 2", Owner), ("syncHSM all", Admin)] {
         assert_eq!(warnings(&after(&history), role, command), "", "{command}");
     }
+}
+
+#[test]
+fn sync_hsm_advises_no_further_copy_of_a_user_whom_it_skips() {
+    let lines = format!("changePswd CO admin officer456\n{NEW_PASSWORD}\nsyncHSM 2");
+    let log = copy(&Family::start(), Admin, &lines).with_code(4).stderr;
+    let advice: Vec<_> = log.lines().filter(|line| line.ends_with("syncHSM 3")).collect();
+    assert_eq!(
+        advice,
+        ["bob(CU) still has other credentials on server 3; if those on server 0 are right: syncHSM 3"]
+    );
 }
 
 #[test]
@@ -248,7 +259,8 @@ fn a_hash_with_other_parameters_may_be_of_the_same_password() {
     family.restart(3);
     family.play(NEW_PASSWORD).with_code(0);
 
-    let warning = "bob(CU) may have other credentials on server 3: syncUser bob 3";
+    let warning =
+        "bob(CU) may have other credentials on server 3; if those on server 0 are right: syncUser bob 3";
     assert_eq!(warnings(&family, Admin, "syncUser bob 2"), warning);
     assert_eq!(warnings(&family, Admin, "syncUser bob 3"), "");
 }
