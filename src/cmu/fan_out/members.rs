@@ -82,16 +82,21 @@ pub(in crate::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str)
 /// A warning identifies a cluster by the name of the server that was `asked` for its members. Several servers can have
 /// that name, as when an entry of the configuration was copied for a clone. The name is then replaced with the server's
 /// number and address, as in `server 1(10.0.2.9)`.
+///
+/// If only the `hostname` of an entry was edited for a clone, its name may be unique, but is still an address of the
+/// original cluster. So among several clusters, a name other than the host name follows the number and address.
 fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) -> Vec<UnlistedMembers> {
+    let servers = session.cluster.servers();
+    let has_several_clusters = session.clusters().len() > 1;
     for UnlistedMembers { asked, .. } in &mut unlisted {
-        let namesakes: Vec<_> =
-            session.cluster.servers().iter().filter(|server| server.name() == asked.name).collect();
-        let asked_server = namesakes.iter().find(|server| Arc::ptr_eq(&server.dial(), asked));
-        if namesakes.len() > 1
-            && let Some(server) = asked_server
-        {
-            let name = format!("server {}({})", server.number(), format_address(&asked.hostname, asked.port));
-            Arc::make_mut(asked).name = name;
+        let Some(server) = servers.iter().find(|server| Arc::ptr_eq(&server.dial(), asked)) else { continue };
+        let location = format!("server {}({})", server.number(), format_address(&asked.hostname, asked.port));
+
+        let is_name_shared = servers.iter().filter(|other| other.name() == asked.name).count() > 1;
+        if is_name_shared {
+            Arc::make_mut(asked).name = location;
+        } else if has_several_clusters && asked.name != asked.hostname {
+            Arc::make_mut(asked).name = format!("{location} named {}", server.name());
         }
     }
     unlisted

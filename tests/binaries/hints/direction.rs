@@ -218,3 +218,16 @@ fn a_cluster_is_named_by_number_if_two_entries_share_a_name() {
         log.lines().filter(|line| line.contains(&format!("{}:", west.address(1)))).collect();
     assert!(about_west.len() == 2 && about_west.iter().all(|line| line.contains(&own)), "{log}");
 }
+
+#[test]
+fn a_clone_that_has_kept_a_name_of_the_original_is_also_named_by_number_and_address() {
+    let family = Family::start();
+    let [east, west] = &family.clusters;
+    let mut other = west.servers().remove(0);
+    other["name"] = east.address(1).into();
+    edit_servers(east, |servers| servers[1] = other);
+
+    let log = family.administer(0, "compareHSM").stderr;
+    let clone = format!("cluster of server 1({}:{}) named {} ", west.address(0), west.port, east.address(1));
+    assert_eq!(log.matches(&clone).count(), 2, "{log}");
+}
