@@ -22,6 +22,10 @@ impl OutputFile {
         args.text(argument).map(|path| Self { path })
     }
 
+    pub(crate) fn path(&self) -> &str {
+        &self.path
+    }
+
     /// Writes the file and returns the line that reports it.
     pub(crate) fn write(&self, text: &str) -> Result<String, OutputFileError> {
         let path = &self.path;

@@ -120,6 +120,7 @@ impl Action for CompareHsm {
             let full_plan = plan_text(source, &plans, "");
             let is_plan_condensed = self.file.is_none()
                 && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
+            hints.extend(self.misplaced_full_hint(source));
             let text = match self.file {
                 // The file is meant to be run, so its remarks become comments.
                 Some(file) => file.write(&plan_text(source, &plans, "# "))?,
@@ -155,6 +156,16 @@ impl Action for CompareHsm {
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         if check.mode == Mode::Server { Err(Stop::failed(IN_SERVER_MODE)) } else { Ok(()) }
+    }
+}
+
+impl CompareHsm {
+    /// In `compareHSM 0 full`, the last word names the output file. Returns a hint at the other word order.
+    fn misplaced_full_hint(&self, source: usize) -> Option<String> {
+        let is_misplaced = !self.is_full && self.file.as_ref()?.path().eq_ignore_ascii_case("full");
+        is_misplaced.then(|| {
+            format!("After the source, full names a file. To list all differences: compareHSM full {source}")
+        })
     }
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use proptest::prelude::*;
 use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers};
 use testutils::family::{Family, PASSWORDS, histories, key_tool};
-use testutils::process::{Process, console, wait_until};
+use testutils::process::{Process, console, run, wait_until};
 
 /// Follows every hint of `compareHSM` that keeps the source, and returns whether there was any.
 fn follow_advice(family: &Family, source: usize) -> bool {
@@ -230,4 +230,17 @@ fn a_clone_that_has_kept_a_name_of_the_original_is_also_named_by_number_and_addr
     let log = family.administer(0, "compareHSM").stderr;
     let clone = format!("cluster of server 1({}:{}) named {} ", west.address(0), west.port, east.address(1));
     assert_eq!(log.matches(&clone).count(), 2, "{log}");
+}
+
+#[test]
+fn full_after_the_source_names_a_file_and_gets_a_hint() {
+    for (arguments, has_hint) in [("1 full", true), ("1 ./full", false), ("full 1 full", false)] {
+        let home = tempfile::tempdir().unwrap();
+        let script = format!(
+            "#! setup createUser CU bob password1\nloginHSM CO admin password1\ncompareHSM {arguments}\n"
+        );
+        let log = run(console(&["--dev", "2"]).current_dir(&home), &script).with_code(0).stderr;
+        assert_eq!(log.contains(": compareHSM full 1\n"), has_hint, "{arguments}: {log}");
+        assert!(home.path().join("full").exists());
+    }
 }
