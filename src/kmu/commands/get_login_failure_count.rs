@@ -56,6 +56,6 @@ impl Action for GetLoginFailureCount {
 
 impl GetLoginFailureCount {
     fn is_requested_user(&self, user: &UserRow) -> bool {
-        user.user_type == self.user_type && user.name == self.name
+        user.user_type == self.user_type && user.name.eq_ignore_ascii_case(&self.name)
     }
 }

@@ -29,3 +29,9 @@ fn the_hsm_that_lacks_a_session_key_is_not_named_as_the_cause() {
         assert!(log.lines().any(|it| it.starts_with("stdin:5:") && it.contains(cause)), "{line}: {log}");
     }
 }
+
+#[test]
+fn a_name_in_another_case_has_a_count_of_failed_logins() {
+    let output = play("getLoginFailureCount -u CU -s Alice").stdout;
+    assert_eq!(output.matches("Login failure count: 0").count(), 2, "{output}");
+}
