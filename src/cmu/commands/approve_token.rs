@@ -14,7 +14,8 @@ pub(super) static COMMAND: Command = Command {
     summary: "Submit the approvals of a token",
     description: "\
 Submits the signatures listed in an approval file, for a token that was issued in this session. They go to every
-server, or in server mode to the selected one. Nothing is submitted unless every server accepts every approval.
+server, or in server mode to the selected one. Nothing is submitted if a server rejects an approval. Unreachable
+servers are skipped, and reported.
 
 The approval file names the token file and the number of approvals. For each approval it gives the approver's type
 (2 for CO, 1 for CU), name and signature file. Sign the token file with openssl dgst -sha256 -sign, or with

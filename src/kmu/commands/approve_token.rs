@@ -19,7 +19,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Approves an MxN service",
     description: "\
 Submits the signatures listed in an approval file, for a token that was issued in this session. Nothing is submitted
-unless every HSM accepts all of them.",
+if an HSM rejects one of them. Unreachable HSMs are skipped, and reported.",
     example: "approveToken -f approval.txt",
     permission: Some(Permission::of::<quorum::ApproveToken>()),
     build: |args| Ok(Box::new(ApproveToken { file: args.text(&FILE)? })),
