@@ -72,17 +72,19 @@ impl Action for EnableE2e {
     }
 }
 
-/// If all untrusted servers are merely unreachable, and `--allow-unreachable` skips them, this records each server's
-/// result, so that a script goes on. Otherwise it records nothing, and the command fails as a whole.
+/// If some servers are trusted, and `--allow-unreachable` skips all others as merely unreachable, this records each
+/// server's result, so that a script goes on. Otherwise it records nothing, and the command fails with exit code 1.
 fn record_skipped_servers(session: &mut Session<'_>) {
     let (trusted, untrusted): (Vec<usize>, Vec<usize>) =
         session.scope().into_iter().partition(|number| is_connected_and_trusted(session, *number));
+    if trusted.is_empty() || session.interrupt.is_raised() {
+        return;
+    }
 
     let mut skipped = Vec::new();
     for server in untrusted.into_iter().filter_map(|number| session.server(number)) {
-        let has_failed_authentication = server.has_certificate_error() || server.is_misdirected();
         let outage = ServerError::NotReached(server.down_reason().to_owned());
-        if has_failed_authentication || session.interrupt.is_raised() || !session.tally.can_skip(&outage) {
+        if has_failed_authentication(server) || !session.tally.can_skip(&outage) {
             return;
         }
         skipped.push((server.number(), outage));
@@ -94,6 +96,11 @@ fn record_skipped_servers(session: &mut Session<'_>) {
     for (number, outage) in skipped {
         session.tally.failed(number, &outage);
     }
+}
+
+/// Returns whether the last attempt to connect met a certificate error or the wrong HSM, as opposed to an outage.
+pub(super) fn has_failed_authentication(server: &Server) -> bool {
+    server.has_certificate_error() || server.is_misdirected()
 }
 
 /// Returns the line for a server that has proved that it belongs to the cluster.

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::enable_e2e::has_failed_authentication;
 use crate::cmu::arguments::SERVER;
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Action, Command, Session, Stop};
@@ -41,8 +42,13 @@ impl Action for Info {
             }
             Some(number) => vec![number],
         };
-        session.tally.note_addressed(&numbers);
         session.reconnect(&numbers);
+        // In server mode, the table also has servers other than the selected one. `--allow-unreachable` lets a script
+        // go on without those, unless one has failed to authenticate.
+        if !numbers.iter().filter_map(|number| session.server(*number)).any(has_failed_authentication) {
+            session.tally.note_addressed(&numbers);
+        }
+
         let mut text = HEADER.to_owned();
         let mut result = Ok(());
         for number in numbers {

@@ -115,7 +115,7 @@ fn enforcement_that_has_missed_an_hsm_is_completed_by_a_repeat() {
     });
     let enforcement = || fixture.expect_ok(ADMIN, &["cluster", "mtls", "get-enforcement"]);
 
-    for level in ["cluster", "none"] {
+    for (level, lenient_server) in [("cluster", 1), ("none", 0)] {
         let set = ["cluster", "mtls", "set-enforcement", "--level", level, "--allow-unreachable"];
         others.pop();
         assert!(
@@ -123,9 +123,10 @@ fn enforcement_that_has_missed_an_hsm_is_completed_by_a_repeat() {
         );
         others.push(fixture.cluster.run_hsm(1));
         assert_eq!(enforcement()["mtls-enforcement-level"], "inconsistent");
-        // One HSM requires the client certificate that the console lacks. That is no outage, so `enable_e2e` fails.
-        let mut program = console(&["--allow-unreachable", "-c", "enable_e2e"]);
-        run(program.arg(fixture.cluster.config()), "").with_code(1);
+        // One HSM requires the client certificate that the console lacks. That is no outage, so these commands fail.
+        for script in ["enable_e2e\n".to_owned(), format!("server {lenient_server}\ninfo\n")] {
+            run(console(&["--allow-unreachable"]).arg(fixture.cluster.config()), &script).with_code(1);
+        }
 
         fixture.expect_ok(ADMIN, &set);
         assert_eq!(enforcement()["mtls-enforcement-level"], level);

@@ -43,6 +43,7 @@ fn a_script_goes_on_if_a_skipped_server_is_the_only_failure() {
         assert!(goes_on_after(lines, 4), "{lines}");
     }
     assert!(!goes_on_after("#! server 1 has another key\n#! server 1 restarts\nenable_e2e", 1));
+    assert!(!goes_on_after("#! server all is down\nenable_e2e", 1));
     assert!(!goes_on_after("server 0\nsyncKey 6 2", 3));
 
     play(&[], "#! server 2 is down\nenable_e2e").with_code(1);
