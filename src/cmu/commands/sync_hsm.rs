@@ -13,7 +13,7 @@ use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::compare::{
     CopyPlan, Inventories, Labels, Name, Selection, fetch_inventories, format_preview, plan_copies,
-    warn_before_plan,
+    warn_before_plan, warn_of_locked_cos,
 };
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::fan_out::left_behind::warn_after_sync_hsm;
@@ -101,6 +101,7 @@ impl Action for SyncHsm {
         let covers_all_servers = inventories.missing.is_empty() && plans.len() == count_before_dry_run;
 
         print_plans(sync.session, &plans);
+        warn_of_locked_cos(sync.session, &inventories, source, &plans);
         sync.show_preview(&inventories, &plans);
         // The copies need only the plans, and the final comparison fetches new inventories.
         drop(inventories);

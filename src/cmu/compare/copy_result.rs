@@ -1,6 +1,10 @@
 //! Warns if the destination of `syncKey` or `syncUser` still differs from the source after it has accepted the copy.
+//! For `syncUser` and `syncHSM`, it also says how to keep the second factor of a CO who stays locked.
+
+use std::collections::BTreeSet;
 
 use super::recent_users::users_of_both;
+use super::{CopyPlan, Inventories, Name};
 use crate::cmu::Session;
 use crate::common::{
     SECOND_FACTOR_OPTION, WHO_SIGNS, explain_remaining_differences, remaining_differences, stays_locked,
@@ -66,7 +70,38 @@ pub(in crate::cmu) fn warn_if_user_stays_locked(
              with changePswd"
         ));
         if to.is_co_with_second_factor(name) {
-            session.console.warn(&format!("Add {SECOND_FACTOR_OPTION} to that command. {WHO_SIGNS}"));
+            warn_of_second_factor(session, name);
         }
     }
+}
+
+/// A plan skips a user who stays locked on the destination, and advises `changePswd`. This function completes that
+/// advice for each such CO who has a second factor.
+pub(in crate::cmu) fn warn_of_locked_cos(
+    session: &mut Session<'_>,
+    inventories: &Inventories,
+    source: usize,
+    plans: &[CopyPlan],
+) {
+    let Some(from) = inventories.of(source) else { return };
+    let mut locked = BTreeSet::new();
+    for plan in plans {
+        let Some(to) = inventories.of(plan.destination) else { continue };
+        for name in to.users.keys().filter(|name| to.is_co_with_second_factor(name)) {
+            if let (Some(original), Some(copy)) = (from.details(name), to.details(name))
+                && stays_locked(original, copy)
+                && plan.skips_user(name)
+            {
+                locked.insert(name);
+            }
+        }
+    }
+
+    for name in locked {
+        warn_of_second_factor(session, name);
+    }
+}
+
+fn warn_of_second_factor(session: &mut Session<'_>, name: &Name) {
+    session.console.warn(&format!("To unlock {name}, add {SECOND_FACTOR_OPTION} to changePswd. {WHO_SIGNS}"));
 }

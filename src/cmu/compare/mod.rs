@@ -19,7 +19,7 @@ mod recent_users;
 
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
-pub(super) use copy_result::{warn_if_key_differs, warn_if_user_stays_locked};
+pub(super) use copy_result::{warn_if_key_differs, warn_if_user_stays_locked, warn_of_locked_cos};
 pub(super) use difference::{Difference, find_differences, format_differences, format_servers, json_rows};
 pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_crypto_user};
 pub(super) use inventory::{Inventory, Name};

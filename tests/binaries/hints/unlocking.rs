@@ -23,10 +23,10 @@ fn play(arguments: &[&str], script: &str) -> Exited {
 
 #[test]
 fn only_a_co_with_a_second_factor_is_advised_to_sign() {
-    let lines = "compareHSM 0\nserver 0\nsyncUser carol 1\n";
+    let lines = "compareHSM 0\nserver 0\nsyncUser carol 1\nsyncHSM 1\nsyncHSM 1 keys\n";
     let log = play(&[], &(lock_out(SIGNED) + lines)).stderr;
     assert_eq!(log.matches("changePswd CO carol -hpswd -2fa <file>").count(), 2, "{log}");
-    assert_eq!(log.matches(WHO_SIGNS).count(), 3, "{log}");
+    assert_eq!(log.matches(WHO_SIGNS).count(), 4, "{log}");
 
     let log = play(&[], &(lock_out("") + lines)).stderr;
     assert_eq!(log.matches("changePswd CO carol -hpswd").count(), 2, "{log}");
