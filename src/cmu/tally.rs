@@ -21,7 +21,7 @@ pub struct Tally {
     prompts: Vec<Value>,
     /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
     unusable: BTreeMap<usize, String>,
-    /// The failure of the last retry on each server whose row keeps a lost response.
+    /// If a server's response was lost, its row keeps that error. This map then has the failure of its last retry.
     failed_retries: BTreeMap<usize, ServerError>,
     /// Whether a server has rejected the change because an earlier run of the same command had already made it.
     is_repetition: bool,
@@ -166,7 +166,8 @@ impl Tally {
         }
     }
 
-    /// If the command has failed on a server, returns the failure of the last attempt there, which advice is about.
+    /// If the command has failed on a server, returns the failure of the last attempt there. It differs from the
+    /// row only after a lost response. Advice needs the last failure, which tells the server's present state.
     pub(super) fn latest_failure(&self, number: usize) -> Option<&ServerError> {
         let Row::Failed(failure) = self.row(number)? else { return None };
         Some(self.failed_retries.get(&number).unwrap_or(failure))

@@ -84,7 +84,8 @@ pub(in crate::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str)
 /// number and address, as in `server 1(10.0.2.9)`.
 ///
 /// If only the `hostname` of an entry was edited for a clone, its name may be unique, but is still an address of the
-/// original cluster. So among several clusters, a name other than the host name follows the number and address.
+/// original cluster. So among several clusters, a name that differs from `hostname` is shown after the number and
+/// address, as in `server 1(10.0.2.9) named 10.0.1.9`.
 fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) -> Vec<UnlistedMembers> {
     let servers = session.cluster.servers();
     let has_several_clusters = session.clusters().len() > 1;

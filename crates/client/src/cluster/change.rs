@@ -34,9 +34,12 @@ pub trait Supervisor<O: Operation> {
     #[deprecated = "implement `dry_run_completed`"]
     fn rehearsed(&mut self, _server: &Server, _result: Result<(), &ServerError>) {}
 
-    /// Returns the later servers whose dry run is to be retried before [`failed`](Self::failed) decides about this
-    /// failure in the dry run. Their new results go to [`dry_run_completed`](Self::dry_run_completed). A supervisor
-    /// that decides about several servers at once can thus decide by their current results.
+    /// Returns the numbers of the servers on which to repeat the dry run before [`failed`](Self::failed) is asked about
+    /// this failure. By default, there are none. This method is not called in the commit.
+    ///
+    /// Failures are settled one server at a time. So while server 0 is retried, the result of server 1 is still that of
+    /// the first attempt. A supervisor that decides about both at once returns 1 here, and receives the new result in
+    /// [`dry_run_completed`](Self::dry_run_completed). Only servers that follow this one in the scope are retried.
     fn servers_to_retry_first(&mut self, _server: &Server, _error: &ServerError) -> Vec<usize> {
         Vec::new()
     }

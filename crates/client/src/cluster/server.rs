@@ -317,8 +317,8 @@ impl Server {
         }
     }
 
-    /// Returns whether a certificate was missing or rejected in the last [`Cluster::open`](super::Cluster::open): the
-    /// server's, the CA's or the client's. The server is then in limited commands mode, or counts as down.
+    /// Returns whether a certificate was missing or rejected in the last attempt to connect or reconnect: the server's
+    /// certificate, the CA's or the client's. The server is then in limited commands mode, or counts as down.
     #[must_use]
     pub fn has_certificate_error(&self) -> bool {
         self.has_certificate_error
