@@ -8,8 +8,8 @@ use testutils::process::{hsmd, kmu, run, utf8, wait_until};
 use crate::cluster;
 use crate::long_running::Application;
 
-/// Far above the failover timeouts, to allow for a loaded machine, but below the request timeout.
-const LIMIT: Duration = Duration::from_secs(25);
+/// The request timeout. Steps that take less time cannot have waited for it.
+const LIMIT: Duration = Duration::from_secs(30);
 
 fn fault(cluster: &Cluster, fault: &str) {
     run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), fault]), "").with_code(0);

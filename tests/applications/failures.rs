@@ -69,12 +69,10 @@ fn an_application_continues_while_an_hsm_is_down_and_after_it_restarts() {
     let first = cluster.run_hsm(0);
     second.kill();
     // The restarted HSM has lost the login.
-    std::thread::sleep(std::time::Duration::from_secs(3));
     sign("signed\n");
     first.kill();
     sign("not signed: ");
     let _again = cluster.run();
-    std::thread::sleep(std::time::Duration::from_secs(3));
     sign("signed\n");
     server.end().with_code(0);
 }

@@ -9,6 +9,7 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Exited, Process, assert_installed, hsmd, kmu, run, utf8, wait_until};
+use testutils::slot::unused_port;
 
 use crate::{PIN, cluster, library, on};
 
@@ -134,7 +135,7 @@ fn two_workers_of_nginx_serve_a_key_of_the_hsms() {
     needs!("curl", "engine", "nginx", "pkcs11-tool");
     let fixture = Fixture::with_key();
     fixture.certify();
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let port = unused_port();
     let dir = utf8(fixture.dir.path());
     let config = format!(
         "daemon off; worker_processes 2; pid {dir}/pid; error_log {dir}/log;
@@ -178,7 +179,6 @@ fn a_program_in_c_forks_loses_an_hsm_and_unloads_the_library() {
     host.wait_for("fork\n0\n");
     daemon.kill();
     let _daemon = cluster.run();
-    std::thread::sleep(std::time::Duration::from_secs(1));
     host.send("find\n");
     host.wait_for("find\n0\n");
     host.send("unload\n");

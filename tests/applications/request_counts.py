@@ -67,12 +67,14 @@ with sends(GenerateRandom=1):
     time.sleep(0.4)
     call("GenerateRandom", session, create_string_buffer(16), 16)
 
-# The value is read again if it follows its length late, as it may on a loaded machine.
-before = requests()
+# The value is read again if it follows its length after more than 100 ms, as it may on a loaded machine.
 for _ in range(20):
+    before = requests()
+    start = time.monotonic()
     assert length(key, A.LABEL) == len(read(key, A.LABEL))
     assert length(key, A.ID) == length(key, A.ID) == 0
-assert 40 <= (requests() - before)["InspectKey"] < 55
+    may_be_late = time.monotonic() - start >= 0.1
+    assert (requests() - before)["InspectKey"] in ((2, 3, 4) if may_be_late else (2,))
 with sends(InspectKey=5):
     read(key, A.LABEL)
     read(key, A.LABEL)

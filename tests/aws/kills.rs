@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 use std::fs;
 use std::path::PathBuf;
-use std::process;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, sleep};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use crate::client::{send, snapshot};
 use crate::console::{activate, log_in};
@@ -17,7 +16,7 @@ use crate::model::{Call, Exchange, Id, Model, Snapshot, State};
 use crate::owner::Owner;
 use crate::random_call::random_call;
 use crate::service::Service;
-use testutils::random::SeededRandom;
+use testutils::random::{SeededRandom, seed};
 use testutils::slot::unused_port;
 
 /// A service that is repeatedly killed and restarted, with a model of its account.
@@ -43,8 +42,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 #[test]
 fn interrupted_calls_are_atomic_and_ids_are_never_reused() {
     let number = |name| env::var(name).ok().map(|number| number.parse::<u64>().unwrap());
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    let seed = number("SEED").unwrap_or(u64::from(now.subsec_nanos()) ^ u64::from(process::id()));
+    let seed = seed();
     let end = Instant::now() + Duration::from_secs(number("SECONDS").unwrap_or(25));
     println!("SEED={seed}");
     let mut simulation = Simulation::start(seed);

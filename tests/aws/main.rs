@@ -21,7 +21,7 @@ use owner::Owner;
 use service::Service;
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::slot::unused_port;
+use testutils::slot::{lease_fixed_address, unused_port};
 
 #[test]
 fn boto3_drives_every_operation() {
@@ -68,6 +68,8 @@ fn terraform_finds_the_states_that_it_waits_for() {
 #[test]
 fn the_guides_recovery_runs_with_the_aws_command_line() {
     needs!("aws", "jq");
+    // The script leaves the HSMs at their default addresses, of which this is the first.
+    let _lease = lease_fixed_address("127.10.1.4:2225");
     let dir = tempfile::tempdir().unwrap();
     let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
     let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap());

@@ -2,9 +2,8 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::process;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use client::cluster::{Cluster, Dial};
@@ -21,6 +20,8 @@ use protocol::device::Member;
 use protocol::key::KeyHandle;
 use serde_json::Value;
 use tempfile::TempDir;
+use testutils::process::wait_limit;
+use testutils::slot::{unused_net, unused_port};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
@@ -36,6 +37,7 @@ pub(crate) struct Members {
     home: TempDir,
     net: Ipv4Addr,
     port: u16,
+    proxy_port: u16,
     hsms: Vec<Option<RunningHsm>>,
     traffic: Arc<Traffic>,
 }
@@ -58,13 +60,14 @@ impl Members {
     /// Starts the HSMs, and returns them with a client that is logged in as the CU alice.
     pub(crate) async fn start(nodes: u32) -> (Self, Console) {
         let (net, port) = unused_net();
+        let net = format!("{net}.0").parse().unwrap();
         let home = tempfile::tempdir().unwrap();
         let names = Names::Random;
         let vouching = CaChoice::MadeHere;
         let new = NewCluster { nodes, net, port, names, password_hash: HashCost::LEAST, vouching };
         init::cluster(&home.path().join("cluster"), &new).unwrap();
         let hsms = (0..nodes).map(|_| None).collect();
-        let mut members = Self { home, net, port, hsms, traffic: Arc::default() };
+        let mut members = Self { home, net, port, proxy_port: unused_port(), hsms, traffic: Arc::default() };
         for node in 0..nodes {
             members.start_proxy(node).await;
             members.run(node).await;
@@ -124,6 +127,21 @@ impl Members {
         TrafficCount { exchanges: take(&self.traffic.exchanges), bytes: take(&self.traffic.bytes) }
     }
 
+    /// Waits for a second in which the HSMs have had no more than their periodic exchanges. That second's traffic is
+    /// not part of the next [`count`](Self::count).
+    pub(crate) async fn wait_until_quiet(&self) {
+        let deadline = Instant::now() + wait_limit();
+        self.count();
+        loop {
+            sleep(Duration::from_secs(1)).await;
+            let count = self.count();
+            if count.exchanges <= self.hsms.len() as u64 {
+                return;
+            }
+            assert!(Instant::now() < deadline, "the HSMs stay busy: {count:?}");
+        }
+    }
+
     /// Returns the version of a key on a running HSM; `None` also if its deletion has settled.
     pub(crate) async fn version(&self, node: u32, handle: KeyHandle) -> Option<Version> {
         let engine = self.hsms[node as usize].as_ref().unwrap().engine().unwrap();
@@ -158,7 +176,7 @@ impl Members {
             if all_match {
                 return;
             }
-            assert!(start.elapsed() < Duration::from_secs(120), "it never is");
+            assert!(start.elapsed() < wait_limit(), "it never is");
             sleep(Duration::from_millis(20)).await;
         }
     }
@@ -173,7 +191,7 @@ impl Members {
 
     /// Returns a member with the address of its proxy.
     fn member(&self, node_id: u32) -> Member {
-        Member { node_id, hostname: self.address(node_id).to_string(), port: self.port + 1 }
+        Member { node_id, hostname: self.address(node_id).to_string(), port: self.proxy_port }
     }
 
     fn address(&self, node: u32) -> Ipv4Addr {
@@ -188,7 +206,7 @@ impl Members {
     }
 
     async fn start_proxy(&self, node: u32) {
-        let listener = TcpListener::bind((self.address(node), self.port + 1)).await.unwrap();
+        let listener = TcpListener::bind((self.address(node), self.proxy_port)).await.unwrap();
         let hsm = SocketAddr::from((self.address(node), self.port));
         let traffic = Arc::clone(&self.traffic);
         tokio::spawn(async move {
@@ -205,14 +223,4 @@ async fn pass(mut caller: TcpStream, hsm: SocketAddr, traffic: Arc<Traffic>) -> 
     let (to, back) = copy_bidirectional(&mut caller, &mut hsm).await.ok()?;
     traffic.bytes.fetch_add(to + back, Ordering::SeqCst);
     Some(())
-}
-
-/// Returns loopback addresses and a pair of ports that no other test uses, in this process or another.
-fn unused_net() -> (Ipv4Addr, u16) {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let process = process::id();
-    let count = COUNT.fetch_add(1, Ordering::SeqCst);
-    let port = u16::try_from(30_000 + process / 200 % 1000 * 2).unwrap();
-    let third = u8::try_from(100 + count).unwrap();
-    (Ipv4Addr::new(127, u8::try_from(16 + testutils::slot::slot()).unwrap(), third, 0), port)
 }

@@ -62,8 +62,7 @@ async fn in_a_cluster_of_32_a_key_and_its_deletion_reach_all_and_cause_few_excha
     members.wait(handle, &without, is_unknown).await;
     let forgotten = (start.elapsed(), members.count());
 
-    sleep(Duration::from_secs(1)).await;
-    members.count();
+    members.wait_until_quiet().await;
     let start = Instant::now();
     sleep(Duration::from_secs(3)).await;
     let quiet = (start.elapsed(), members.count());

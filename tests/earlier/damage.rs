@@ -107,7 +107,7 @@ fn commands_that_read_change_no_file() {
     }
 }
 
-/// `PROPTEST_RNG_SEED` repeats a run, and `PROPTEST_CASES` makes it longer.
+/// `PROPTEST_RNG_SEED` chooses other damage, and `PROPTEST_CASES` makes the run longer.
 #[test]
 fn random_damage_never_silently_returns_to_an_older_state() {
     for intact in [killed_after_a_change(), files_of("91ca691-killed"), files_of("91ca691-killed-busy")] {

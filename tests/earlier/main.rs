@@ -154,7 +154,7 @@ impl Fixture {
         let hsm = self.path(directory).join("hsm0");
         let listen = self.address().to_string();
         let daemon = Process::start(&mut hsmd(&["run", utf8(&hsm), "--listen", &listen]));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         daemon
     }
 
@@ -342,7 +342,7 @@ fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
     });
     fs::write(fixture.path("client.cfg"), client.to_string()).unwrap();
     let daemon = Process::start(&mut hsmd(&["run", utf8(&hsm)]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let found = run(kmu(&[utf8(&fixture.path("client.cfg")), "singlecmd"]).args(ALICE).arg("findKey"), "");
     assert!(found.with_code(0).stdout.contains("6, 7, 8, 10"));
     let client = fixture.path("client.cfg");

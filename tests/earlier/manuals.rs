@@ -52,6 +52,9 @@ const ADAPTATIONS: &[(&str, &str)] = &[
         "the lines below it are not compared\n",
         "the lines below it are not compared; write # before it and them\n",
     ),
+    // A busy machine may need more than two seconds for a login.
+    ("users.txt --timeout 2 login.txt", "users.txt --timeout 60 login.txt"),
+    ("users.txt\n#! options --timeout 2\n", "users.txt\n#! options --timeout 60\n"),
     // Newer releases of libp11 need this with any token.
     ("nginx -e /tmp/web/", "OPENSSL_CONF=$CHECKOUT/examples/libp11.cnf nginx -e /tmp/web/"),
 ];
@@ -80,67 +83,67 @@ PYTHONPATH=$CHECKOUT/packaging/python python3 -m pytest -p pytest_cloudhsm examp
 #[test]
 fn the_manual_of_cc0d525_works_twice() {
     let root = unpack("cc0d525");
-    play_all(root.path(), &pages(root.path()), 0, 2);
+    play_all(root.path(), &pages(root.path()), 2);
 }
 
 #[test]
 fn the_manual_of_c224223_works() {
-    play_changed("c224223", 1);
+    play_changed("c224223");
 }
 
 #[test]
 fn the_manual_of_9bece5c_works() {
-    play_changed("9bece5c", 2);
+    play_changed("9bece5c");
 }
 
 #[test]
 fn the_manual_of_b0d915c_works() {
-    play_changed("b0d915c", 4);
+    play_changed("b0d915c");
 }
 
 #[test]
 fn the_manual_of_f065bcb_works() {
-    play_changed("f065bcb", 5);
+    play_changed("f065bcb");
 }
 
 #[test]
 fn the_manual_of_5da890c_works() {
-    play_changed("5da890c", 6);
+    play_changed("5da890c");
 }
 
 #[test]
 fn the_manual_of_4185990_works() {
-    play_changed("4185990", 7);
+    play_changed("4185990");
 }
 
 #[test]
 fn the_manual_of_5e38b30_works() {
-    play_changed("5e38b30", 8);
+    play_changed("5e38b30");
 }
 
 #[test]
 fn the_manual_of_30ef4b7_works() {
-    play_changed("30ef4b7", 9);
+    play_changed("30ef4b7");
 }
 
 #[test]
 fn the_manual_of_c826233_works() {
-    play_changed("c826233", 10);
+    play_changed("c826233");
 }
 
 #[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
-    play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 3, 2);
+    play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);
 }
 
 /// Plays the pages of a release that have changed since. tests/pages runs the others.
-fn play_changed(release: &str, test: usize) {
+fn play_changed(release: &str) {
     let root = unpack(release);
     let mut pages = pages(root.path());
     let today = Page::all();
     pages.retain(|page| today.iter().all(|current| current.blocks != page.blocks));
-    play_all(root.path(), &pages, test, 1);
+    play_all(root.path(), &pages, 1);
 }
 
 fn unpack(release: &str) -> TempDir {
@@ -161,8 +164,8 @@ fn pages(root: &Path) -> Vec<Page> {
     paths.chain(["README.md".to_owned()]).map(read).collect()
 }
 
-/// Plays a few pages at a time, because they mostly wait. `test` numbers their sandboxes apart from other tests'.
-fn play_all(root: &Path, pages: &[Page], test: usize, rounds: usize) {
+/// Plays a few pages at a time, because they mostly wait.
+fn play_all(root: &Path, pages: &[Page], rounds: usize) {
     const THREADS: usize = 4;
     // tests/aws/main.rs runs today's version of the excluded script, which takes long.
     let runs = |line: &str| {
@@ -171,9 +174,9 @@ fn play_all(root: &Path, pages: &[Page], test: usize, rounds: usize) {
     let pages: Vec<_> = pages.iter().filter(|page| play::has_tools(page, runs)).collect();
     let pages = Mutex::new(pages);
     let next = || pages.lock().unwrap().pop();
-    let work = |number| {
+    let work = || {
         while let Some(page) = next() {
-            let sandbox = Sandbox::new(number);
+            let sandbox = Sandbox::new();
             let is_localized =
                 page.path == "README.md" && root.join("config/cloudhsm_mgmt_config.cfg").exists();
             let copy = is_localized.then(|| sandbox.checkout(root));
@@ -186,8 +189,8 @@ fn play_all(root: &Path, pages: &[Page], test: usize, rounds: usize) {
         }
     };
     thread::scope(|scope| {
-        for thread in 0..THREADS {
-            scope.spawn(move || work(test * THREADS + thread));
+        for _ in 0..THREADS {
+            scope.spawn(work);
         }
     });
 }

@@ -1,8 +1,10 @@
 """Logs in and reads the users, splitting what stands between two prompts as scripts do.
 
-usage: session.py CONSOLE ARGUMENTS...
+usage: TEST_WAIT_SECONDS=20 session.py CONSOLE ARGUMENTS...
 """
 
+import os
+import re
 import sys
 
 import pexpect
@@ -11,7 +13,7 @@ PROMPT = "aws-cloudhsm>"
 
 
 def main(console, arguments):
-    child = pexpect.spawn(console, arguments, encoding="utf-8", timeout=20)
+    child = pexpect.spawn(console, arguments, encoding="utf-8", timeout=int(os.environ["TEST_WAIT_SECONDS"]))
     child.delaybeforesend = None
     child.expect_exact(PROMPT)
 
@@ -19,7 +21,9 @@ def main(console, arguments):
     child.expect_exact("Enter password:")
     child.sendline("password")
     child.expect_exact(PROMPT)
-    assert child.before.split() == "loginHSM success on server 0(127.0.1.1)".split(), child.before
+    # On a busy machine, a hint may name the server that the login is waiting for.
+    output = re.sub(r"hint: Waiting for .*", "", child.before)
+    assert output.split() == "loginHSM success on server 0(127.0.1.1)".split(), child.before
 
     child.sendline("listUsers")
     child.expect_exact(PROMPT)

@@ -17,6 +17,7 @@ use hsmd::storage::settings::HashCost;
 use protocol::session::Login;
 use protocol::user::{ChangePassword, CreateUser, ListUsers, UserId, UserType};
 use protocol::{Refusal, Secret};
+use testutils::process::wait_limit;
 use testutils::servers::{REQUEST_FAULTS, SHORT_TIMEOUTS, Servers};
 use tokio::runtime::Builder;
 use tokio::time::sleep;
@@ -34,7 +35,7 @@ enum Round {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fault_in_either_round_affects_only_the_faulty_server() {
-    let cluster = faulty_cluster();
+    let cluster = Servers::start(3);
     let mut console = activate_and_log_in(&cluster).await;
     let mut users = 3;
     for fault in REQUEST_FAULTS.into_iter().filter(|fault| *fault != "dies") {
@@ -59,19 +60,20 @@ async fn create_user_with_fault(
     let context = format!("{fault:?} on server {faulty} in {round:?}");
     let request = create_user(user);
     cluster.inject(faulty, &format!("{fault} after {}", usize::from(round == Round::Commit)));
-    let start = Instant::now();
-    let dry_run = console.dry_run(&ALL_SERVERS, &request).await;
+    let dry_run = async |console: &mut Cluster| console.dry_run(&ALL_SERVERS, &request).await;
+    let commit = async |console: &mut Cluster| console.execute(&ALL_SERVERS, &request).await;
     match round {
         Round::DryRun => {
-            assert_only_faulty_failed(&dry_run, &[(); 3], faulty, fault, round, &context);
+            let responses = under_fault(console, fault, dry_run).await;
+            assert_only_faulty_failed(&responses, &[(); 3], faulty, fault, round, &context);
             log_in(console).await;
+            commit(console).await;
         }
-        Round::Commit => assert_eq!(dry_run, [Ok(()), Ok(()), Ok(())], "{context}"),
-    }
-    let committed = console.execute(&ALL_SERVERS, &request).await;
-    assert!(start.elapsed() < limit(), "{context}: {:?}", start.elapsed());
-    if round == Round::Commit {
-        assert_only_faulty_failed(&committed, &[UserId(user - 1); 3], faulty, fault, round, &context);
+        Round::Commit => {
+            assert_eq!(dry_run(console).await, [Ok(()), Ok(()), Ok(())], "{context}");
+            let responses = under_fault(console, fault, commit).await;
+            assert_only_faulty_failed(&responses, &[UserId(user - 1); 3], faulty, fault, round, &context);
+        }
     }
     log_in(console).await;
     let again = console.execute(&ALL_SERVERS, &request).await;
@@ -94,6 +96,8 @@ fn assert_only_faulty_failed<R: PartialEq + Debug>(
             assert_eq!(response.as_ref(), Ok(&good[number]), "{context}: server {number}");
             continue;
         }
+        let has_timed_out = format!("{response:?}").contains("not done within");
+        assert_eq!(has_timed_out, fault == "stalls", "{context}: {response:?}");
         match (response, round) {
             (Err(ServerError::NoAnswer(_)), Round::Commit) => {}
             (Err(ServerError::NotReached(_)), Round::DryRun) => {}
@@ -106,7 +110,7 @@ fn assert_only_faulty_failed<R: PartialEq + Debug>(
 /// The supervisor's decision about the faulty server determines which servers get the user.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_supervisor_decides_which_servers_get_a_change() {
-    let cluster = faulty_cluster();
+    let cluster = Servers::start(3);
     let mut console = activate_and_log_in(&cluster).await;
     let mut users = [2; 3];
     let faults = ["stalls", "hangs up on a call", "sends garbage", "sends another answer"];
@@ -128,7 +132,8 @@ async fn the_supervisor_decides_which_servers_get_a_change() {
                 // A new connection is not logged in, so the retry is refused, which ends the retries.
                 if matches!(failure, ServerError::Refused(_)) { Choice::LeaveOut } else { choice }
             };
-            let changed = console.change(&ALL_SERVERS, &request, &mut supervisor).await;
+            let change = async |it: &mut Cluster| it.change(&ALL_SERVERS, &request, &mut supervisor).await;
+            let changed = under_fault(&mut console, fault, change).await;
             log_in(&mut console).await;
             assert_eq!(failures[0].0, faulty, "{context}: {failures:?}");
             let others: Vec<usize> = ALL_SERVERS.into_iter().filter(|number| *number != faulty).collect();
@@ -177,7 +182,7 @@ async fn an_interrupt_ends_the_wait_and_keeps_the_responses_received() {
     let start = Instant::now();
     let raise = async {
         while pending.names(|number, _| number.to_string()) != ["1"] {
-            assert!(start.elapsed() < cluster.limits.call, "server 1 alone is never waited for");
+            assert!(start.elapsed() < wait_limit(), "server 1 alone is never waited for");
             sleep(Duration::from_millis(5)).await;
         }
         interrupt.raise();
@@ -205,7 +210,7 @@ async fn a_replaced_interrupt_does_not_cancel_requests() {
 /// Only a commit counts failed logins, but a change must be refused before any server commits it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dry_run_compares_passwords_for_changes_but_not_for_logins() {
-    let cluster = faulty_cluster();
+    let cluster = Servers::start(3);
     let mut console = activate_and_log_in(&cluster).await;
     let password = Secret::new("wrongpassword".to_owned());
     let login = Login { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None };
@@ -236,7 +241,7 @@ impl Supervisor<ListUsers> for RecordingSupervisor {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_supervisor_is_told_when_a_retry_succeeds() {
-    let cluster = faulty_cluster();
+    let cluster = Servers::start(3);
     let mut console = activate_and_log_in(&cluster).await;
     cluster.inject(1, "hangs up after 0");
     let mut supervisor = RecordingSupervisor::default();
@@ -297,11 +302,14 @@ async fn hashing_a_password_does_not_block_other_sessions() {
     logging_in.await.unwrap()[0].clone().unwrap();
 }
 
-/// Starts a cluster with short timeouts, so that faults are detected soon.
-fn faulty_cluster() -> Servers {
-    let mut cluster = Servers::start(3);
-    cluster.limits = SHORT_TIMEOUTS;
-    cluster
+/// Runs the step that meets a fault. Only a stall needs a timeout to end, so only then is the timeout short.
+async fn under_fault<T>(console: &mut Cluster, fault: &str, step: impl AsyncFnOnce(&mut Cluster) -> T) -> T {
+    if fault == "stalls" {
+        console.set_call_timeout(SHORT_TIMEOUTS.call);
+    }
+    let result = step(console).await;
+    console.set_call_timeout(wait_limit());
+    result
 }
 
 async fn activate_and_log_in(cluster: &Servers) -> Cluster {
@@ -364,9 +372,4 @@ fn describe(opened: &OpenOutcome) -> String {
         OpenOutcome::Limited(..) => "limited".to_owned(),
         OpenOutcome::Failed(reason) => reason.clone(),
     }
-}
-
-/// Returns twice the sum of the timeouts of a two-round command. The factor allows for a loaded machine.
-fn limit() -> Duration {
-    2 * (SHORT_TIMEOUTS.connect + SHORT_TIMEOUTS.handshake + SHORT_TIMEOUTS.hello + 2 * SHORT_TIMEOUTS.call)
 }

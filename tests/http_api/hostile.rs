@@ -15,7 +15,16 @@ use crate::json::request;
 use crate::service::{SHORT_LIMITS, Service};
 
 fn assert_healthy(service: &Service) {
-    assert_eq!(round_trip(service.address, &get("/health")).status, 200);
+    assert_eq!(connect_and_send(service, &get("/health")).response().unwrap().status, 200);
+}
+
+/// Opens a connection whose first bytes arrive within any timeout of the service.
+fn connect_and_send(service: &Service, bytes: &[u8]) -> Connection {
+    service.while_paused(|| {
+        let mut connection = Connection::to(service.address);
+        connection.send(bytes);
+        connection
+    })
 }
 
 #[test]
@@ -69,16 +78,12 @@ fn a_head_may_have_64_kib() {
 #[test]
 fn slow_clients_are_disconnected() {
     let service = Service::start(AccessPolicy::Everybody, SHORT_LIMITS);
-    // These exceed the connection limit, so the last ones are served only after the first have timed out.
-    let mut slow: Vec<_> = (0..6).map(|_| Connection::to(service.address)).collect();
-    for (connection, sent) in
-        slow.iter_mut().zip(["", "P", "POST / HTTP/1.1\r\n", "GET /health HTTP/1.1\r\na: b"])
-    {
-        connection.send(sent.as_bytes());
-    }
     let whole = request("DescribeClusters", "{}");
     let without_end = &whole[..whole.len() - 1];
-    slow[4].send(without_end);
+    let beginnings: [&[u8]; 6] =
+        [b"", b"P", b"POST / HTTP/1.1\r\n", b"GET /health HTTP/1.1\r\na: b", without_end, b""];
+    // These exceed the connection limit, so the last ones are served only after the first have timed out.
+    let mut slow = beginnings.map(|bytes| connect_and_send(&service, bytes));
     assert!(slow[..4].iter_mut().all(Connection::is_closed));
     assert_eq!(slow[4].response().unwrap().exception(), (408, "RequestTimeoutException".to_owned()));
     assert!(slow[5].is_closed());
@@ -144,9 +149,7 @@ fn arbitrary_bytes_get_a_response_or_a_closed_connection() {
         altered(),
     ];
     let outcome = TestRunner::new(config).run(&bytes, |bytes| {
-        let mut connection = Connection::to(service.address);
-        connection.send(&bytes);
-        if let Some(response) = connection.response() {
+        if let Some(response) = connect_and_send(&service, &bytes).response() {
             assert!((200..505).contains(&response.status));
         }
         Ok(())

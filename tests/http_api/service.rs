@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::mpsc;
 use std::time::Duration;
 
 use hsmd::storage::settings::HashCost;
@@ -13,7 +14,7 @@ use service::api::limits::Limits;
 use service::api::listener::Listener;
 use service::model::names::Region;
 use tempfile::TempDir;
-use tokio::runtime::Runtime;
+use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -45,7 +46,7 @@ impl Service {
 
     pub(crate) fn start(entry: AccessPolicy, limits: Limits) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let runtime = Runtime::new().unwrap();
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let stop = CancellationToken::new();
         let _context = runtime.enter();
         let listening = Listener::on("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -57,6 +58,17 @@ impl Service {
         let serving = Some(runtime.spawn(listening.serve(front, stop.clone())));
         drop(_context);
         Self { address, stop, serving, account: Some(account), runtime, _dir: dir }
+    }
+
+    /// Runs `work` while the service's only worker thread is blocked. The service accepts no connection meanwhile, so
+    /// a test can connect and send before any timeout begins.
+    pub(crate) fn while_paused<T>(&self, work: impl FnOnce() -> T) -> T {
+        // Without a buffer, a send returns only when the worker has received it. The worker then waits until the
+        // sender is dropped.
+        let (sender, receiver) = mpsc::sync_channel(0);
+        self.runtime.spawn(async move { while receiver.recv().is_ok() {} });
+        sender.send(()).unwrap();
+        work()
     }
 
     /// Stops the service, and waits for the requests in flight.

@@ -8,7 +8,6 @@ use std::path::Path;
 use serde_json::Value;
 use testutils::cluster::Cluster;
 use testutils::process::{Process, hsmd, run, utf8};
-use testutils::terminal::without_status;
 
 use crate::mode::Mode;
 
@@ -67,7 +66,7 @@ fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
     let metrics = format!("{}:9225", cluster.address(0));
     let mut daemon = hsmd(&["run", utf8(&cluster.path("")), "--metrics", &metrics]);
     let daemon = Process::start(daemon.args(["--log-format", "json"]).env("RUST_LOG", "trace"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let activation = ["loginHSM PRECO admin password", "changePswd PRECO admin Canary0001", "y", "quit"];
     let mut written =
         vec![("activation".to_owned(), Mode::Pipe.run(&cluster, &activation.map(str::to_owned)).text)];
@@ -82,8 +81,7 @@ fn no_password_reaches_a_stream_a_log_a_page_or_a_file() {
         if matches!(mode, Mode::Json) {
             assert_eq!(successes_in_json(&result.text), SUCCESSES.map(|(name, count)| (name, count / 2)));
         } else {
-            let text = without_status(&result.text);
-            let done = |name| text.matches(&format!("\n{name} success on")).count();
+            let done = |name| result.text.matches(&format!("\n{name} success on")).count();
             assert_eq!(SUCCESSES.map(|(name, _)| (name, done(name))), SUCCESSES, "{mode:?}: {}", result.text);
         }
         let is_at_terminal = matches!(mode, Mode::Typed | Mode::Burst | Mode::Person);

@@ -114,12 +114,7 @@ fn start(cluster: &Cluster) -> Session {
 
 fn end(mut session: Session) -> SessionResult {
     let code = session.wait_for_end().exit_code();
-    session.wait_until(|output| LAST_LINES.iter().any(|end| output.contains(end)));
     let text = session.everything().replace("\r\n", "\n");
     let kept = session.kept("cloudhsm_mgmt_util");
     SessionResult { text, log: String::new(), kept, code: i32::try_from(code).unwrap() }
 }
-
-/// The endings of a session's last line. If no server is reachable, that line is the advice below the error. The
-/// terminal's output may still be unread when the program has exited, so a test waits for one of these endings.
-const LAST_LINES: [&str; 2] = ["disconnecting from servers, please wait...\r\n", "rewrites it\r\n"];

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Output, Stdio};
-use std::thread;
+use std::process::{Output, Stdio};
 
-use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 use testutils::environment::clean_command;
+use testutils::process::{Process, hsmd};
 use testutils::slot::unused_port;
 
 pub(crate) struct Fixture {
@@ -83,20 +82,9 @@ impl Fixture {
 
     /// Starts the cluster, and waits until it is ready.
     pub(crate) fn run(&self, dir: &str) -> Daemon {
-        let mut command = clean_command(env!("CARGO_BIN_EXE_hsmd"));
-        command.args(["run", dir]).current_dir(self.dir.path()).stderr(Stdio::piped());
-        let mut child = command.spawn().unwrap();
-        let mut log = BufReader::new(child.stderr.take().unwrap());
-        let mut line = String::new();
-        let mut seen = String::new();
-        while !line.contains("ready") {
-            line.clear();
-            assert!(log.read_line(&mut line).unwrap() > 0, "no daemon: {seen}");
-            seen.push_str(&line);
-        }
-        // Drain the log, so that the daemon never blocks on it.
-        thread::spawn(move || log.read_to_end(&mut Vec::new()));
-        Daemon(child)
+        let daemon = Process::start(hsmd(&["run", dir]).current_dir(self.dir.path()));
+        daemon.wait_until_ready();
+        Daemon(daemon)
     }
 
     /// Runs the console, and returns its output after and before the first prompt.
@@ -137,11 +125,11 @@ fn succeeded(output: &Output) -> String {
 }
 
 /// A running `hsmd`. Dropping it stops it.
-pub(crate) struct Daemon(Child);
+pub(crate) struct Daemon(Process);
 
 impl Drop for Daemon {
     fn drop(&mut self) {
-        kill_process(Pid::from_child(&self.0), Signal::TERM).unwrap();
-        self.0.wait().unwrap();
+        self.0.signal("-TERM");
+        self.0.wait();
     }
 }

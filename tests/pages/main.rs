@@ -116,8 +116,8 @@ type Check = (&'static str, fn(&[Page]));
 
 fn main() {
     let pages = Page::all();
-    let runnable = pages.iter().enumerate().filter(|(_, page)| !page.blocks.is_empty());
-    let mut trials: Vec<_> = runnable.map(|(number, page)| page_trial(number, page.clone())).collect();
+    let runnable = pages.iter().filter(|page| !page.blocks.is_empty());
+    let mut trials: Vec<_> = runnable.map(|page| page_trial(page.clone())).collect();
     let checks: [Check; 8] = [
         ("every exception is needed", every_exception_is_needed),
         ("links lead somewhere", links_lead_somewhere),
@@ -138,13 +138,13 @@ fn main() {
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }
 
-fn page_trial(number: usize, page: Page) -> Trial {
+fn page_trial(page: Page) -> Trial {
     Trial::test(page.path.clone(), move || {
         let runs = |line: &str| NOT_RUN.iter().all(|(except, _)| *except != line);
         if !play::has_tools(&page, runs) {
             return Ok(());
         }
-        let sandbox = play::Sandbox::new(number);
+        let sandbox = play::Sandbox::new();
         // The README starts a cluster in the checkout, where its reader may have one already.
         let copy = (page.path == "README.md").then(|| sandbox.checkout(Path::new(".")));
         let printed = sandbox.play(&page, copy.as_ref().map_or(Path::new("."), TempDir::path), runs)?;

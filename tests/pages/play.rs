@@ -8,6 +8,7 @@ use cloudhsm::transcript::diff;
 use cloudhsm::transcript::markdown::as_shown;
 use tempfile::TempDir;
 use testutils::environment::clean_command;
+use testutils::slot::{unused_net, unused_port};
 
 use super::console::FUNCTIONS;
 use super::page::Page;
@@ -80,22 +81,20 @@ fn end(block: usize) -> String {
     format!("--- end of block {block} ---\n")
 }
 
-/// Returns a number that no other page gets, in this process or one started soon after.
-fn sandbox_number(page: usize) -> u32 {
-    std::process::id().wrapping_mul(64).wrapping_add(u32::try_from(page).unwrap()) % 6000
-}
-
 /// The directory and addresses that replace those of the documentation.
 pub(crate) struct Sandbox {
     directory: TempDir,
     home: String,
-    number: u32,
+    /// The substitutes for the networks 127.0.0 to 127.0.7.
+    nets: [String; 8],
+    service_port: u16,
 }
 
 impl Sandbox {
-    pub(crate) fn new(page: usize) -> Self {
+    pub(crate) fn new() -> Self {
         let directory = tempfile::tempdir().unwrap();
-        Self { home: directory.path().display().to_string(), directory, number: sandbox_number(page) }
+        let nets = std::array::from_fn(|_| unused_net().0);
+        Self { home: directory.path().display().to_string(), directory, nets, service_port: unused_port() }
     }
 
     /// Returns a copy of a checkout's examples and console configuration, which names this sandbox's addresses.
@@ -149,7 +148,7 @@ impl Sandbox {
         }
         localized = localized.replace("--metrics ", "--metrics 127.0.0.1:9225 ");
         // The service picks its HSMs' addresses itself, so only a port keeps them apart from other tests'.
-        let service = format!("hsmd service --port {} --dir ", 10000 + self.number);
+        let service = format!("hsmd service --port {} --dir ", self.service_port);
         localized = localized.replace("hsmd service --dir ", &service);
         for (documented, own) in self.nets() {
             localized = localized.replace(&documented, &own);
@@ -173,9 +172,7 @@ impl Sandbox {
     }
 
     fn nets(&self) -> impl Iterator<Item = (String, String)> {
-        let high = 16 + self.number / 30;
-        let low = self.number % 30 * 8;
-        (0..8).map(move |net| (format!("127.0.{net}."), format!("127.{high}.{}.", low + net)))
+        self.nets.iter().enumerate().map(|(number, own)| (format!("127.0.{number}."), format!("{own}.")))
     }
 }
 

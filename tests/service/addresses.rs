@@ -1,19 +1,20 @@
 //! The addresses and ports of HSMs, and on-demand backups.
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::Ipv4Addr;
 
 use protocol::user::UserType;
 use serde_json::json;
 use service::account::Ports;
 use service::account::operation::Operation;
 use service::model::names::ClusterId;
-use testutils::slot::unused_port;
+use testutils::slot::unused_ports;
+use testutils::socket::listen;
 
 use crate::account::{Fixture, PASSWORD, login, send};
 
 /// Returns a port range for the HSMs, and its first port.
 fn ports() -> (u16, Option<Ports>) {
-    let first = unused_port();
+    let first = unused_ports(3);
     (first, Some(Ports::parse(&format!("{first}-{}", first + 2)).unwrap()))
 }
 
@@ -41,7 +42,7 @@ async fn an_hsm_is_reached_through_a_port_of_all_interfaces() {
     }
     // Deleting the HSM frees the port.
     fixture.call(Operation::DeleteHsm, json!({"ClusterId": id, "HsmId": hsm["HsmId"]})).await;
-    let other = TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).unwrap();
+    let other = listen((Ipv4Addr::UNSPECIFIED, port));
     let zone = json!({"ClusterId": id, "AvailabilityZone": "us-east-1a", "IpAddress": hsm["EniIp"]});
     let (kind, reason) = fixture.refusal(Operation::CreateHsm, zone.clone()).await;
     assert_eq!(kind, "CloudHsmServiceException");

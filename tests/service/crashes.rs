@@ -1,21 +1,20 @@
 //! HSMs crash at random times, also during a call.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use protocol::user::UserType;
 use serde_json::{Value, json};
 use service::account::operation::Operation;
 use service::error::ApiError;
 use service::model::names::{ClusterId, HsmId};
-use testutils::random::SeededRandom;
+use testutils::random::{SeededRandom, seed};
 use tokio::time::sleep;
 
 use crate::account::{EAST, Fixture, PASSWORD, login, send};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn crashed_hsms_restart_with_their_data() {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    let seed = std::env::var("SEED").map_or(now.subsec_nanos().into(), |seed| seed.parse().unwrap());
+    let seed = seed();
     let fixture = Fixture::open().await;
     let mut random = SeededRandom::new(seed, "crashes");
     let cluster = fixture.active_cluster().await;

@@ -1,11 +1,11 @@
 //! Operations that take time at AWS, tested by advancing the clock.
 
-use std::net::TcpListener;
 use std::time::Duration;
 
 use hsmd::engine::clock::Clock;
 use serde_json::json;
 use service::account::operation::Operation;
+use testutils::socket::listen;
 use tokio::time::sleep;
 
 use crate::account::Fixture;
@@ -116,7 +116,7 @@ async fn an_hsm_whose_address_is_in_use_reports_it_and_recovers() {
     let hsm = fixture.new_hsm(&id, "us-east-1a").await;
     fixture.account.take().unwrap().close().await;
     let address = format!("{}:{}", hsm["EniIp"].as_str().unwrap(), fixture.port);
-    let other = TcpListener::bind(&address).unwrap();
+    let other = listen(&address);
     fixture.reopen().await;
     let description = fixture.cluster(&id).await["Hsms"][0].clone();
     assert_eq!(description["State"], "DEGRADED");

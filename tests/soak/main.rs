@@ -42,6 +42,7 @@ use std::time::Duration;
 use clap::Parser;
 use libtest_mimic::Trial;
 use testutils::environment::clean_command;
+use testutils::random::seed;
 
 use context::Scale;
 
@@ -51,7 +52,7 @@ struct Options {
     #[arg(long, default_value_t = 12)]
     seconds: u64,
     /// Chooses commands and faults.
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, default_value_t = seed())]
     seed: u64,
     #[command(flatten)]
     arguments: libtest_mimic::Arguments,

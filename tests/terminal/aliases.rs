@@ -1,14 +1,14 @@
 //! Conventions from other consoles that people expect to work.
 
 use cloudhsm::cmu::COMMANDS;
-use testutils::terminal::{Session, console, without_wait_hint};
+use testutils::terminal::{Session, console};
 
 use crate::cluster::Cluster;
 use crate::operator::Operator;
 
 /// Returns the output of a line, without its echo.
 fn printed(operator: &mut Operator, line: &str) -> String {
-    without_wait_hint(operator.attempt(line).split_once('\n').unwrap().1)
+    operator.attempt(line).split_once('\n').unwrap().1.to_owned()
 }
 
 #[test]

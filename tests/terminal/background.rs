@@ -1,10 +1,10 @@
 //! A program that reads nothing from its terminal leaves it alone, so it runs in the background and beside others.
 
 use std::fs;
-use std::net::TcpListener;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{PROMPT, assert_installed, poll, program_path, quoted, utf8};
+use testutils::socket::listen;
 use testutils::terminal::{Session, console_line};
 
 /// Returns shell commands that contact the cluster, and need no input.
@@ -59,13 +59,13 @@ fn a_command_that_waits_for_a_server_has_changed_no_mode_and_takes_no_input() {
     for number in 0..commands(&Cluster::new(1)).len() {
         let cluster = Cluster::new(1);
         let command = commands(&cluster).remove(number);
-        let server = TcpListener::bind((cluster.address(0), cluster.port)).unwrap();
+        let server = listen((cluster.address(0), cluster.port));
         server.set_nonblocking(true).unwrap();
         let mut session = shell(&format!("set +m; {command}; read line; echo \"got $line.\""));
         let connection = poll(|| server.accept().ok()).expect(&command);
         session.assert_modes_restored();
         session.send("ahead\r");
-        drop((connection, server));
+        drop((server, connection));
         session.wait_for("got ahead.");
     }
 }

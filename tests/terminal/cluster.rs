@@ -63,7 +63,7 @@ impl Cluster {
             .stderr(fs::File::create(&log).unwrap())
             .spawn()
             .unwrap();
-        wait_for_text(&log, "ready");
+        wait_for_text(&log, ": ready\n");
         daemon
     }
 

@@ -45,6 +45,7 @@ fn ctrl_c_stops_a_copy_after_the_current_batch_and_a_second_run_copies_the_rest(
     let [_, name] = cluster.names();
     session.send("server 0\rsyncHSM 1\r");
     session.wait_for("continue(y/n)?");
+    session.show_wait_notices();
     cluster.signal(1, "-STOP");
     session.send("y\r");
     session.wait_for(&format!("0 of {KEYS} copies"));

@@ -1,9 +1,10 @@
 //! Features that are enabled only for a person, who is recognized by pressing an editing key.
 
 use testutils::process::PROMPT;
-use testutils::terminal::{Session, console, without_wait_hint};
+use testutils::terminal::{Session, console};
 
 use crate::cluster::Cluster;
+use crate::tools::CONSOLE;
 use crate::{LEFT, LOGIN};
 
 /// Starts a session, and presses an editing key.
@@ -83,6 +84,7 @@ fn a_slow_command_names_the_servers_that_it_waits_for() {
     let cluster = Cluster::run(3);
     let mut session = person(&cluster.console(), &[]);
     let [_, one, two] = cluster.names();
+    session.show_wait_notices();
     (1..3).for_each(|node| cluster.signal(node, "-STOP"));
     session.send("listUsers\r");
     session.wait_for(&format!(" s for server 1({one}), server 2({two})"));
@@ -100,6 +102,17 @@ fn a_slow_command_names_the_servers_that_it_waits_for() {
     cluster.signal(2, "-CONT");
 }
 
+/// All other tests rely on this when the machine is busy.
+#[test]
+fn apart_from_its_wait_notices_a_slow_command_prints_the_same() {
+    for mode in ["auto", "full"] {
+        let mut session = CONSOLE.start(mode);
+        let quick = CONSOLE.enter(&mut session, "listUsers");
+        CONSOLE.enter(&mut session, "#! server 0 is slow by 2500 ms");
+        assert_eq!(CONSOLE.enter(&mut session, "listUsers"), quick, "{mode}");
+    }
+}
+
 /// A program's lines, including blank ones, wait for their prompts.
 #[test]
 fn a_program_gets_no_status_line_and_typeahead_is_kept() {
@@ -107,6 +120,8 @@ fn a_program_gets_no_status_line_and_typeahead_is_kept() {
     let mut program = Session::start(&cluster.console(), "xterm");
     program.wait_for(PROMPT);
     let mut person = person(&cluster.console(), &[]);
+    person.show_wait_notices();
+    program.show_wait_notices();
     cluster.signal(0, "-STOP");
     program.send("listUsers\r\r");
     program.wait_for("listUsers\r\n");
@@ -115,8 +130,9 @@ fn a_program_gets_no_status_line_and_typeahead_is_kept() {
     person.wait_for("Waiting ");
     person.send(&format!("{LOGIN}\r"));
     cluster.signal(0, "-CONT");
-    let listed = without_wait_hint(&program.wait_for(PROMPT));
-    assert!(listed.starts_with("Users on server 0("), "{listed}");
+    let listed = program.wait_for(PROMPT);
+    let first_line = listed.lines().find(|line| !line.starts_with("hint: Waiting for ")).unwrap();
+    assert!(first_line.starts_with("Users on server 0("), "{listed}");
     assert_eq!(program.wait_for(PROMPT), "\r\n");
     person.wait_for(LOGIN);
     person.wait_for("Enter password: ");

@@ -74,6 +74,7 @@ fn the_status_line_names_the_pending_nodes() {
     let mut session = at_prompt(&cluster);
     session.send("x\x7f\x03");
     session.wait_for("\r\n");
+    session.show_wait_notices();
     cluster.signal(1, "-STOP");
     session.send("listUsers\r");
     let [_, one] = cluster.names();

@@ -57,7 +57,7 @@ use cluster::Cluster;
 use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{PROMPT, assert_installed};
-use testutils::terminal::{Session, console, console_line, without_status};
+use testutils::terminal::{Session, console, console_line};
 
 const UP: &str = "\x1b[A";
 const LEFT: &str = "\x1b[D";
@@ -234,7 +234,7 @@ fn a_line_typed_after_an_editing_key_is_not_lost() {
     assert!(!edited.contains(&format!("{PROMPT}\r\n{PROMPT}")), "{edited:?}");
     session.wait_for("Enter password:");
     session.send("password\rlistUsers\r");
-    assert_eq!(without_status(&session.wait_for(LOGGED_IN)).trim(), "");
+    assert_eq!(session.wait_for(LOGGED_IN).trim(), "");
     session.wait_for(PROMPT);
     // With line editing, the state is drawn before the next prompt.
     let listed = session.wait_for(PROMPT);
@@ -292,6 +292,7 @@ fn ctrl_c_ends_the_waiting_for_a_server_that_does_not_answer() {
     session.send("x\x7f");
     session.wait_for_row(PROMPT);
     let [_, one] = cluster.names();
+    session.show_wait_notices();
     cluster.signal(1, "-STOP");
     session.send("listUsers\r");
     // Only a person gets the status line, which shows that the other server has responded.
@@ -316,6 +317,7 @@ fn waiting_for_a_password_file_can_be_interrupted() {
     let pipe = dir.path().join("pipe");
     assert!(clean_command("mkfifo").arg(&pipe).status().unwrap().success());
     let mut session = Session::at_prompt();
+    session.show_wait_notices();
     session.send(&format!("x\x7floginHSM PRECO admin -file {}\r", pipe.display()));
     session.wait_for("Waiting 1 s for ");
     session.send("\x03");

@@ -231,6 +231,7 @@ fn ctrl_c_at_the_end_of_a_failed_command_drops_the_paste_as_a_key_or_as_a_signal
 #[test]
 fn a_sigint_from_another_process_drops_the_unread_part_of_a_paste() {
     let mut session = CONSOLE.start("auto");
+    session.show_wait_notices();
     session.send("\x1b[200~#! server 1 hangs\rlistUsers\r");
     session.wait_for("Waiting ");
     session.signal("-INT");
@@ -244,7 +245,7 @@ fn a_sigint_from_another_process_drops_the_unread_part_of_a_paste() {
 fn a_pasted_control_character_is_no_key_and_a_last_line_waits_for_enter() {
     let mut session = CONSOLE.start("full");
     session.paste("info\rlistU\t\x15\x04");
-    session.wait_for_row("aws-cloudhsm>listU");
+    session.wait_for_row("aws-cloudhsm>listU [<word>]");
     session.skip();
     assert!(CONSOLE.enter(&mut session, "").contains("app_user"));
 }

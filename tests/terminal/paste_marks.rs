@@ -1,7 +1,7 @@
 //! In a job of a shell, an interactive session asks the terminal to mark pastes, so that even the first one is safe.
 
 use testutils::process::{PROMPT, assert_installed, send_signal};
-use testutils::terminal::{Session, console_line, without_wait_hint};
+use testutils::terminal::{Session, console_line};
 
 use crate::paste::assert_stops;
 use crate::tools::{KEYS, TOOLS, Tool};
@@ -35,7 +35,7 @@ fn a_script_in_a_shell_runs_whole_between_the_two_sequences() {
             session.send(&format!("server 7\r{prompted_login}\rpassword1\r{list}\r{end}"));
             session.wait_for(MARKS_OFF);
             session.wait_for_end();
-            let all = without_wait_hint(&session.everything());
+            let all = session.everything();
             let between = all.strip_prefix(MARKS_ON).and_then(|rest| rest.strip_suffix(MARKS_OFF));
             assert!(
                 between.is_some_and(|text| text.contains("app_user") && !text.contains('\x1b')),

@@ -2,7 +2,7 @@
 
 use testutils::environment::clean_command;
 use testutils::process::PROMPT;
-use testutils::terminal::{Session, console, without_wait_hint};
+use testutils::terminal::{Session, console};
 
 /// Pastes four lines, and returns the output of each.
 fn paste(variables: &[(&str, &str)]) -> [String; 4] {
@@ -11,7 +11,7 @@ fn paste(variables: &[(&str, &str)]) -> [String; 4] {
     ["loginHSM PRECO admin wrong123", "getKeyInfo 6", "listUsers nobody", "loginHSM PRECO admin password"]
         .map(|line| {
             session.send(&format!("{line}\r"));
-            without_wait_hint(&session.wait_for(PROMPT))
+            session.wait_for(PROMPT)
         })
 }
 

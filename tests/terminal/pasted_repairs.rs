@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::family::{Family, PASSWORDS, USERS, histories};
 use testutils::process::{PROMPT, assert_installed, program_path, quoted, utf8};
-use testutils::terminal::{Session, without_status};
+use testutils::terminal::Session;
 
 use crate::operator::has_failed;
 
@@ -119,7 +119,7 @@ impl Person {
                 let (output, prompt) = self.session.wait_for_any(&PROMPTS);
                 // The last row has only the state, or the beginning of the prompt.
                 let rows = output.rsplit_once('\n').unwrap_or_default().0;
-                text.push_str(&(without_status(rows).replace('\r', "") + "\n"));
+                text.push_str(&(rows.replace('\r', "") + "\n"));
                 assert!(!text.contains("The paste stops here"), "{text}");
                 let answer = match prompt {
                     "(y/n)?" => "y",

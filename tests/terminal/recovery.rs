@@ -4,7 +4,7 @@
 
 use std::{env, thread};
 
-use testutils::random::SeededRandom;
+use testutils::random::{SeededRandom, seed};
 
 use crate::operator::{Operator, Output, PASSWORD, has_failed, suggested_commands};
 
@@ -24,7 +24,7 @@ const FAULTS: [&str; 8] = [
 
 #[test]
 fn following_the_advice_leads_to_equal_hsms() {
-    let seeds = env::var("RECOVERY_SEEDS").unwrap_or_else(|_| "1..4".to_owned());
+    let seeds = env::var("RECOVERY_SEEDS").unwrap_or_else(|_| format!("{}..{}", seed(), seed() + 3));
     let (first, end) = seeds.split_once("..").unwrap();
     for seed in first.parse().unwrap()..end.parse().unwrap() {
         let thread =
@@ -45,7 +45,8 @@ impl Scenario {
         let setup = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/clone_setup.txt");
         let program = env!("CARGO_BIN_EXE_cloudhsm_mgmt_util");
         let arguments = [program, "--dev", &SERVERS.to_string(), "--setup", setup, "--timeout", "4"];
-        let operator = Operator::start(&arguments.map(str::to_owned));
+        let mut operator = Operator::start(&arguments.map(str::to_owned));
+        operator.session.show_wait_notices();
         Self { operator, random: SeededRandom::new(seed, "operator"), faulty: 0 }
     }
 

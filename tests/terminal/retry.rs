@@ -136,6 +136,7 @@ fn a_hung_server_is_named_and_no_interrupt_costs_another_its_login() {
     let cluster = Cluster::populated(3);
     let [_, hung, _] = cluster.names();
     let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
+    operator.session.show_wait_notices();
     cluster.signal(1, "-STOP");
     // The first command waits for a response, and the others for a new connection.
     for line in [

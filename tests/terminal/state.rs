@@ -1,7 +1,6 @@
 //! With line editing, the login and the servers that are down stand beside the prompt until the line ends.
 
 use testutils::process::PROMPT;
-use testutils::terminal::without_status;
 
 use crate::LEFT;
 use crate::tools::{CLI, CONSOLE, KEYS, TOOLS};
@@ -107,7 +106,7 @@ fn outside_a_shell_the_state_needs_an_editing_key_or_a_marked_paste() {
             session.send("# slowly");
             session.wait_for("\x1b[K");
             tool.enter(&mut session, "");
-            let listed = without_status(&tool.enter(&mut session, tool.list));
+            let listed = tool.enter(&mut session, tool.list);
             assert!(!listed.contains('\x1b'), "{listed:?}");
             assert!(!["[admin(", "[alice("].iter().any(|state| session.everything().contains(state)));
             session.send(typed);

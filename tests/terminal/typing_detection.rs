@@ -26,9 +26,10 @@ fn in_a_shell() -> Session {
 #[test]
 fn typing_by_hand_gets_the_first_table_fitted() {
     let mut session = in_a_shell();
-    session.type_by_hand("listUsers");
+    session.press_by_hand("listUsers");
+    // The console waits only a second for the reply, so the reply is sent ahead.
+    session.send(&format!("\r{STATUS_REPLY}"));
     session.wait_for(STATUS_QUERY);
-    session.send(STATUS_REPLY);
     let listed = session.wait_for(PROMPT);
     assert!(listed.contains(FITTED_HEADER), "{listed:?}");
 }

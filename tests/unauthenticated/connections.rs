@@ -113,12 +113,17 @@ async fn a_session_with_an_incomplete_request_is_closed() {
 async fn protocol_violations_are_logged() {
     let cluster = Cluster::new(1);
     let daemon = cluster.run();
-    drop(raw(&cluster).await);
+    let mut abrupt = raw(&cluster).await;
+    let (tcp, _) = abrupt.get_mut().get_mut();
+    tcp.shutdown().await.unwrap();
+    assert!(abrupt.next().await.is_none(), "the HSM closes its side too");
+
     let mut anonymous = raw(&cluster).await;
     write_bytes(&mut anonymous, &u32::MAX.to_be_bytes()).await;
     daemon.wait_for_log("frame size too big");
-    daemon.wait_until_asleep();
-    assert_eq!(daemon.log().matches("connection ended").count(), 1, "{}", daemon.log());
+    daemon.signal("-TERM");
+    let log = daemon.end().with_code(0).stderr;
+    assert_eq!(log.matches("connection ended").count(), 1, "{log}");
 }
 
 fn with_limits(without_login: Value, max_connections: u32) -> (Cluster, testutils::process::Process) {

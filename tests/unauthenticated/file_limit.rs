@@ -18,7 +18,7 @@ async fn connections_to_one_hsm_do_not_exhaust_the_descriptors_of_the_others() {
     }
     let cluster = Cluster::activated(3);
     let daemon = Process::start(&mut hsmd_with_ulimit(&cluster, "-Sn 1024"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     assert!(daemon.log().contains("raised the limit on open files"), "{}", daemon.log());
     // These connections stay below the limit, so none is evicted.
     let mut anonymous = Vec::new();
@@ -50,7 +50,7 @@ fn an_insufficient_hard_limit_is_reported_with_numbers() {
 fn a_low_hard_limit_reduces_the_connection_limit() {
     let cluster = Cluster::new(3);
     let daemon = Process::start(&mut hsmd_with_ulimit(&cluster, "-n 1024"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     for number in ["each HSM takes 304 connections at most", "raise it to 2812"] {
         assert!(daemon.log().contains(number), "{}", daemon.log());
     }

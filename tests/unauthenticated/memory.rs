@@ -1,12 +1,14 @@
 //! Passwords do not stay in the memory of a running program.
 
 use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::os::unix::process::CommandExt;
 
 use rustix::process::geteuid;
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Process, hsmd, inspectable_hsmd, utf8};
+use testutils::process::{Process, hsmd, inspectable_hsmd, utf8, wait_until};
 use testutils::tools::skip;
 
 const PASSWORDS: [&str; 4] = [CO_PASSWORD, "canaryalice1", "canarybob2", "canarywrong3"];
@@ -20,15 +22,16 @@ const UNREADABLE: &str = "this system does not allow reading a child's memory";
 fn the_daemon_keeps_no_password_after_a_session() {
     let cluster = Cluster::activated(1);
     let Some(mut command) = inspectable_hsmd(&["run", utf8(&cluster.path(""))]) else { return };
-    let daemon = Process::start(&mut command);
-    daemon.wait_for_log("ready");
+    let metrics = format!("{}:9225", cluster.address(0));
+    let daemon = Process::start(command.args(["--metrics", &metrics]));
+    daemon.wait_until_ready();
     cluster
         .play(&format!(
             "loginHSM CO admin {}\ncreateUser CU alice {}\ny\nchangePswd CU alice {}\ny\nlogoutHSM\nloginHSM CU alice {}\n",
             PASSWORDS[0], PASSWORDS[1], PASSWORDS[2], PASSWORDS[3]
         ))
         .with_code(1);
-    daemon.wait_until_asleep();
+    wait_until(|| has_no_connections(&metrics));
     let Some(memory) = memory(&daemon) else { return skip(UNREADABLE) };
     assert!(count(&memory, b"Argon2") > 0 || count(&memory, b"argon2id") > 0, "it is not the memory of hsmd");
     let copies = PASSWORDS.map(|password| count(&memory, password.as_bytes()));
@@ -68,7 +71,7 @@ fn the_daemon_disables_core_dumps_and_is_not_dumpable() {
         command.gid(65534);
     }
     let daemon = Process::start(&mut command);
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
 
     let limits = fs::read_to_string(format!("/proc/{}/limits", daemon.id())).unwrap();
     let core_limit = limits.lines().find_map(|line| line.strip_prefix("Max core file size")).unwrap();
@@ -76,6 +79,15 @@ fn the_daemon_disables_core_dumps_and_is_not_dumpable() {
     // The kernel assigns the files of a process that is not dumpable to root.
     let memory = fs::metadata(format!("/proc/{}/mem", daemon.id())).unwrap();
     assert_eq!((memory.uid(), memory.gid()), (0, 0));
+}
+
+/// Returns whether the metrics at this address show that the HSM has finished with all of its connections.
+fn has_no_connections(metrics: &str) -> bool {
+    let mut stream = TcpStream::connect(metrics).unwrap();
+    stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: hsmd\r\n\r\n").unwrap();
+    let mut page = String::new();
+    stream.read_to_string(&mut page).unwrap();
+    page.lines().any(|line| line.starts_with("hsmd_connections{") && line.ends_with(" 0"))
 }
 
 /// Returns the non-empty writable pages of a process, or `None` if its memory cannot be read.

@@ -46,7 +46,13 @@ for row in "${!waiting[@]}"; do
 done
 
 # A daemon outlives its reader.
-cloudhsm_client "$config" >&4 &
+touch client.log
+RUST_LOG=debug cloudhsm_client "$config" >&4 2>client.log &
 expect 1 'No space left on device' 'cloudhsm_client "$config" >/dev/full'
-expect 0 '' 'sleep 1; kill $!'
+# The daemon prints after it has polled each of the two HSMs, so a third poll shows that it has survived that.
+until [ "$(grep -c operation=ListMembers client.log)" -ge 3 ]; do
+    kill -0 $!
+    sleep 0.1
+done
+kill $!
 wait $!

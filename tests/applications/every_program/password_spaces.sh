@@ -8,7 +8,7 @@ changes+=(
     'officer "changePswd CU app -fd 7" y 7<password'
     'printf "%s\n" "$PASSWORD" "$PASSWORD" | admin user change-password --username app --role crypto-user'
 )
-creations+=('officer "createUser CU u$RANDOM -hpswd" "$PASSWORD" "$PASSWORD" y')
+creations+=('officer "createUser CU u$(next_number) -hpswd" "$PASSWORD" "$PASSWORD" y')
 logins+=(
     'printf "%s\n" "loginHSM CU app -hpswd" "$PASSWORD" | cloudhsm_mgmt_util "$config"'
     'cloudhsm_mgmt_util "$config" -c "loginHSM CU app -file password"'

@@ -17,8 +17,8 @@ changes=(
 )
 # Command lines that create a user with it.
 creations=(
-    'officer "createUser CU u$RANDOM -env PASSWORD" y'
-    'admin user create --username u$RANDOM --role crypto-user --password "$PASSWORD"'
+    'officer "createUser CU u$(next_number) -env PASSWORD" y'
+    'admin user create --username u$(next_number) --role crypto-user --password "$PASSWORD"'
     'hsmd exec --setup <(echo createUser CU app -env PASSWORD) -- true'
     'cloudhsm_mgmt_util record --dev 1 <(echo "#! setup createUser CU app -env PASSWORD"; echo listUsers)'
 )

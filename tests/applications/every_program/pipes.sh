@@ -7,7 +7,7 @@ kmu sign -f data -k 8 -m 17 -out signature >/dev/null
 kmu wrapKey -k 8 -w 6 -out wrapped >/dev/null
 kmu exportPubKey -k 7 -out public.pem >/dev/null
 cloudhsm-cli quorum token-sign generate --service registration --token cli.token >/dev/null
-sign() { cloudhsm_mgmt_util sign --out "signed$RANDOM" "$@"; }
+sign() { cloudhsm_mgmt_util sign --out "signed$(next_number)" "$@"; }
 verify=(--key-filter key-reference=0x7 --hash-function sha256)
 cloudhsm-cli crypto sign ecdsa --key-filter key-reference=0x8 --hash-function sha256 --data-path data |
     jq -r .data.signature | base64 -d >cli.signature

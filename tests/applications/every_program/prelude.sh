@@ -10,6 +10,9 @@ cmu() { printf '%s\n' 'loginHSM CU app password1' "$@" | cloudhsm_mgmt_util "$co
 kmu() { key_mgmt_util "$config" singlecmd loginHSM -u CU -s app -p password1 "$@"; }
 p11() { pkcs11-tool --module "$LIBRARY" "$@"; }
 
+# Prints 1, then 2, and so on. The count is in a file, because the callers are subshells.
+next_number() { echo >>numbers && wc -l <numbers; }
+
 # Creates the AES keys 6 and 9, and the EC key pair 7 and 8.
 create_keys() {
     kmu genSymKey -t 31 -s 32 -l aes >/dev/null

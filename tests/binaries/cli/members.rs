@@ -49,7 +49,7 @@ fn a_clone_at_the_address_of_a_member_is_not_taken_for_it() {
     run(&mut hsmd(&["backup", utf8(&fixture.cluster.path("hsm0")), "--out", utf8(&backup)]), "").with_code(0);
     let clone = Cluster::clone_of(&backup, 1);
     let daemon = Process::start(&mut hsmd(&["run", utf8(&clone.path("hsm0")), "--listen", &address]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let error = fixture.expect_error(ADMIN, &words("user delete --username bob --role crypto-user"));
     assert!(error.contains("of another cluster is at this address"), "{error}");
 }

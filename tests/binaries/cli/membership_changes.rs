@@ -81,7 +81,7 @@ fn a_removed_hsm_that_comes_back_is_no_member() {
     fs::write(cluster.path("cloudhsm-pkcs11.cfg"), old_config).unwrap();
     let start = |name| {
         let daemon = Process::start(&mut hsmd(&["run", utf8(&cluster.path(name))]));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         daemon
     };
     let unaware = start("elsewhere");

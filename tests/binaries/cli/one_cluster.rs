@@ -27,7 +27,7 @@ fn sister_of(cluster: &Cluster) -> Cluster {
 fn run_at(cluster: &Cluster, host: &str, port: u16) -> Process {
     let address = format!("{host}:{port}");
     let daemon = Process::start(&mut hsmd(&["run", utf8(&cluster.path("hsm0")), "--listen", &address]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     daemon
 }
 

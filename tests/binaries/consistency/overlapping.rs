@@ -4,7 +4,6 @@
 
 use std::path::Path;
 use std::thread;
-use std::time::Duration;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::commit_relay::CommitRelay;
@@ -61,7 +60,8 @@ fn no_copy_undoes_a_change_whose_commit_is_under_way() {
         let stage = Stage::new();
         let (relay, changing, copying) = stage.overlap(change, copy);
         relay.wait_for_extraction();
-        thread::sleep(Duration::from_millis(200));
+        // An HSM that did not hold back the extraction would respond to it before it has served a whole new session.
+        stage.cluster.play("listUsers\n").with_code(0);
         relay.release();
 
         changing.end().with_code(0);

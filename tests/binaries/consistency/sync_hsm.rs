@@ -7,7 +7,8 @@ use hsm::FIRST_INDEX;
 use protocol::compare::PAGE;
 use testutils::bulk_keys::generate_keys;
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Exited, Process, hsmd, run, utf8, wait_until};
+use testutils::commit_relay::CommitRelay;
+use testutils::process::{Exited, Process, console, hsmd, run, utf8, wait_until};
 
 /// Enough keys for two batches.
 const KEYS: usize = 1000;
@@ -31,7 +32,7 @@ fn start_with_keys(keys: usize) -> (Cluster, Process, Process) {
 fn run_hsm(cluster: &Cluster, node: u32) -> Process {
     let dir = cluster.path(&format!("hsm{node}"));
     let daemon = Process::start(hsmd(&["run", utf8(&dir)]).env("RUST_LOG", "debug"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     daemon
 }
 
@@ -84,15 +85,15 @@ fn keys_on_destination(cluster: &Cluster) -> usize {
 
 #[test]
 fn a_console_that_is_killed_is_run_again() {
-    let (cluster, source, destination) = start_with_keys(KEYS);
-    let mut console = about_to_copy(&cluster);
-    destination.signal("-STOP");
-    console.send("y\n");
-    // While the first batch waits at the destination, the source has delivered the second.
+    let (cluster, source, _destination) = start_with_keys(KEYS);
+    let relay = CommitRelay::to(&cluster, 1);
+    let mut console = Process::start(&mut console(&[utf8(&relay.config)]));
+    console.send(&format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\nsyncHSM 1\ny\n"));
+    relay.wait_for_commit();
+    // While the first batch waits in the relay, the source delivers the second.
     wait_until(|| calls(&source, "ExtractKeys") >= 2);
-    console.wait_until_asleep();
     console.kill();
-    destination.signal("-CONT");
+    relay.release();
     // The batch in flight is committed, although nobody receives the response.
     wait_until(|| copied(&cluster) > 0);
     let present = keys_on_destination(&cluster);

@@ -9,7 +9,7 @@ use std::thread;
 use serde_json::Value;
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
 use testutils::environment::clean_command;
-use testutils::process::{PROMPT, Process, console, hsmd, kmu, utf8, wait_until};
+use testutils::process::{PROMPT, Process, console, kmu, utf8, wait_until};
 
 /// A TCP proxy in front of a server, which can drop the console's requests.
 #[derive(Clone, Default)]
@@ -99,33 +99,27 @@ fn forward(mut from: TcpStream, mut to: TcpStream, may_pass: impl Fn() -> bool) 
 const NO_RESPONSE: &str =
     "HSM CLUSTER ERROR: No answer from the server; it may or may not have done this (interrupted)";
 
-/// Starts the cluster with every request logged.
-fn run_with_debug_log(cluster: &Cluster) -> Process {
-    let daemon = Process::start(hsmd(&["run", utf8(&cluster.path(""))]).env("RUST_LOG", "debug"));
-    daemon.wait_for_log("ready");
-    daemon
+/// Starts a console that logs every response.
+fn with_debug_log(cluster: &Cluster, options: &[&str]) -> Process {
+    Process::start(console(options).arg(cluster.config()).env("RUST_LOG", "debug"))
 }
 
-/// Waits for the two dry runs and one commit, and until the console has received the commit's response.
-fn wait_until_changed(daemon: &Process, console: &Process) {
-    wait_until(|| daemon.log().matches("call=\"CreateUser\"").count() == 3);
-    // The response is sent right after it is logged, and read immediately.
-    daemon.wait_until_asleep();
-    console.wait_until_asleep();
-}
+/// The line of that log which shows that the console has received server 0's response to the commit.
+const COMMITTED: &str = r#"server=0 operation=CreateUser round="commit" outcome=ok"#;
 
 #[test]
 fn an_interrupted_change_is_reported() {
     let cluster = Cluster::activated(2);
-    let daemon = run_with_debug_log(&cluster);
+    let _daemon = cluster.run();
     let proxy = Proxy::before(&cluster, 1);
-    let mut console = cluster.logged_in();
+    let mut console = with_debug_log(&cluster, &[]);
+    console.send(&format!("loginHSM CO admin {CO_PASSWORD}\n"));
     console.send("createUser CU alice crypto12\n");
     console.wait_for("continue(y/n)?");
     proxy.drop_after_next_request();
     console.send("y\nlistUsers\n");
     proxy.wait_until_dropped();
-    wait_until_changed(&daemon, &console);
+    console.wait_for_log(COMMITTED);
     console.signal("-TERM");
     console.wait_for("Creating User alice(CU) on 2 nodes\n");
     let message = console.wait_for("disconnecting from servers, please wait...\n");
@@ -195,16 +189,15 @@ fn an_unknown_outcome_is_not_reported_as_no_change() {
 #[test]
 fn an_interrupted_change_is_reported_in_json() {
     let cluster = Cluster::activated(2);
-    let daemon = run_with_debug_log(&cluster);
+    let _daemon = cluster.run();
     let proxy = Proxy::before(&cluster, 1);
-    let config = cluster.config();
-    let mut session = Process::start(&mut console(&[utf8(&config), "--yes", "--output", "json"]));
+    let mut session = with_debug_log(&cluster, &["--yes", "--output", "json"]);
     session.send(&format!("loginHSM CO admin {CO_PASSWORD}\n"));
     session.wait_for("}\n");
     proxy.drop_after_next_request();
     session.send("createUser CU alice crypto12\nlistUsers\n");
     proxy.wait_until_dropped();
-    wait_until_changed(&daemon, &session);
+    session.wait_for_log(COMMITTED);
     session.signal("-TERM");
     let output = session.wait();
     assert_eq!((output.code, output.signal), (None, Some(15)));

@@ -63,7 +63,7 @@ fn cluster_init_prints_the_steps_to_a_first_session() {
     let config = open.strip_prefix("cloudhsm_mgmt_util ").unwrap();
     let serve: Vec<&str> = serve.split(' ').collect();
     let daemon = Process::start(&mut hsmd(&serve[1..]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let commands = format!("{log_in}\n{}\ny\n", activate.replace("<new password>", "officer123"));
     let output = run(&mut console(&[config]), &commands).with_code(0).stdout;
     assert!(output.contains("changePswd success on server 0"), "{output}");
@@ -137,7 +137,7 @@ fn init_creates_one_hsm_with_its_own_config() {
     let listen = format!("{net}.1:{port}");
     run(&mut hsmd(&["init", utf8(&dir), "--listen", &listen, "--node-id", "7"]), "").with_code(0);
     let daemon = Process::start(&mut hsmd(&["run", utf8(&dir)]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let config = dir.join("cloudhsm_mgmt_util.cfg");
     let output = run(&mut console(&[utf8(&config)]), "listUsers\n").with_code(0);
     assert_eq!(listed_users(&output.stdout), [["1 PRECO admin", "2 AU app_user"]]);

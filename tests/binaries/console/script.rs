@@ -2,11 +2,12 @@
 
 use std::fs;
 
+use rustix::fs::{Mode, OFlags};
 use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::process::{Exited, Process, console, run, utf8};
+use testutils::process::{Exited, Process, console, poll, run, utf8};
 
 /// A password that must not appear in any output.
 const CANARY: &str = "canary-password-77";
@@ -134,7 +135,7 @@ fn an_open_file_gives_one_password_after_the_other() {
     assert!(session.stdout.contains(error), "{}", session.stdout);
 }
 
-/// A pipe may never get a writer.
+/// A pipe's writer may never send anything.
 #[test]
 fn waiting_for_a_password_can_be_interrupted() {
     let cluster = Cluster::new(1);
@@ -145,7 +146,9 @@ fn waiting_for_a_password_can_be_interrupted() {
     let login = format!("loginHSM PRECO admin -file {}", utf8(&pipe));
     let mut console = Process::start(&mut console(&[utf8(&config), "-c", &login]));
     console.wait_for(&format!("{login}\n"));
-    console.wait_until_asleep();
+    // Opening a pipe in this way succeeds only once the console is waiting at the other end.
+    let flags = OFlags::WRONLY | OFlags::NONBLOCK | OFlags::CLOEXEC;
+    let _writer = poll(|| rustix::fs::open(&pipe, flags, Mode::empty()).ok()).unwrap();
     console.signal("-TERM");
     assert_eq!(
         console.wait_for(".\n"),

@@ -132,7 +132,7 @@ fn without_third_number(address: &str) -> String {
 fn without_the_ca_certificate_commands_are_limited_until_it_is_there() {
     let cluster = Cluster::new(1);
     let daemon = Process::start(hsmd(&["run", utf8(&cluster.path(""))]).env("RUST_LOG", "debug"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     fs::rename(cluster.path("customerCA.crt"), cluster.path("aside")).unwrap();
     let failure = format!(
         "Error: partition owner certificate doesn't exist at given path.\n\

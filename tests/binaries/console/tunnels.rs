@@ -3,12 +3,17 @@
 use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::thread;
 
 use serde_json::json;
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::family::Family;
-use testutils::process::{Exited, PROMPT, Process, cli, console, hsmd, kmu, program_path, run, utf8};
+use testutils::process::{
+    Exited, PROMPT, Process, cli, console, hsmd, kmu, program_path, run, utf8, wait_limit,
+};
 use testutils::raw_client::socket_address;
+use testutils::socket::listen;
 use testutils::tunnel::Tunnel;
 
 const LOGIN: &str = "loginHSM CO admin officer123";
@@ -61,7 +66,9 @@ fn the_key_tool_refuses_every_mix_up_and_names_the_cause() {
 
         for hsms in [later, [0, 1]] {
             tunnels.reopen(&hsms);
-            session.send(&format!("{KMU_LOGIN}\ngenSymKey -t 31 -s 32 -l both -min_srv 2 -timeout 1\n"));
+            let timeout = if hsms == [0, 1] { wait_limit().as_secs() } else { 1 };
+            session
+                .send(&format!("{KMU_LOGIN}\ngenSymKey -t 31 -s 32 -l both -min_srv 2 -timeout {timeout}\n"));
             let output = session.wait_for(KMU_PROMPT) + &session.wait_for(KMU_PROMPT);
             assert_eq!(output.contains("Symmetric Key Created"), hsms == [0, 1], "{hsms:?}: {output}");
         }
@@ -73,6 +80,19 @@ fn the_key_tool_refuses_every_mix_up_and_names_the_cause() {
             assert_eq!(log.lines().any(is_cause), hsm != server, "{later:?}: {log}");
         }
     }
+}
+
+/// Under `cargo test`, other tests start processes all the time, and each has a copy of the listener until its `exec`.
+#[test]
+fn a_tunnel_reopens_while_another_thread_starts_processes() {
+    let target = listen("127.0.0.1:0");
+    let address = target.local_addr().unwrap();
+    let mut tunnel = Tunnel::to(address);
+    let reopening = thread::spawn(move || (0..2000).for_each(|_| tunnel.reopen(address)));
+    while !reopening.is_finished() {
+        clean_command("true").status().unwrap();
+    }
+    reopening.join().unwrap();
 }
 
 #[test]

@@ -121,7 +121,7 @@ fn an_unauthenticated_server_is_not_queried_for_members() {
     let cluster = Cluster::new(2);
     edit_servers(&cluster, |servers| servers.truncate(1));
     let daemon = Process::start(hsmd(&["run", utf8(&cluster.path(""))]).env("RUST_LOG", "debug"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     assert!(cluster.play("quit\n").with_code(0).stderr.contains("lacks"));
     daemon.wait_for_log("call=\"ListMembers\"");
     assert_eq!(daemon.log().matches("call=\"ListMembers\"").count(), 1, "{}", daemon.log());

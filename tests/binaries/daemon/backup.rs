@@ -33,7 +33,7 @@ fn run_clone(cluster: &Cluster, file: &Path, nodes: &str) -> (PathBuf, Process) 
     let mut init = hsmd(&["cluster", "init", "--from-backup", utf8(file), "--nodes", nodes]);
     run(init.args(["--net", &net, "--port", &port, "--dir", utf8(&dir)]), "").with_code(0);
     let daemon = Process::start(&mut hsmd(&["run", utf8(&dir)]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     (dir, daemon)
 }
 

@@ -13,7 +13,7 @@ fn every_line_is_a_json_object() {
     let cluster = Cluster::new(1);
     let dir = cluster.path("");
     let daemon = Process::start(hsmd(&["run", utf8(&dir), "--log-format", "json"]).env("RUST_LOG", "debug"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     TcpStream::connect((cluster.address(0), cluster.port)).unwrap().write_all(b"no TLS\n\n\"").unwrap();
     daemon.wait_for_log("TLS handshake failed");
     cluster.play("listUsers\n").with_code(0);
@@ -74,7 +74,7 @@ fn the_default_format_is_text() {
     for arguments in [&[][..], &["--log-format", "text"]] {
         let dir = cluster.path("");
         let daemon = Process::start(&mut hsmd(&[&["run", utf8(&dir)], arguments].concat()));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         daemon.signal("-TERM");
         let log = daemon.end().with_code(0).stderr;
         assert!(log.lines().all(|line| line.contains(" INFO ")), "{log}");

@@ -86,7 +86,7 @@ fn a_missing_manager_does_not_stop_the_daemon() {
     let manager = ServiceManager::new();
     std::fs::remove_file(manager.home.path().join("notify")).unwrap();
     let daemon = manager.start(&cluster, None);
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     assert!(daemon.log().contains("cannot notify the service manager"), "{}", daemon.log());
     daemon.signal("-TERM");
     daemon.end().with_code(0);

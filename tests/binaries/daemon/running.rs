@@ -6,6 +6,7 @@ use std::net::TcpStream;
 use testutils::cluster::{Cluster, listed_users};
 use testutils::environment::clean_command;
 use testutils::process::{Exited, Process, hsmd, run, utf8};
+use testutils::socket::listen;
 
 #[test]
 fn a_second_daemon_on_the_same_directory_is_refused() {
@@ -21,12 +22,21 @@ fn a_second_daemon_on_the_same_directory_is_refused() {
 fn an_occupied_port_is_named_and_the_rest_of_the_cluster_does_not_run_either() {
     let cluster = Cluster::new(2);
     let last = format!("{}:{}", cluster.address(1), cluster.port);
-    let occupant = std::net::TcpListener::bind(&last).unwrap();
+    let occupant = listen(&last);
     let failure = run(&mut hsmd(&["run", utf8(&cluster.path(""))]), "").with_code(1);
     let reason = format!("cannot listen on {last}: Address already in use");
     assert!(failure.stderr.contains(&reason), "{}", failure.stderr);
     drop(occupant);
     let _daemon = cluster.run();
+}
+
+/// The error "Address already in use" contains the word "ready".
+#[test]
+#[should_panic(expected = "hsmd is not ready")]
+fn no_test_takes_a_daemon_that_cannot_listen_for_ready() {
+    let cluster = Cluster::new(1);
+    let _occupant = listen((cluster.address(0), cluster.port));
+    cluster.run();
 }
 
 #[test]
@@ -36,7 +46,7 @@ fn listen_applies_only_to_a_single_hsm() {
     let all = run(&mut hsmd(&["run", utf8(&cluster.path("")), "--listen", &elsewhere]), "").with_code(1);
     assert!(all.stderr.contains("--listen is for one HSM, this is a cluster of 2"), "{}", all.stderr);
     let one = Process::start(&mut hsmd(&["run", utf8(&cluster.path("hsm1")), "--listen", &elsewhere]));
-    one.wait_for_log("ready");
+    one.wait_until_ready();
     assert!(one.log().contains(&elsewhere), "{}", one.log());
     assert!(TcpStream::connect(&elsewhere).is_ok());
 }
@@ -127,7 +137,7 @@ fn run_with_files(cluster: &Cluster, limit: u32) -> Process {
 fn a_low_file_limit_reduces_the_connection_limit() {
     let cluster = Cluster::new(2);
     let daemon = run_with_files(&cluster, 200);
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     assert!(daemon.log().contains("each HSM takes 52 connections at most"), "{}", daemon.log());
     let anonymous: Vec<_> =
         (0..60).map(|_| TcpStream::connect((cluster.address(0), cluster.port)).unwrap()).collect();

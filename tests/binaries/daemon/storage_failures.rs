@@ -23,7 +23,7 @@ pub(crate) fn limit_file_size(daemon: &Process, size: Option<u64>) {
 pub(crate) fn start_ignoring_sigxfsz(arguments: &[&str]) -> Process {
     let ignoring = ["-c", "trap '' XFSZ; exec \"$@\"", "-", env!("CARGO_BIN_EXE_hsmd")];
     let daemon = Process::start(clean_command("sh").args(ignoring).args(arguments));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     daemon
 }
 
@@ -115,7 +115,7 @@ fn no_change_is_acknowledged_that_is_only_in_the_page_cache() {
             let mut command = hsmd(&["run", utf8(&cluster.path(""))]);
             let daemon =
                 Process::start(command.envs([("LD_PRELOAD", &shim), ("FAILING", &failing), ("DISK", &disk)]));
-            daemon.wait_for_log("ready");
+            daemon.wait_until_ready();
             (daemon, cluster.logged_in())
         };
         let (mut daemon, mut console) = start();

@@ -2,7 +2,7 @@
 //! Also runs the recipe of docs/scripts.md, which is one of them.
 
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -274,8 +274,10 @@ impl Job {
             fs::create_dir(self.path(directory)).unwrap();
         }
         for (name, script) in [("bin/sudo", SUDO), ("bin/service", SERVICE)] {
-            fs::write(self.path(name), script).unwrap();
-            fs::set_permissions(self.path(name), fs::Permissions::from_mode(0o755)).unwrap();
+            // A file cannot be executed while it is open for writing. If this process wrote the script, a child that
+            // another test is starting could keep it open.
+            let install = r#"cat >"$0" && chmod 755 "$0""#;
+            run(clean_command("sh").args(["-c", install]).arg(self.path(name)), script).with_code(0);
         }
         fs::write(self.path("path"), format!("{}\n", self.path("bin").display())).unwrap();
         self.shell = vec!["unshare", "--map-root-user", "--mount", "--net", "bash", "-ec", ISOLATED];

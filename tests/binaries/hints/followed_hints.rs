@@ -155,7 +155,7 @@ fn stopped_hsms_are_started_by_the_first_advice_of_every_tool() {
         advice = run(&mut tool, "").stderr;
         let start = format!("exec {}", between(&advice, "`", "`"));
         let daemon = Process::start(shell(&start, Path::new("/")).env("RUST_LOG", "info"));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         assert_eq!(run(&mut tool, "").with_code(0).stderr, "");
     }
     let _daemon = cluster.run();

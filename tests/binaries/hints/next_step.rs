@@ -16,7 +16,7 @@ fn an_uninitialized_cluster_suggests_its_initialization() {
     let init = ["cluster", "init", "--csr", "--nodes", "1", "--net", &net, "--port", &port];
     run(hsmd(&init).args(["--dir", utf8(&dir)]), "").with_code(0);
     let daemon = testutils::process::Process::start(hsmd(&["run", utf8(&dir)]).env("RUST_LOG", "info"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let config = dir.join("cloudhsm_mgmt_util.cfg");
     for command in ["loginHSM PRECO admin password\n", "enable_e2e\n"] {
         let output = run(&mut console(&[utf8(&config)]), command).with_code(1);

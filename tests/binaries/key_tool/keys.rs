@@ -3,12 +3,13 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 use testutils::cluster::{CO_PASSWORD, Cluster, use_fast_password_hash};
 use testutils::environment::{clean_command, without_installation};
-use testutils::process::{Exited, PROMPT, Process, assert_installed, console, kmu, program_path, run, utf8};
+use testutils::process::{
+    Exited, PROMPT, Process, assert_installed, console, kmu, program_path, run, utf8, wait_limit,
+};
 
 use crate::daemon::certificates::openssl;
 
@@ -278,15 +279,14 @@ fn a_timeout_bounds_the_wait_for_a_server_that_is_stopped() {
     let first = cluster.run_hsm(0);
     let second = cluster.run_hsm(1);
     cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto12\ny\n")).with_code(0);
-    let mut tool = Process::start(&mut kmu(&[utf8(&cluster.config())]));
+    // If the command's `-timeout` had no effect, the request would outlast the test's wait.
+    let request_timeout = (2 * wait_limit().as_secs()).to_string();
+    let mut tool = Process::start(&mut kmu(&[utf8(&cluster.config()), "--timeout", &request_timeout]));
     tool.send("loginHSM -u CU -s alice -p crypto12\n");
     tool.wait_for("Node id 1 and err state 0x00000000");
     second.signal("-STOP");
-    let start = Instant::now();
     tool.send("genSymKey -t 31 -s 32 -l some -min_srv 2 -timeout 2\n");
     tool.wait_for("Rolling back");
-    // Without `-timeout`, the wait would be the request timeout of 30 seconds.
-    assert!(start.elapsed() < Duration::from_secs(20), "{:?}", start.elapsed());
     second.signal("-CONT");
     let output = tool.end().with_code(1);
     assert!(output.stdout.contains("Couldn't verify key sync on 2 servers"), "{}", output.stdout);

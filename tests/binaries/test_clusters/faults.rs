@@ -5,7 +5,7 @@ use std::process::Command;
 
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
 use testutils::environment::clean_command;
-use testutils::process::{Exited, Process, cli, console, hsmd, kmu, run, utf8, wait_until};
+use testutils::process::{Exited, Process, cli, console, hsmd, kmu, run, utf8, wait_limit, wait_until};
 
 #[test]
 fn a_development_cluster_injects_and_announces_faults() {
@@ -59,7 +59,7 @@ fn hsmd_run_injects_faults() {
     let dir = cluster.path("");
     let faults = ["--fault", "server 1 dies after 0", "--fault", "server 0 clock +1 day"];
     let daemon = Process::start(&mut hsmd(&[&["run", utf8(&dir)][..], &faults].concat()));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     assert!(daemon.log().contains("Injected fault: server 1 dies after 0"), "{}", daemon.log());
     let output = cluster.play("listUsers\n").with_code(4);
     assert_eq!(listed_users(&output.stdout), [["1 CO admin", "2 AU app_user"]]);
@@ -125,8 +125,9 @@ fn run_tool(start: &str, tool: &Command, arguments: &str, input: &str) -> Exited
 fn every_fault_has_its_effect(start: &str) {
     for (faults, effect) in EFFECTS {
         let directives: String = faults.split("; ").map(|fault| format!("#! server 1 {fault}\n")).collect();
-        let output =
-            run_tool(start, &console(&[]), "--timeout 2", &format!("{directives}listUsers\nlistUsers\n"));
+        let timeout = if effect.ends_with("within 2s") { 2 } else { wait_limit().as_secs() };
+        let script = format!("{directives}listUsers\nlistUsers\n");
+        let output = run_tool(start, &console(&[]), &format!("--timeout {timeout}"), &script);
         assert!(output.stdout.contains(effect), "{faults}: {}{}", output.stdout, output.stderr);
         assert!(!output.stderr.contains("ignored"), "{faults}: {}", output.stderr);
         // A server that trickles prints what a healthy one does.
@@ -196,7 +197,7 @@ fn hsmd_fault_tells_whether_a_fault_has_fired() {
     let directory = cluster.path("");
     let trickles = "server 1 trickles after 1";
     let daemon = Process::start(&mut hsmd(&["run", utf8(&directory), "--fault", trickles]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let fault = |words: &[&str]| run(hsmd(&["fault", "--dir", utf8(&directory)]).args(words), "");
     let has_not_fired = |spec, reason| {
         let error = fault(&["--fired", spec]).with_code(1).stderr;
@@ -226,7 +227,7 @@ fn keys_replicate_beside_a_fault_unless_replication_is_off() {
     let directory = cluster.path("");
     let start = |options: &[&str]| {
         let daemon = Process::start(&mut hsmd(&[&["run", utf8(&directory)], options].concat()));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         daemon
     };
     let stop = |daemon: Process| {

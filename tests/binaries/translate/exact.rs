@@ -1,7 +1,7 @@
 //! A translation with exit code 0 has the same effect as the old script. Both run completely, with the real programs.
 
 use testutils::needs;
-use testutils::process::hsmd;
+use testutils::process::{hsmd, wait_limit};
 
 use super::{CMU, Case, KMU};
 
@@ -118,11 +118,12 @@ fn line_ends_make_no_difference() {
 #[test]
 fn straight_line_expect() {
     needs!("jq", "expect");
-    let old = "#!/usr/bin/expect -f\nset timeout 9\nset name [lindex $argv 0]\nspawn cloudhsm_mgmt_util $env(CLOUDHSM_CONSOLE_CONFIG)\n\
-        expect \"aws-cloudhsm>\"; send \"loginHSM CO admin password1\\r\";\nexpect -timeout 9 -re {aws-cloudhsm> ?}\n\
+    let old = "#!/usr/bin/expect -f\nset timeout LIMIT\nset name [lindex $argv 0]\nspawn cloudhsm_mgmt_util $env(CLOUDHSM_CONSOLE_CONFIG)\n\
+        expect \"aws-cloudhsm>\"; send \"loginHSM CO admin password1\\r\";\nexpect -timeout LIMIT -re {aws-cloudhsm> ?}\n\
         send -- \"createUser CU $name -hpswd\\r\"\nexpect \"password:\"\nsend \"a\\\"b\\$cdefgh\\r\"\nexpect \"password:\"\n\
         send \"a\\\"b\\$cdefgh\\r\"\nexpect \"(y/n)?\"\nsend \"y\\r\"\nexpect \">\"\nsend \"quit\\r\"\nexpect eof\n";
-    let case = Case::new(old).with(&[("CU_1_PASSWORD", "a\"b$cdefgh")]);
+    let old = old.replace("LIMIT", &wait_limit().as_secs().to_string());
+    let case = Case::new(&old).with(&[("CU_1_PASSWORD", "a\"b$cdefgh")]);
     let pins = ["carl:a\"b$cdefgh".to_owned()];
     let new = case.cluster_after(&case.translate(&[]).with_code(0).stdout, &["carl"], &pins);
     assert_eq!(new, case.cluster_after("expect old carl", &[], &pins));

@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 use testutils::needs;
+use testutils::random::seed;
 
 use super::{CMU, Case, KMU};
 
@@ -113,16 +114,15 @@ impl Runbook {
     }
 }
 
-/// `TRANSLATE_SEED` chooses other runbooks.
+/// `SEED` chooses other runbooks.
 #[test]
 fn exit_code_0_implies_equal_clusters() {
     needs!("jq");
-    let seed = std::env::var("TRANSLATE_SEED").map_or(1, |seed| seed.parse().unwrap());
     let config = Config {
         cases: 12,
         max_shrink_iters: 20,
         failure_persistence: None,
-        rng_seed: RngSeed::Fixed(seed),
+        rng_seed: RngSeed::Fixed(seed()),
         ..Config::default()
     };
     let translated = Cell::new(0);

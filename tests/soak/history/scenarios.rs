@@ -7,6 +7,7 @@ use client::cluster::{Choice, Cluster, Dial, PreparedRequest, Server, ServerErro
 use client::interrupt::Interrupt;
 use client::{Connection, Error};
 use files::config::Config;
+use hsmd::provisioning::backup::Backup;
 use libtest_mimic::Trial;
 use protocol::Secret;
 use protocol::key::FindKeys;
@@ -196,8 +197,10 @@ fn old_copy(testbed: &Testbed) {
             .err()
             .is_none_or(|error| error.is_gone())
     });
-    // Rounds of replication, after which the deletion's version is dropped; a restart empties the memory, too.
-    sleep(Duration::from_secs(5));
+    // Each HSM drops the deletion's version once all HSMs have seen it. The restart then empties their memory, too.
+    for node in &testbed.nodes {
+        wait_until(|| Backup::of(&node.directory()).unwrap().hsm.version(deleted.key.handle).is_none());
+    }
     testbed.nodes.iter().for_each(|node| node.end("-KILL"));
     assert!(run(clean_command("cp").args([&copy, &store])));
     testbed.nodes.iter().for_each(crate::nodes::Node::start_again);
@@ -217,6 +220,8 @@ fn closed_sessions(testbed: &Testbed) {
         if was_down {
             node.start_again();
         }
+        // A resumed login states its age, so the time that its request takes makes the login seem more recent. This
+        // pause keeps the login clearly older than the closing. There is no event to wait for.
         sleep(Duration::from_secs(1));
         testbed
             .cluster

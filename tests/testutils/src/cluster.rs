@@ -2,14 +2,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process;
-use std::sync::atomic::{AtomicU32, Ordering};
 
 use hsmd::storage::settings::HashCost;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::process::{Exited, PROMPT, Process, console, hsmd, run, utf8};
+pub use crate::slot::unused_net;
 
 /// The password of `admin` once a cluster is activated.
 pub const CO_PASSWORD: &str = "officer123";
@@ -195,7 +194,7 @@ impl Cluster {
 
     fn run_in(&self, directory: &str) -> Process {
         let daemon = Process::start(&mut hsmd(&["run", utf8(&self.path(directory))]));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         daemon
     }
 }
@@ -227,16 +226,6 @@ pub fn edit_servers(cluster: &Cluster, change: impl FnOnce(&mut Vec<Value>)) {
     let mut config: Value = serde_json::from_slice(&fs::read(cluster.config()).unwrap()).unwrap();
     change(config["servers"].as_array_mut().unwrap());
     fs::write(cluster.config(), config.to_string()).unwrap();
-}
-
-/// Returns a loopback /24 network and a port that no other test uses, in this process or another.
-pub fn unused_net() -> (String, u16) {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let process = process::id();
-    let count = COUNT.fetch_add(1, Ordering::Relaxed);
-    // After 256 networks, the same ones are reused with another port.
-    let port = u16::try_from(10_000 + (process / 200 + count / 256 * 1000) % 20_000).unwrap();
-    (format!("127.{}.{}", 16 + crate::slot::slot(), count % 256), port)
 }
 
 fn user(line: &str) -> Option<String> {

@@ -21,9 +21,9 @@ use crate::older_hsm::acceptor;
 use crate::raw_client::socket_address;
 use crate::wait::wait_until;
 
-/// A relay to the first HSM of a cluster. Dropping it closes its connections.
+/// A relay to one HSM of a cluster. Dropping it closes its connections.
 pub struct CommitRelay {
-    /// The console's configuration of the cluster, with the relay as server 0.
+    /// The console's configuration of the cluster, with the relay in place of that HSM.
     pub config: PathBuf,
     state: watch::Sender<State>,
     _runtime: Runtime,
@@ -39,20 +39,25 @@ enum State {
 }
 
 impl CommitRelay {
+    /// Starts a relay to the first HSM.
     pub fn start(cluster: &Cluster) -> Self {
+        Self::to(cluster, 0)
+    }
+
+    pub fn to(cluster: &Cluster, node: u32) -> Self {
         let runtime = Runtime::new().unwrap();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
 
         let mut servers = cluster.servers();
-        servers[0]["hostname"] = json!("127.0.0.1");
-        servers[0]["port"] = json!(listener.local_addr().unwrap().port());
+        servers[node as usize]["hostname"] = json!("127.0.0.1");
+        servers[node as usize]["port"] = json!(listener.local_addr().unwrap().port());
         let config = cluster.path("relayed.cfg");
         fs::write(&config, json!({ "servers": servers }).to_string()).unwrap();
 
         let state = watch::Sender::new(State::Armed);
         let shared = state.clone();
-        let tls = acceptor(&cluster.path("hsm0"));
-        let hsm = socket_address(cluster, 0);
+        let tls = acceptor(&cluster.path(&format!("hsm{node}")));
+        let hsm = socket_address(cluster, node);
         runtime.spawn(async move {
             while let Ok((tcp, _)) = listener.accept().await {
                 tokio::spawn(serve(tcp, tls.clone(), hsm, shared.clone()));

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::tools::is_installed;
+use crate::wait::{LIMIT_VARIABLE, wait_limit};
 
 /// The caller's variables that are passed on. All others are dropped.
 const INHERITED: &[&str] = &[
@@ -24,9 +25,10 @@ const INHERITED: &[&str] = &[
     "NEXTEST_TEST_NAME",
     "RUST_BACKTRACE",
     "RUST_TEST_THREADS",
+    "SEED",
     "SEEDS",
     "SKIPPED_TESTS",
-    "TEST_WAIT_SECONDS",
+    "TEST_LAG_MS",
     "TRANSCRIPTS",
 ];
 
@@ -85,5 +87,8 @@ pub(crate) fn clean_variables() -> impl Iterator<Item = (OsString, OsString)> {
     let inherited = env::vars_os().filter(|(name, _)| {
         name.to_str().is_some_and(|name| INHERITED.contains(&name) || name.starts_with("CARGO_BIN_EXE_"))
     });
-    inherited.chain(FIXED.iter().map(|(name, value)| (name.into(), value.into())))
+    let fixed = FIXED.iter().map(|(name, value)| (name.into(), value.into()));
+    // Scripts take their timeouts from this variable, so it is set even if the caller has not set it.
+    let limit = (LIMIT_VARIABLE.into(), wait_limit().as_secs().to_string().into());
+    inherited.chain(fixed).chain([limit])
 }

@@ -5,6 +5,7 @@
 
 pub mod bulk_keys;
 pub mod close_relay;
+mod capture;
 pub mod cluster;
 pub mod commit_relay;
 pub mod environment;
@@ -17,7 +18,9 @@ pub mod raw_client;
 pub mod servers;
 pub mod signer;
 pub mod slot;
+pub mod socket;
 pub mod terminal;
+mod terminal_output;
 pub mod test_keys;
 pub mod tools;
 pub mod tunnel;

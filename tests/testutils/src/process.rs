@@ -2,19 +2,18 @@
 
 use std::env;
 use std::fs;
-use std::io::{Read, Write};
+use std::io::Write;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
-use std::sync::{Arc, Mutex};
-use std::thread::{self, JoinHandle};
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::capture::Capture;
 use crate::environment::clean_command;
 use crate::tools::skip;
 use crate::wait::wait_for;
-pub use crate::wait::{poll, poll_for, wait_until};
+pub use crate::wait::{poll, poll_for, wait_limit, wait_until};
 
 pub const PROMPT: &str = "aws-cloudhsm>";
 
@@ -35,12 +34,6 @@ pub struct Exited {
     pub signal: Option<i32>,
     pub stdout: String,
     pub stderr: String,
-}
-
-/// An output stream of a program, collected by a background thread.
-struct Capture {
-    bytes: Arc<Mutex<Vec<u8>>>,
-    collector: Option<JoinHandle<()>>,
 }
 
 pub fn hsmd(arguments: &[&str]) -> Command {
@@ -132,20 +125,19 @@ pub fn send_signal(process: u32, name: &str) {
     };
     kill_process(Pid::from_raw(process.cast_signed()).unwrap(), signal).unwrap();
     if signal == Signal::STOP {
-        wait_for_thread_state(process, 'T');
+        wait_until_stopped(process);
     }
 }
 
-/// Waits until every thread of a process has this state in `/proc`: `T` for stopped, or `S` for asleep.
-fn wait_for_thread_state(process: u32, state: char) {
-    // The state follows the program's name, as in `7 (hsmd) T 1 …`.
-    let pattern = format!(") {state} ");
+/// Waits until every thread of a process has the state `T` in `/proc`. The state follows the program's name, as in
+/// `7 (hsmd) T 1 …`.
+fn wait_until_stopped(process: u32) {
     wait_until(|| {
         let threads = fs::read_dir(format!("/proc/{process}/task")).unwrap();
         // A thread that has just exited has no state.
         let mut statuses =
             threads.filter_map(|thread| fs::read_to_string(thread.unwrap().path().join("stat")).ok());
-        statuses.all(|status| status.contains(&pattern))
+        statuses.all(|status| status.contains(") T "))
     });
 }
 
@@ -197,17 +189,23 @@ impl Process {
         assert!(found.is_some(), "no {text:?} in {:?}", self.log());
     }
 
+    /// Waits until `hsmd` has logged that it is ready. Fails at once if it exits instead.
+    #[track_caller]
+    pub fn wait_until_ready(&self) {
+        // The word alone would also match "Address already in use".
+        let messages = [": ready\n", r#""message":"ready""#];
+        let is_ready = || messages.iter().any(|message| self.log().contains(message));
+        wait_for("hsmd to be ready", || (is_ready() || self.stderr.is_closed()).then_some(()));
+        assert!(is_ready(), "hsmd is not ready: {}", self.log());
+    }
+
+    /// Returns all that the program has written to standard error so far.
     pub fn log(&self) -> String {
         self.stderr.contents()
     }
 
     pub fn id(&self) -> u32 {
         self.child.id()
-    }
-
-    /// Waits until all threads of the program sleep, which means that it has processed all input.
-    pub fn wait_until_asleep(&self) {
-        wait_for_thread_state(self.id(), 'S');
     }
 
     /// Sends a signal, such as `-TERM` or `-INT`.
@@ -254,31 +252,6 @@ impl Exited {
     pub fn with_code(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "stdout:\n{}\nstderr:\n{}", self.stdout, self.stderr);
         self
-    }
-}
-
-impl Capture {
-    fn collect(mut stream: impl Read + Send + 'static) -> Self {
-        let bytes = Arc::<Mutex<Vec<u8>>>::default();
-        let collected = Arc::clone(&bytes);
-        let collector = thread::spawn(move || {
-            let mut read = [0; 4096];
-            while let Ok(count @ 1..) = stream.read(&mut read) {
-                collected.lock().unwrap().extend_from_slice(&read[..count]);
-            }
-        });
-        Self { bytes, collector: Some(collector) }
-    }
-
-    fn contents(&self) -> String {
-        String::from_utf8_lossy(&self.bytes.lock().unwrap()).into_owned()
-    }
-
-    fn finish(&mut self) -> String {
-        if let Some(collector) = self.collector.take() {
-            collector.join().unwrap();
-        }
-        self.contents()
     }
 }
 

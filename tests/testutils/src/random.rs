@@ -1,7 +1,13 @@
 //! Choices that the seed makes reproducible.
 
+use std::env;
 use std::ops::Range;
 use std::time::Duration;
+
+/// Returns the seed of this run, which is 1 unless the variable `SEED` has another.
+pub fn seed() -> u64 {
+    env::var("SEED").map_or(1, |seed| seed.parse().unwrap())
+}
 
 /// SplitMix64: each actor has its own, so that none depends on when the others are scheduled.
 pub struct SeededRandom(u64);

@@ -10,7 +10,7 @@ use hsmd::faults::{self, Injector};
 use wire::Limits;
 
 use crate::cluster::Cluster;
-use crate::process::Process;
+use crate::process::{Process, wait_limit};
 
 /// The faults that apply to any request, as they are written before `after N`.
 pub const REQUEST_FAULTS: [&str; 10] = [
@@ -26,15 +26,7 @@ pub const REQUEST_FAULTS: [&str; 10] = [
     "trickles",
 ];
 
-/// Timeouts that suffice on a loaded machine, even for generating an RSA key pair.
-const LONG_TIMEOUTS: Limits = Limits {
-    connect: Duration::from_secs(10),
-    handshake: Duration::from_secs(10),
-    hello: Duration::from_secs(10),
-    call: Duration::from_secs(60),
-};
-
-/// Timeouts for a test that waits for them to expire.
+/// Timeouts for a step that waits for them to expire. Other steps should run without them.
 pub const SHORT_TIMEOUTS: Limits = Limits {
     connect: Duration::from_secs(2),
     handshake: Duration::from_secs(2),
@@ -58,7 +50,9 @@ impl Servers {
     }
 
     pub fn of(cluster: Cluster) -> Self {
-        let mut servers = Self { daemons: Vec::new(), clusters: Vec::new(), limits: LONG_TIMEOUTS };
+        let limit = wait_limit();
+        let limits = Limits { connect: limit, handshake: limit, hello: limit, call: limit };
+        let mut servers = Self { daemons: Vec::new(), clusters: Vec::new(), limits };
         servers.add(cluster);
         servers
     }

@@ -1,7 +1,7 @@
 //! The real console on a real pseudo-terminal, driven as expect and pexpect drive it.
 
-use std::fs;
-use std::io::{Read, Write};
+use std::fs::{self, File};
+use std::io::Write;
 use std::num::NonZero;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -9,23 +9,28 @@ use std::thread;
 use std::time::Duration;
 
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtyPair, PtySize, native_pty_system};
+use rustix::fs::{Mode, OFlags};
 use rustix::process::{Pid, Signal, kill_process_group};
 use rustix::termios::LocalModes;
 use tempfile::TempDir;
 
 use crate::environment::clean_variables;
 use crate::process::{PROMPT, poll_for, program_path, quoted, send_signal, utf8};
+use crate::terminal_output::{END_MARKER, TerminalOutput};
 use crate::wait::wait_for;
 
 const ROWS: NonZero<u16> = NonZero::new(24).unwrap();
 const COLUMNS: NonZero<u16> = NonZero::new(80).unwrap();
+
+/// How long a row must stay the same to count as lasting. The line editor adds to a row after a pause of 60 ms.
+const SETTLING_TIME: Duration = Duration::from_millis(100);
 
 /// A running console. Each wait consumes its output up to the match.
 pub struct Session {
     pty: PtyPair,
     child: Box<dyn Child + Send + Sync>,
     keyboard: Box<dyn Write + Send>,
-    output: Arc<Mutex<Vec<u8>>>,
+    output: Arc<Mutex<TerminalOutput>>,
     cursor: usize,
     modes_before: String,
     /// The session's `XDG_STATE_HOME`, which holds the history files.
@@ -59,9 +64,14 @@ impl Session {
         variables.iter().for_each(|(name, value)| command.env(name, value));
         let child = pty.slave.spawn_command(command).unwrap();
         let keyboard = pty.master.take_writer().unwrap();
-        let output = Arc::default();
-        collect(pty.master.try_clone_reader().unwrap(), Arc::clone(&output));
+        let output = TerminalOutput::collect(pty.master.try_clone_reader().unwrap());
         Self { pty, child, keyboard, output, cursor: 0, modes_before, state }
+    }
+
+    /// From now on, keeps the status line or hint with which a slow command names what it is waiting for. By default
+    /// those notices are removed from the output, because any command can be slow on a busy machine.
+    pub fn show_wait_notices(&mut self) {
+        self.output.lock().unwrap().shows_wait_notices = true;
     }
 
     pub fn send(&mut self, keys: &str) {
@@ -83,24 +93,24 @@ impl Session {
 
     /// Types a line as a person does: after a pause, and at an uneven rate.
     pub fn type_by_hand(&mut self, line: &str) {
+        self.press_by_hand(line);
+        self.send("\r");
+    }
+
+    /// Works like [`type_by_hand`](Self::type_by_hand), but does not press Enter.
+    pub fn press_by_hand(&mut self, keys: &str) {
         thread::sleep(Duration::from_millis(600));
-        for (key, gap) in line.chars().zip([90, 240, 120, 180].into_iter().cycle()) {
+        for (key, gap) in keys.chars().zip([90, 240, 120, 180].into_iter().cycle()) {
             self.send(&key.to_string());
             thread::sleep(Duration::from_millis(gap));
         }
-        self.send("\r");
     }
 
     /// Waits for the text and returns what came before it.
     #[track_caller]
     pub fn wait_for(&mut self, text: &str) -> String {
-        let found = wait_for(&format!("{text:?}"), || {
-            find(&self.output.lock().unwrap()[self.cursor..], text.as_bytes())
-        });
-        let Some(at) = found else { panic!("no {text:?} in {:?}", self.rest()) };
-        let end = self.cursor + at;
-        let before = String::from_utf8_lossy(&self.output.lock().unwrap()[self.cursor..end]).into_owned();
-        self.cursor = end + text.len();
+        let before = wait_for(&format!("{text:?}"), || self.consume(text));
+        let Some(before) = before else { panic!("no {text:?} in {:?}", self.rest()) };
         before
     }
 
@@ -124,7 +134,7 @@ impl Session {
 
     /// Skips the output so far. The line editor redraws its prompt, so earlier output would match again.
     pub fn skip(&mut self) {
-        self.cursor = self.output.lock().unwrap().len();
+        self.cursor = self.output.lock().unwrap().bytes.len();
     }
 
     /// Sends text as a terminal with bracketed paste does.
@@ -140,21 +150,20 @@ impl Session {
     /// Waits until the cursor's row has this text, and this state at its right end.
     #[track_caller]
     pub fn wait_for_state(&self, text: &str, state: &str) {
-        let found = wait_for(&format!("the row {text:?} with the state {state:?}"), || {
-            (self.row_and_state() == (text.to_owned(), state.to_owned())).then_some(())
-        });
+        let is_shown = || self.row_and_state() == (text.to_owned(), state.to_owned());
         assert!(
-            found.is_some(),
+            wait_until_lasting(&format!("the row {text:?} with the state {state:?}"), is_shown),
             "{:?}, not {text:?} and {state:?}, in {:?}",
             self.row_and_state(),
             self.screen()
         );
     }
 
-    /// Waits until the cursor's row on the emulated screen equals the text, apart from the state.
+    /// Waits until the cursor's row on the emulated screen equals the text, apart from the state. The row must last,
+    /// so include the arguments that the line editor suggests after a pause.
     #[track_caller]
     pub fn wait_for_row(&self, text: &str) {
-        if wait_for(&format!("the row {text:?}"), || (self.row() == text).then_some(())).is_none() {
+        if !wait_until_lasting(&format!("the row {text:?}"), || self.row() == text) {
             panic!("the row is {:?}, not {text:?}, in {:?}", self.row(), self.screen());
         }
     }
@@ -166,14 +175,12 @@ impl Session {
 
     /// Returns whether the text appears within the time limit, and consumes it if so.
     pub fn has_within(&mut self, limit: Duration, text: &str) -> bool {
-        let found = poll_for(limit, || find(&self.output.lock().unwrap()[self.cursor..], text.as_bytes()));
-        self.cursor += found.map_or(0, |at| at + text.len());
-        found.is_some()
+        poll_for(limit, || self.consume(text)).is_some()
     }
 
     /// Returns all output since the start.
     pub fn everything(&self) -> String {
-        String::from_utf8_lossy(&self.output.lock().unwrap()).into_owned()
+        String::from_utf8_lossy(&self.output.lock().unwrap().bytes).into_owned()
     }
 
     /// Returns the contents of the program's history file, or an empty string if there is none.
@@ -186,10 +193,18 @@ impl Session {
         send_signal(self.child.process_id().unwrap(), name);
     }
 
+    /// Waits until the program has exited, and all of its output has been collected.
     #[track_caller]
     pub fn wait_for_end(&mut self) -> ExitStatus {
-        let ended = wait_for("the program to exit", || self.child.try_wait().unwrap());
-        ended.unwrap_or_else(|| panic!("still running: {:?}", self.rest()))
+        let status = wait_for("the program to exit", || self.child.try_wait().unwrap());
+        let Some(status) = status else { panic!("still running: {:?}", self.rest()) };
+
+        // The test keeps the terminal open, so the collector never sees an end of file.
+        let flags = OFlags::WRONLY | OFlags::NOCTTY | OFlags::CLOEXEC;
+        let terminal = rustix::fs::open(self.pty.master.tty_name().unwrap(), flags, Mode::empty()).unwrap();
+        File::from(terminal).write_all(END_MARKER).unwrap();
+        self.wait_until(|_| self.output.lock().unwrap().has_end_marker);
+        status
     }
 
     /// Asserts that the terminal's modes are the same as before the program started.
@@ -218,8 +233,17 @@ impl Session {
     /// Returns what a person gets who selects the whole session, also the rows that have scrolled away.
     pub fn selection(&self) -> String {
         let mut emulator = vt100::Parser::new(ROWS.saturating_mul(ROWS), COLUMNS, 0);
-        emulator.process(&self.output.lock().unwrap());
+        emulator.process(&self.output.lock().unwrap().bytes);
         emulator.screen().contents()
+    }
+
+    /// If the text has appeared, moves the cursor past it, and returns what came before it.
+    fn consume(&mut self, text: &str) -> Option<String> {
+        let output = self.output.lock().unwrap();
+        let rest = output.bytes.get(self.cursor..)?;
+        let at = find(rest, text.as_bytes())?;
+        self.cursor += at + text.len();
+        Some(String::from_utf8_lossy(&rest[..at]).into_owned())
     }
 
     fn row(&self) -> String {
@@ -239,12 +263,13 @@ impl Session {
 
     fn emulate(&self) -> vt100::Parser {
         let mut emulator = vt100::Parser::new(ROWS, COLUMNS, 0);
-        emulator.process(&self.output.lock().unwrap());
+        emulator.process(&self.output.lock().unwrap().bytes);
         emulator
     }
 
     fn rest(&self) -> String {
-        String::from_utf8_lossy(&self.output.lock().unwrap()[self.cursor..]).into_owned()
+        String::from_utf8_lossy(self.output.lock().unwrap().bytes.get(self.cursor..).unwrap_or_default())
+            .into_owned()
     }
 }
 
@@ -278,26 +303,14 @@ pub fn wait_for_text(file: &Path, text: &str) {
     assert!(found.is_some(), "no {text:?} in {}", file.display());
 }
 
-/// Removes the status line that a person sees when a command takes longer than a second.
-pub fn without_status(text: &str) -> String {
-    let mut parts = text.split("\r\x1b[K");
-    let first = parts.next().unwrap_or_default();
-    let rest = parts.map(|part| if part.starts_with("Waiting ") { "" } else { part });
-    [first].into_iter().chain(rest).collect()
-}
-
-/// Removes the hint that a program gets when a busy machine takes seconds for a command.
-pub fn without_wait_hint(text: &str) -> String {
-    text.split_inclusive('\n').filter(|line| !line.starts_with("hint: Waiting for ")).collect()
-}
-
-fn collect(mut reader: Box<dyn Read + Send>, output: Arc<Mutex<Vec<u8>>>) {
-    thread::spawn(move || {
-        let mut bytes = [0; 4096];
-        while let Ok(count @ 1..) = reader.read(&mut bytes) {
-            output.lock().unwrap().extend_from_slice(&bytes[..count]);
-        }
-    });
+/// Waits until a condition holds, and still holds after [`SETTLING_TIME`]. Returns whether that happened.
+#[track_caller]
+fn wait_until_lasting(awaited: &str, holds: impl Fn() -> bool) -> bool {
+    let lasts = || {
+        thread::sleep(SETTLING_TIME);
+        holds()
+    };
+    wait_for(awaited, || (holds() && lasts()).then_some(())).is_some()
 }
 
 fn modes(master: &dyn MasterPty) -> String {

@@ -6,6 +6,8 @@ use tokio::io::copy_bidirectional;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 
+use crate::socket::Socket;
+
 /// A local port that can be forwarded to one address after another.
 pub struct Tunnel {
     pub port: u16,
@@ -34,14 +36,15 @@ impl Tunnel {
         self.close();
 
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_io().build().unwrap();
-        let listener = runtime.block_on(async { bind(self.port).listen(16).unwrap() });
+        let listener = runtime.block_on(async { Socket(bind(self.port).listen(16).unwrap()) });
         runtime.spawn(async move {
-            while let Ok((mut client, _)) = listener.accept().await {
+            while let Ok((client, _)) = listener.accept().await {
+                let mut client = Socket(client);
                 tokio::spawn(async move {
-                    let mut server = TcpStream::connect(target).await?;
+                    let mut server = Socket(TcpStream::connect(target).await?);
                     client.set_nodelay(true)?;
                     server.set_nodelay(true)?;
-                    copy_bidirectional(&mut client, &mut server).await
+                    copy_bidirectional(&mut client.0, &mut server.0).await
                 });
             }
         });

@@ -12,7 +12,20 @@ const NOTICE_AFTER: Duration = Duration::from_secs(10);
 const DEFAULT_LIMIT: Duration = Duration::from_secs(300);
 
 /// Replaces [`DEFAULT_LIMIT`].
-const LIMIT_VARIABLE: &str = "TEST_WAIT_SECONDS";
+pub(crate) const LIMIT_VARIABLE: &str = "TEST_WAIT_SECONDS";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// Returns the time after which a wait fails. Use it for every timeout that a passing test never reaches.
+pub fn wait_limit() -> Duration {
+    env::var(LIMIT_VARIABLE).map_or(DEFAULT_LIMIT, |seconds| Duration::from_secs(seconds.parse().unwrap()))
+}
+
+/// Returns the delay that `TEST_LAG_MS` adds to each poll and to each read of a program's output, to imitate a busy
+/// machine.
+pub(crate) fn lag() -> Duration {
+    Duration::from_millis(env::var("TEST_LAG_MS").map_or(0, |millis| millis.parse().unwrap()))
+}
 
 /// Waits until the condition holds. Panics after the timeout of [`poll`].
 #[track_caller]
@@ -29,8 +42,7 @@ pub fn poll<T>(check: impl FnMut() -> Option<T>) -> Option<T> {
 /// Does what [`poll`] does. If that takes long, it names what is `awaited`, and the line that waits.
 #[track_caller]
 pub(crate) fn wait_for<T>(awaited: &str, mut check: impl FnMut() -> Option<T>) -> Option<T> {
-    let limit = env::var(LIMIT_VARIABLE)
-        .map_or(DEFAULT_LIMIT, |seconds| Duration::from_secs(seconds.parse().unwrap()));
+    let limit = wait_limit();
     let found = poll_for(limit.min(NOTICE_AFTER), &mut check);
     if found.is_some() || limit <= NOTICE_AFTER {
         return found;
@@ -53,6 +65,6 @@ pub fn poll_for<T>(timeout: Duration, mut check: impl FnMut() -> Option<T>) -> O
         if found.is_some() || start.elapsed() > timeout {
             return found;
         }
-        thread::sleep(Duration::from_millis(5));
+        thread::sleep(POLL_INTERVAL + lag());
     }
 }

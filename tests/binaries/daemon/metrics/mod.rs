@@ -9,6 +9,9 @@ use exposition::Page;
 use serde_json::json;
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users, unused_net};
 use testutils::process::{Process, hsmd, inspectable_hsmd, kmu, run, utf8, wait_until};
+use testutils::raw_client::{self, LONG_TIMEOUTS, dial};
+use testutils::slot::lease_fixed_address;
+use testutils::socket::Socket;
 
 mod exposition;
 
@@ -24,7 +27,7 @@ fn the_endpoint_listens_only_if_requested() {
     for (options, count) in [(&[][..], 2), (&["--metrics", &endpoint(&cluster)], 3)] {
         let Some(mut command) = inspectable_hsmd(&["run", utf8(&cluster.path(""))]) else { return };
         let daemon = Process::start(command.args(options));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         assert_eq!(listeners(&daemon), count);
     }
 }
@@ -80,12 +83,12 @@ fn the_metrics_count_lockouts_and_keys() {
     }
 }
 
-#[test]
-fn the_metrics_count_login_timeouts() {
+#[tokio::test]
+async fn the_metrics_count_login_timeouts() {
     let cluster = Cluster::new(1);
     cluster.set(0, |settings| settings["without_login"] = json!({ "seconds": 1 }));
     let _daemon = with_metrics(&cluster);
-    let _console = cluster.at_prompt();
+    let _link = raw_client::connect(&dial(&cluster, 0), &LONG_TIMEOUTS).await.unwrap();
     wait_until(|| page(&cluster).each("hsmd_no_login_in_time_total") == [1]);
 }
 
@@ -129,7 +132,7 @@ fn a_cluster_without_an_owner_is_not_healthy() {
         .with_code(0);
     let address = format!("{net}.101:{port}");
     let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", &address]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     let health = send_to(&address, "GET /health HTTP/1.1\r\nHost: hsmd\r\n\r\n");
     assert!(health.head.starts_with("HTTP/1.1 503 "), "{}", health.head);
     let lines: Vec<_> = health.body.lines().collect();
@@ -166,8 +169,9 @@ fn an_address_that_cannot_be_used_is_named() {
     let dir = cluster.path("");
     let nonsense = run(&mut hsmd(&["run", utf8(&dir), "--metrics", "here"]), "").with_code(2);
     assert!(nonsense.stderr.contains("invalid value 'here' for '--metrics [<ADDR>]'"), "{}", nonsense.stderr);
+    let _lease = lease_fixed_address("127.0.0.1:9225");
     // Occupy the default address, unless something else already has.
-    let _occupant = TcpListener::bind("127.0.0.1:9225");
+    let _occupant = TcpListener::bind("127.0.0.1:9225").map(Socket);
     let taken = run(&mut hsmd(&["run", utf8(&dir), "--metrics"]), "").with_code(1);
     let expected = "hsmd: --metrics: cannot listen on 127.0.0.1:9225: Address already in use";
     assert!(taken.stderr.contains(expected), "{}", taken.stderr);
@@ -180,7 +184,7 @@ fn a_public_address_gets_a_warning() {
     let dir = cluster.path("");
     for (address, warnings) in [("0.0.0.0:0", 1), ("127.0.0.1:0", 0), ("[::ffff:127.0.0.1]:0", 0)] {
         let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", address]));
-        daemon.wait_for_log("ready");
+        daemon.wait_until_ready();
         daemon.signal("-TERM");
         let log = daemon.end().with_code(0).stderr;
         let message =
@@ -197,7 +201,7 @@ fn no_page_and_no_log_line_holds_a_password_a_user_or_a_label() {
             .map(str::to_owned);
     let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
     let daemon = Process::start(hsmd(&arguments).env("RUST_LOG", "trace"));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     cluster
         .play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU canaryname canary12pw\ny\n"))
         .with_code(0);
@@ -223,7 +227,7 @@ pub(crate) fn with_metrics(cluster: &Cluster) -> Process {
     let dir = cluster.path("");
     let address = endpoint(cluster);
     let daemon = Process::start(&mut hsmd(&["run", utf8(&dir), "--metrics", &address]));
-    daemon.wait_for_log("ready");
+    daemon.wait_until_ready();
     daemon
 }
 
