@@ -1,9 +1,9 @@
 //! What the console does for a person with line editing, and not for a script.
 
+use testutils::cluster::Cluster;
 use testutils::process::PROMPT;
 use testutils::terminal::Session;
 
-use crate::cluster::Cluster;
 use crate::operator::PASSWORD;
 
 const RETRY: &str = "Retry/Ignore/Abort?(R/I/A):";
@@ -60,7 +60,7 @@ fn a_login_that_has_ended_is_not_repeated() {
         restart(&mut cluster);
         match ending {
             "logoutHSM" => drop(enter(&mut session, ending, "logoutHSM success on server 0")),
-            _ => cluster.play(&[
+            _ => cluster.apply(&[
                 other.as_str(),
                 if ending.starts_with("close") { "server 0" } else { "server 1" },
                 ending,
@@ -98,7 +98,7 @@ fn the_hint_comes_once_and_before_the_prompt_if_all_servers_reject() {
     log_in(&mut session);
     session.send("closeSessions CU bobb\r");
     assert!(session.wait_for(RETRY).contains("Did you mean CU bob?"));
-    cluster.play(&[format!("loginHSM CO carol {PASSWORD}"), format!("createUser CU bobb {PASSWORD}")]);
+    cluster.apply(&[format!("loginHSM CO carol {PASSWORD}"), format!("createUser CU bobb {PASSWORD}")]);
     assert!(!enter(&mut session, "R", "closeSessions success on server 1").contains("Nothing was changed"));
 }
 
@@ -115,9 +115,9 @@ fn a_missing_type_is_not_taken_for_a_missing_password() {
 #[test]
 fn the_commands_after_a_comparison_can_be_pasted_and_leave_the_source_alone() {
     let east = Cluster::populated(2);
-    let west = east.cloned(2);
+    let west = east.cloned(2).started();
     let login = format!("loginHSM CO admin {PASSWORD}");
-    east.play(&[&login, "deleteUser CU bob"]);
+    east.apply(&[&login, "deleteUser CU bob"]);
     let arguments = [east.console(), vec![west.console().remove(1), "--terminal=full".to_owned()]].concat();
     let mut session = Session::start(&arguments, "xterm");
     session.wait_for(PROMPT);
@@ -135,7 +135,7 @@ fn the_commands_after_a_comparison_can_be_pasted_and_leave_the_source_alone() {
 #[test]
 fn a_comparison_and_a_plan_show_labels() {
     let east = Cluster::populated(2);
-    let west = east.cloned(1);
+    let west = east.cloned(1).started();
     east.generate_key("alice", "password-vault");
     let arguments = [east.console(), vec![west.console().remove(1), "--terminal=full".to_owned()]].concat();
     let mut session = Session::start(&arguments, "xterm");

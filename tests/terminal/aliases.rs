@@ -1,9 +1,9 @@
 //! Conventions from other consoles that people expect to work.
 
 use cloudhsm::cmu::COMMANDS;
+use testutils::cluster::Cluster;
 use testutils::terminal::{Session, console};
 
-use crate::cluster::Cluster;
 use crate::operator::Operator;
 
 /// Returns the output of a line, without its echo.

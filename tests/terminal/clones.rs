@@ -1,15 +1,16 @@
 //! AWS's procedure for cloned clusters, whose configuration lists one HSM of each.
 
-use crate::cluster::Cluster;
+use testutils::cluster::Cluster;
+
 use crate::operator::{Operator, PASSWORD};
 
 #[test]
 fn the_members_that_the_procedure_misses_are_named_and_can_be_reached() {
     let east = Cluster::populated(2);
-    let west = east.cloned(2);
+    let west = east.cloned(2).started();
     let [_, east_1] = east.names();
     let [west_0, west_1] = west.names();
-    east.play(&[format!("loginHSM CO admin {PASSWORD}"), format!("createUser CU dave {PASSWORD}")]);
+    east.apply(&[format!("loginHSM CO admin {PASSWORD}"), format!("createUser CU dave {PASSWORD}")]);
     east.generate_key("dave", "later");
     let console = east.console_with(&[&east.servers()[0], &west.servers()[0]]);
     let mut operator = Operator::logged_in(&console, "CO admin");
@@ -73,7 +74,7 @@ fn a_member_that_is_disabled_or_down_is_named_too() {
 
 #[test]
 fn two_entries_with_one_name_are_reported() {
-    let cluster = Cluster::run(2);
+    let cluster = Cluster::running(2);
     let mut servers = cluster.servers();
     assert!(!Operator::start(&cluster.console()).session.everything().contains("same name"));
     servers[1]["name"] = servers[0]["name"].clone();

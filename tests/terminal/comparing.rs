@@ -3,10 +3,10 @@
 use std::fmt::Write;
 use std::process::Output;
 
+use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
 use testutils::process::PROMPT;
 
-use crate::cluster::Cluster;
 use crate::interactive::person;
 
 const USERS: usize = 70;
@@ -21,7 +21,7 @@ fn play(cluster: &Cluster, script: &str) -> Output {
 
 #[test]
 fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
-    let cluster = Cluster::run(2);
+    let cluster = Cluster::running(2);
     let mut script =
         "loginHSM PRECO admin password\nchangePswd PRECO admin officer123\nserver 0\n".to_owned();
     for user in 0..USERS {

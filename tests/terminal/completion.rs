@@ -2,10 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use testutils::cluster::Cluster;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
-
-use crate::cluster::Cluster;
 
 /// Slightly longer than the time for which completions are cached.
 const CACHE_TIME: Duration = Duration::from_millis(3200);
@@ -81,7 +80,7 @@ fn tab_queries_the_servers_for_users() {
 
 #[test]
 fn a_hung_server_does_not_block_completion_from_the_others() {
-    let cluster = Cluster::run(2);
+    let cluster = Cluster::running(2);
     let mut session = without_hints(&cluster.console());
     cluster.signal(1, "-STOP");
     let requests = || cluster.log(0).matches("call=\"ListUsers\"").count();

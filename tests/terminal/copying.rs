@@ -1,13 +1,11 @@
 //! Ctrl-C while many keys are copied.
 
-use std::fs;
 use std::path::Path;
 
 use testutils::bulk_keys::generate_keys;
+use testutils::cluster::Cluster;
 use testutils::process::{PROMPT, poll};
 use testutils::terminal::Session;
-
-use crate::cluster::Cluster;
 
 const KEYS: usize = 1000;
 
@@ -33,13 +31,13 @@ fn activate(cluster: &Cluster) -> Session {
     session
 }
 
-fn calls(log: &Path, name: &str) -> usize {
-    fs::read_to_string(log).unwrap().matches(&format!("call=\"{name}\"")).count()
+fn calls(log: &str, name: &str) -> usize {
+    log.matches(&format!("call=\"{name}\"")).count()
 }
 
 #[test]
 fn ctrl_c_stops_a_copy_after_the_current_batch_and_a_second_run_copies_the_rest() {
-    let cluster = Cluster::run(2);
+    let cluster = Cluster::running(2);
     let mut session = activate(&cluster);
     generate_keys(Path::new(&cluster.console()[1]), 0, ("alice", "crypto12"), KEYS);
     let [_, name] = cluster.names();
@@ -50,7 +48,7 @@ fn ctrl_c_stops_a_copy_after_the_current_batch_and_a_second_run_copies_the_rest(
     session.send("y\r");
     session.wait_for(&format!("0 of {KEYS} copies"));
     // Wait until one batch is stuck at the destination, and the next has been fetched from the source.
-    let has_next = || (calls(&cluster.log_file(0), "ExtractKeys") >= 2).then_some(());
+    let has_next = || (calls(&cluster.log(0), "ExtractKeys") >= 2).then_some(());
     assert!(poll(has_next).is_some());
     session.send("\x03");
     cluster.signal(1, "-CONT");

@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use testutils::cluster::Cluster;
 use testutils::process::{PROMPT, cli, console, kmu, run, utf8};
 use testutils::terminal::Session;
 
-use crate::cluster::Cluster;
 use crate::tools::{CONSOLE, TOOLS};
 
 const SETUP: &str =
@@ -88,7 +88,7 @@ fn help_leads_to_the_directives_and_faults_of_a_test_cluster() {
 
 #[test]
 fn help_is_unchanged_on_another_cluster_and_in_a_script() {
-    let cluster = Cluster::run(1);
+    let cluster = Cluster::running(1);
     let mut session = Session::start(&cluster.console(), "xterm");
     session.wait_for(PROMPT);
     assert!(!enter(&mut session, "help", PROMPT).contains("#!"));

@@ -1,9 +1,10 @@
 //! Every hint that names a command leads to success, in global mode and in server mode.
 
 use testutils::bulk_keys::generate_keys;
+use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
+use testutils::process::succeed;
 
-use crate::cluster::{Cluster, succeed};
 use crate::operator::{Operator, PASSWORD, has_failed, suggested_commands};
 
 /// A command that fails on a populated cluster of two HSMs.
@@ -211,7 +212,7 @@ const MODES: [&str; 2] = ["info", "server 1"];
 fn a_key_whose_owner_is_missing_is_copied_after_its_owner() {
     for login in ["CO admin", "CU dave"] {
         let cluster = Cluster::populated(2);
-        cluster.play(&[
+        cluster.apply(&[
             &format!("loginHSM CO admin {PASSWORD}"),
             "server 0",
             &format!("createUser CU dave {PASSWORD}"),
@@ -262,9 +263,9 @@ fn a_user_with_an_open_session_is_logged_out_where_it_matters() {
 #[test]
 fn hsms_that_are_not_activated_are_activated() {
     for (before, mode) in [(None, MODES[0]), (None, MODES[1]), (Some("server 0"), MODES[0])] {
-        let cluster = Cluster::run(2);
+        let cluster = Cluster::running(2);
         if let Some(server) = before {
-            cluster.play(&[
+            cluster.apply(&[
                 server,
                 "loginHSM PRECO admin password",
                 &format!("changePswd PRECO admin {PASSWORD}"),
@@ -292,14 +293,14 @@ fn a_locked_user_is_unlocked() {
 fn approvals_are_collected_for_the_server_that_needs_them() {
     let cluster = Cluster::populated(2);
     let sign = |officer: &str, arguments: &[&str]| {
-        let key = cluster.path(&format!("{officer}.key"));
+        let key = cluster.scratch_file(&format!("{officer}.key"));
         succeed(clean_command(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));
     };
     let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
     ["server 0", "createUser CU dave -hpswd", "exit"].iter().for_each(|line| drop(operator.run(line)));
     for officer in ["carol", "admin"] {
         let [key, token, public] =
-            ["key", "token", "pub"].map(|kind| cluster.path(&format!("{officer}.{kind}")));
+            ["key", "token", "pub"].map(|kind| cluster.scratch_file(&format!("{officer}.{kind}")));
         succeed(clean_command("openssl").args(["genrsa", "-out", &key, "2048"]));
         std::fs::write(&token, officer).unwrap();
         sign(officer, &["--public-key", &public, &token]);
@@ -307,8 +308,8 @@ fn approvals_are_collected_for_the_server_that_needs_them() {
         operator.run(&format!("registerQuorumPubKey CO {officer} {token} {token}.sig {public}"));
     }
     operator.run("setMValue 3 2");
-    let token = cluster.path("token");
-    let approval = cluster.path("approval");
+    let token = cluster.scratch_file("token");
+    let approval = cluster.scratch_file("approval");
     for (mode, line) in
         [("info", "deleteUser CU bob"), ("server 0", "syncUser dave 1"), ("server 1", "deleteUser CU dave")]
     {
@@ -332,7 +333,7 @@ fn approvals_are_collected_for_the_server_that_needs_them() {
 
 #[test]
 fn nobody_is_offered_the_appliance_user() {
-    let cluster = Cluster::run(1);
+    let cluster = Cluster::running(1);
     let mut operator = Operator::start(&cluster.console());
     assert!(
         operator

@@ -1,9 +1,9 @@
 //! Features that are enabled only for a person, who is recognized by pressing an editing key.
 
+use testutils::cluster::Cluster;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
 
-use crate::cluster::Cluster;
 use crate::tools::CONSOLE;
 use crate::{LEFT, LOGIN};
 
@@ -81,7 +81,7 @@ fn a_wide_table_is_readable_on_a_narrow_screen() {
 
 #[test]
 fn a_slow_command_names_the_servers_that_it_waits_for() {
-    let cluster = Cluster::run(3);
+    let cluster = Cluster::running(3);
     let mut session = person(&cluster.console(), &[]);
     let [_, one, two] = cluster.names();
     session.show_wait_notices();
@@ -116,7 +116,7 @@ fn apart_from_its_wait_notices_a_slow_command_prints_the_same() {
 /// A program's lines, including blank ones, wait for their prompts.
 #[test]
 fn a_program_gets_no_status_line_and_typeahead_is_kept() {
-    let cluster = Cluster::run(1);
+    let cluster = Cluster::running(1);
     let mut program = Session::start(&cluster.console(), "xterm");
     program.wait_for(PROMPT);
     let mut person = person(&cluster.console(), &[]);

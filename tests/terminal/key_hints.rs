@@ -1,8 +1,9 @@
 //! Hints about keys that send the operator to another user or another tool.
 
+use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
+use testutils::process::succeed;
 
-use crate::cluster::{Cluster, succeed};
 use crate::operator::{Operator, PASSWORD, suggested_commands};
 
 /// A line that stays in global mode, and one that enters server mode.
@@ -19,7 +20,7 @@ fn a_user_is_deleted_after_its_keys() {
             assert!(hint.contains(part), "{hint}");
         }
         assert!(operator.run("listKeys").contains("alice"));
-        cluster.play(&[
+        cluster.apply(&[
             &format!("loginHSM CO admin {PASSWORD}"),
             "closeSessions CU alice",
             "changePswd CU alice takenover1",
@@ -50,7 +51,7 @@ fn two_keys_under_one_handle_are_shown() {
     // Two clones of one cluster have the same node IDs, so they assign the same handles.
     let source = Cluster::populated(1);
     let clones = ["east", "west"].map(|label| {
-        let clone = source.cloned(1);
+        let clone = source.cloned(1).started();
         clone.generate_key("alice", label);
         clone
     });

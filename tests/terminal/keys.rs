@@ -1,8 +1,7 @@
 //! `key_mgmt_util` at a terminal: its history, hints and status line.
 
+use testutils::cluster::Cluster;
 use testutils::terminal::Session;
-
-use crate::cluster::Cluster;
 
 const PROMPT: &str = "Command:  ";
 const LOGIN: &str = "loginHSM -u CU -s alice -p sesame01";
@@ -22,7 +21,7 @@ fn at_prompt(cluster: &Cluster) -> Session {
 
 #[test]
 fn a_person_gets_hints_and_lines_without_passwords() {
-    let cluster = Cluster::run(1);
+    let cluster = Cluster::running(1);
     let mut session = at_prompt(&cluster);
     for line in
         [LOGIN, "loginhsm -u CU -s alice -p sesame01", "loginHSM -u CU -s alice -psesame01", "listUsers"]
@@ -43,7 +42,7 @@ fn a_person_gets_hints_and_lines_without_passwords() {
 
 #[test]
 fn no_history_works_on_either_side_of_the_configuration() {
-    let cluster = Cluster::run(1);
+    let cluster = Cluster::running(1);
     for at in 1..=2 {
         let mut arguments = program(&cluster);
         arguments.insert(at, "--no-history".to_owned());
@@ -59,7 +58,7 @@ fn no_history_works_on_either_side_of_the_configuration() {
 
 #[test]
 fn an_empty_password_is_prompted_for_again_and_not_sent() {
-    let cluster = Cluster::run(1);
+    let cluster = Cluster::running(1);
     let mut session = at_prompt(&cluster);
     session.send("loginHSM -u CU -s app_user -hpswd\r\r\r");
     (0..3).for_each(|_| drop(session.wait_for("Enter password: ")));
@@ -70,7 +69,7 @@ fn an_empty_password_is_prompted_for_again_and_not_sent() {
 
 #[test]
 fn the_status_line_names_the_pending_nodes() {
-    let cluster = Cluster::run(2);
+    let cluster = Cluster::running(2);
     let mut session = at_prompt(&cluster);
     session.send("x\x7f\x03");
     session.wait_for("\r\n");

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use testutils::bulk_keys::generate_keys;
+use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
 use testutils::process::PROMPT;
 use testutils::terminal::Session;
 
-use crate::cluster::Cluster;
 use crate::operator::{Operator, PASSWORD};
 
 const HOSTILE: &str = "a\x1b[2J\u{202e}b";
@@ -19,7 +19,7 @@ fn each_user_sees_what_the_hsm_allows_in_one_table() {
     cluster.generate_key("bob", HOSTILE);
     cluster.generate_key("bob", "private");
     let bob = format!("loginHSM CU bob {PASSWORD}");
-    cluster.play(&[&bob, "shareKey 7 alice 1", "server 0", "setAttribute 8 3 renamed"]);
+    cluster.apply(&[&bob, "shareKey 7 alice 1", "server 0", "setAttribute 8 3 renamed"]);
     generate_keys(cluster.console()[1].as_ref(), 1, ("alice", PASSWORD), 1);
     let mut operator = Operator::logged_in(&cluster.console(), "CU alice");
     let listed = operator.run("listKeys");

@@ -11,7 +11,6 @@ mod advice;
 mod aliases;
 mod background;
 mod clones;
-mod cluster;
 mod cluster_prompt;
 mod comparing;
 mod completion;
@@ -53,7 +52,7 @@ mod waiting_paste;
 use std::fs;
 use std::time::Duration;
 
-use cluster::Cluster;
+use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{PROMPT, assert_installed};
@@ -286,7 +285,7 @@ fn the_terminal_modes_are_restored_after_every_signal() {
 
 #[test]
 fn ctrl_c_ends_the_waiting_for_a_server_that_does_not_answer() {
-    let cluster = Cluster::run(2);
+    let cluster = Cluster::running(2);
     let mut session = Session::start(&cluster.console(), "xterm");
     session.wait_for(PROMPT);
     session.send("x\x7f");

@@ -1,6 +1,7 @@
 //! Names where AWS's tool takes user IDs.
 
-use crate::cluster::Cluster;
+use testutils::cluster::Cluster;
+
 use crate::operator::Operator;
 
 /// Logs in, and creates dave and erin with the IDs 6 and 7 on server 0, and swapped on server 1.

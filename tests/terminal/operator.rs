@@ -1,9 +1,7 @@
 //! A simulated operator, who answers the routine prompts and follows the console's hints literally.
 
+pub(crate) use testutils::cluster::PASSWORD;
 use testutils::terminal::Session;
-
-/// The password of every user in these tests.
-pub(crate) const PASSWORD: &str = "password1";
 
 const COMMAND_PROMPTS: [&str; 5] = ["aws-cloudhsm>", "server0>", "server1>", "server2>", "server3>"];
 const RETRY_PROMPTS: [&str; 2] = ["(R/I/A):", "(R/B/I):"];

@@ -2,16 +2,17 @@
 
 use std::fs;
 
+use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
+use testutils::process::succeed;
 
-use crate::cluster::{Cluster, succeed};
 use crate::operator::{Operator, suggested_commands};
 
 #[test]
 fn hints_about_keys_and_tokens_lead_to_an_approved_change() {
     for mode in ["info", "server 1"] {
         let cluster = Cluster::populated(2);
-        let path = |name: &str| cluster.path(name);
+        let path = |name: &str| cluster.scratch_file(name);
         let sign = |officer: &str, arguments: &[&str]| {
             let key = path(&format!("{officer}.key"));
             succeed(clean_command(&cluster.console()[0]).args(["sign", "--key", &key]).args(arguments));

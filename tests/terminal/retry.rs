@@ -1,6 +1,7 @@
 //! Retry after an HSM has restarted or timed out, and Ctrl-C while one hangs.
 
-use crate::cluster::Cluster;
+use testutils::cluster::Cluster;
+
 use crate::operator::{Operator, PASSWORD, has_failed, suggested_commands};
 
 fn assert_equal(operator: &mut Operator) {
@@ -40,7 +41,7 @@ fn retry_completes_every_kind_of_change_after_a_restart() {
 
 #[test]
 fn retry_logs_in_after_a_restart_before_the_command_with_the_current_password() {
-    let mut cluster = Cluster::run(2);
+    let mut cluster = Cluster::running(2);
     let mut operator = Operator::logged_in(&cluster.console(), "PRECO admin");
     operator.run("changePswd PRECO admin -hpswd");
     cluster.stop(0);
@@ -97,7 +98,7 @@ fn sessions_that_were_closed_on_the_only_server_stay_closed() {
         cluster.stop(0);
         assert!(operator.enter("createUser CU dave -hpswd").needs_decision);
         cluster.start(0);
-        cluster.play(&[&format!("loginHSM CO carol {PASSWORD}"), "closeSessions CO admin"]);
+        cluster.apply(&[&format!("loginHSM CO carol {PASSWORD}"), "closeSessions CO admin"]);
         if restarts_again {
             cluster.stop(0);
             cluster.start(0);
@@ -113,7 +114,7 @@ fn a_changed_password_wins_and_costs_one_attempt_at_most() {
     cluster.stop(0);
     assert!(operator.enter("createUser CU dave -hpswd").needs_decision);
     cluster.start(0);
-    cluster.play(&[&format!("loginHSM CO carol {PASSWORD}"), "changePswd CO admin another12"]);
+    cluster.apply(&[&format!("loginHSM CO carol {PASSWORD}"), "changePswd CO admin another12"]);
     assert_dead_end(&mut operator);
     let listed = operator.run("listUsers admin");
     let failures = listed.lines().last().unwrap().split_whitespace().nth(4).unwrap();

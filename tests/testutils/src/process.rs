@@ -84,6 +84,12 @@ pub fn run(command: &mut Command, input: &str) -> Exited {
     process.end()
 }
 
+/// Runs a program without input, and fails the test unless its exit code is 0.
+#[track_caller]
+pub fn succeed(command: &mut Command) {
+    run(command, "").with_code(0);
+}
+
 /// Fails the test unless the program is in `PATH`.
 pub fn assert_installed(program: &str) {
     let found = clean_command("sh").args(["-c", &format!("command -v {program}")]).output().unwrap();

@@ -1,5 +1,8 @@
 //! A cluster directory whose addresses no other test uses.
 
+mod running;
+
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -13,8 +16,13 @@ pub use crate::slot::unused_net;
 /// The password of `admin` once a cluster is activated.
 pub const CO_PASSWORD: &str = "officer123";
 
+/// The password of every user of a [populated](Cluster::populated) cluster.
+pub const PASSWORD: &str = "password1";
+
 /// A cluster created by `hsmd cluster init`. Dropping it removes its directory.
 pub struct Cluster {
+    /// The HSMs that the cluster runs itself, by node. As the first field, they end before the directory is removed.
+    daemons: BTreeMap<u32, Process>,
     home: TempDir,
     /// The first three octets of the HSMs' addresses.
     net: String,
@@ -48,7 +56,7 @@ impl Cluster {
     }
 
     fn init(net: String, port: u16, nodes: u32, options: &[&str]) -> Self {
-        let cluster = Self { home: tempfile::tempdir().unwrap(), net, port, nodes };
+        let cluster = Self { daemons: BTreeMap::new(), home: tempfile::tempdir().unwrap(), net, port, nodes };
         let net = format!("{}.0", cluster.net);
         let port = port.to_string();
         let nodes = nodes.to_string();
