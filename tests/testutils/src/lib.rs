@@ -39,8 +39,8 @@
 #![allow(missing_docs, reason = "only the tests use this crate")]
 
 pub mod bulk_keys;
-pub mod close_relay;
 mod capture;
+pub mod close_relay;
 pub mod cluster;
 pub mod commit_relay;
 pub mod environment;
