@@ -265,21 +265,20 @@ impl Sites {
     /// Returns the clusters of a session of `cloudhsm-cli`, and the id of the default one.
     fn cli_clusters(&self, site: Option<Site>) -> (Vec<(Option<String>, Settings)>, Option<String>) {
         let Environment { clusters, cluster_id, .. } = &self.environment;
-        // The directive `#! tool cloudhsm-cli on clone` overrides the cluster that the command line has chosen.
-        let chosen_id = if site == Some(Site::Clone) { None } else { cluster_id.clone() };
+        // A site, as in `#! tool cloudhsm-cli on original`, overrides the cluster that the command line has chosen.
+        let site_id = site.map(|site| site.id().to_owned());
         // The clusters of the tool's own configuration file are used as they are, unless the testbed has a clone.
         if self.clone.is_none() && !clusters.is_empty() {
-            return (clusters.clone(), chosen_id);
+            let configured_id = site_id.filter(|id| clusters.iter().any(|(it, _)| it.as_ref() == Some(id)));
+            return (clusters.clone(), configured_id.or_else(|| cluster_id.clone()));
         }
         // Otherwise the clusters are the testbed's, whose ids are `original` and `clone`.
-        let site_id = site.unwrap_or(Site::Original).id();
-        (self.clusters(), chosen_id.or_else(|| Some(site_id.to_owned())))
+        let chosen_id = site_id.or_else(|| cluster_id.clone());
+        (self.clusters(), chosen_id.or_else(|| Some(Site::Original.id().to_owned())))
     }
 
     fn dials(&self, tool: Tool, site: Option<Site>) -> Result<Vec<Dial>, TestbedError> {
-        if site.is_none()
-            && let Some(chosen) = self.chosen_cluster()
-        {
+        if let Some(chosen) = self.chosen_cluster(site) {
             return Ok(chosen.seeds);
         }
         Ok(match (site, &self.clone) {
@@ -289,11 +288,11 @@ impl Sites {
         })
     }
 
-    /// Returns the cluster that `--cluster-id` has chosen on the program's command line.
-    fn chosen_cluster(&self) -> Option<Settings> {
-        let chosen_id = self.environment.cluster_id.as_ref()?;
+    /// Returns the cluster whose id is that of the site, or without a site, that of the program's `--cluster-id`.
+    fn chosen_cluster(&self, site: Option<Site>) -> Option<Settings> {
+        let chosen_id = site.map(Site::id).or(self.environment.cluster_id.as_deref())?;
         let (clusters, _) = self.cli_clusters(None);
-        clusters.into_iter().find(|(id, _)| id.as_ref() == Some(chosen_id)).map(|(_, settings)| settings)
+        clusters.into_iter().find(|(id, _)| id.as_deref() == Some(chosen_id)).map(|(_, settings)| settings)
     }
 
     fn clusters(&self) -> Vec<(Option<String>, Settings)> {

@@ -74,3 +74,34 @@ fn another_tool_continues_on_the_cluster_of_the_command_line() {
         assert!(!left.iter().any(|row| row.contains("alice") || row.contains("payments")), "{left:?}");
     }
 }
+
+#[test]
+fn a_directive_that_names_a_cluster_overrides_the_command_line() {
+    for (tool, list) in [("cloudhsm-cli", "user list"), ("cloudhsm_mgmt_util", "listUsers")] {
+        for (id, site, is_original) in [
+            ("original", "", true),
+            ("clone", "", false),
+            ("original", " on clone", false),
+            ("clone", " on original", true),
+        ] {
+            let script = format!("#! setup createUser CU carol crypto123\n#! tool {tool}{site}\n{list}\n");
+            let mut command = cli(&["--dev", "1", "--clone", "1", "--cluster-id", id, "interactive"]);
+            let users = run(&mut command, &script).with_code(0).stdout;
+            assert_eq!(users.contains("carol"), is_original, "{id}, {tool}{site}: {users}");
+        }
+    }
+}
+
+#[test]
+fn the_configured_cluster_with_the_id_original_need_not_be_the_first() {
+    let family = Family::start();
+    family.administer(1, "createUser CU carol crypto123").with_code(0);
+    let config = family.config_for_cli();
+    fs::write(&config, fs::read_to_string(&config).unwrap().replace("\"west\"", "\"original\"")).unwrap();
+
+    for (tool, list) in [("cloudhsm-cli", "user list"), ("cloudhsm_mgmt_util", "listUsers")] {
+        let mut command = cli(&["--config", utf8(&config), "--cluster-id", "east", "interactive"]);
+        let users = run(&mut command, &format!("#! tool {tool} on original\n{list}\n")).with_code(0).stdout;
+        assert!(users.contains("carol"), "{users}");
+    }
+}
