@@ -149,6 +149,12 @@ pub trait Console {
     #[expect(private_interfaces, reason = "only this crate's tools have such rules")]
     fn expect_commands(&mut self, _rules: Rc<dyn LineRules>, _missing: MissingPassword) {}
 
+    /// If a script's last command line was ignored because it is too long or not valid text, returns a lossy copy of
+    /// that line. The copy may contain a password, and must be neither run nor shown.
+    fn rejected_line(&self) -> Option<Secret> {
+        None
+    }
+
     /// Returns whether the last command line may be a password, so that no message may quote it.
     fn masks_line(&self) -> bool {
         false

@@ -35,7 +35,7 @@ impl Shell for Session<'_> {
     /// Ignores blank lines.
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
-        self.descriptors.has_command_read = false;
+        self.descriptors.was_read_by_command = false;
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
                 // `COMMAND -h` becomes `help COMMAND`.
@@ -49,7 +49,8 @@ impl Shell for Session<'_> {
         };
 
         // An unknown command may be a misspelling of a command that takes a password.
-        if !outcome.is_success() && COMMANDS.get(word).is_none_or(|command| command.secret().is_some()) {
+        let may_take_password = COMMANDS.get(word).is_none_or(|command| command.secret().is_some());
+        if !outcome.is_success() && may_take_password && !self.descriptors.was_read_by_command {
             self.skip_unread_password(arguments);
         }
 
@@ -63,6 +64,9 @@ impl Shell for Session<'_> {
     }
 
     fn skip_line(&mut self) {
+        if let Some(line) = self.console.rejected_line() {
+            self.skip_unread_password(line.expose());
+        }
         self.record("", "", Outcome::Failed);
     }
 

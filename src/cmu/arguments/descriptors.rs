@@ -13,7 +13,7 @@ use files::{AccessError, limit, read_regular_text};
 pub(crate) struct PasswordDescriptors {
     by_number: BTreeMap<u32, Progress>,
     /// Whether the current command has tried to read a line from a descriptor.
-    pub(crate) has_command_read: bool,
+    pub(crate) was_read_by_command: bool,
 }
 
 /// What a session has read from one descriptor.

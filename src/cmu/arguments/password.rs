@@ -159,7 +159,7 @@ impl Password {
                 Err(PasswordError::StandardInput.into())
             }
             Self::Fd(number) => {
-                session.descriptors.has_command_read = true;
+                session.descriptors.was_read_by_command = true;
                 let start = session.descriptors.progress(number).offset;
                 let (line, next) = read_password_line(session, descriptor_path(number), start)?;
                 let progress = session.descriptors.progress(number);
@@ -172,12 +172,12 @@ impl Password {
 }
 
 impl Session<'_> {
-    /// Call this after a command has failed. If a script's command has `-fd`, but was refused before it read its line,
-    /// the next command would get that line as its password. So this function consumes the line.
+    /// Call this after a command has failed without reading from a descriptor. If the command is in a script and has
+    /// `-fd`, the next command would get this command's password. So this function consumes that password's line.
     ///
-    /// A person corrects the command and enters it again, and then still needs the line.
+    /// Nothing is consumed for a person, who corrects the command and then still needs the line.
     pub(crate) fn skip_unread_password(&mut self, arguments: &str) {
-        if self.descriptors.has_command_read || self.console.has_person() {
+        if self.console.has_person() {
             return;
         }
         // The arguments may be invalid, so the flag is sought among all of their words.

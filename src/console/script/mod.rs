@@ -324,6 +324,10 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         self.passwords.missing = missing;
     }
 
+    fn rejected_line(&self) -> Option<Secret> {
+        self.passwords.rejected_line.clone()
+    }
+
     fn masks_line(&self) -> bool {
         self.passwords.is_masked
     }

@@ -52,6 +52,8 @@ pub(super) struct Passwords {
     was_assumed: bool,
     /// Set if the last line names no command and may be a password, so that all its words are echoed as `*`.
     pub(super) is_masked: bool,
+    /// The value for [`Console::rejected_line`].
+    pub(super) rejected_line: Option<Secret>,
     /// The last command, redacted, if it is going to prompt for a password. A person who is asked for that password is
     /// shown the command once, to know what the prompt is for.
     command_to_show: Option<String>,
@@ -84,6 +86,10 @@ impl<R: Read, W: Write> Script<R, W> {
         let begun = self.passwords.begun.take();
         self.passwords.is_masked = false;
         self.passwords.had_empty_password = false;
+        self.passwords.rejected_line = match &read {
+            RawLine::Rejected(line, _) => Some(Secret::new(line.as_str().to_owned())),
+            RawLine::Line(_) | RawLine::End => None,
+        };
 
         // After a directive that ends the session, the line is another tool's, and is read again.
         self.run_directives();

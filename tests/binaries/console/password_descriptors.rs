@@ -73,6 +73,20 @@ fn a_refused_command_of_a_script_consumes_exactly_one_line() {
 }
 
 #[test]
+fn a_command_that_is_not_valid_text_consumes_its_line() {
+    let cluster = Cluster::activated(1);
+    let _daemon = cluster.run();
+    fs::write(cluster.path("passwords"), "first123\nsecond123\nthird123\n").unwrap();
+    let mut script = write_script(&cluster, "createUser CU alice -fd 3").into_bytes();
+    script.extend(b"createUser CU ren\xe9 -fd 3\n# ren\xe9 -fd 3\ncreateUser CU bob -fd 3\n");
+    fs::write(cluster.path("script"), script).unwrap();
+
+    let log = bash(&cluster, "console --on-error continue -f script 3< passwords").with_code(1).stderr;
+    assert_eq!(log.matches("One line of -fd 3 was skipped").count(), 1, "{log}");
+    cluster.play("loginHSM CU bob third123\n").with_code(0);
+}
+
+#[test]
 fn a_shell_loop_over_a_regular_file_is_warned_and_told_the_way_out() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
