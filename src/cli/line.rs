@@ -94,7 +94,7 @@ pub(crate) fn is_login_by_pin(line: &str) -> bool {
 pub(crate) const PASSWORD_OPTIONS: [&str; 2] = ["--password", "--change-password"];
 
 /// Returns a tip for an invalid command with these words, if the parser has taken its password for an option, as in
-/// `--password -Xyz12345`. The tip does not name the option, because an expect script would take that for a prompt.
+/// `--password -Xyz12345`. The tip avoids the word `password`, which an expect script would take for a prompt.
 pub(crate) fn leading_dash_tip(words: &[String]) -> Option<&'static str> {
     // If a real option follows, as in `--password --role admin`, the password is missing instead.
     let is_option = |word: &str| word.trim_start_matches('-').split('=').next().is_some_and(grammar::knows);

@@ -28,7 +28,7 @@ pub(super) fn redact_continued(redact: Redact, begun: &str, line: &str) -> Strin
         return redact(line);
     }
     let whole = redact(&Zeroizing::new([begun, line].concat()));
-    // If the last line had no blank before its backslash, an option at the start of this line is joined to another
+    // If the line above has no blank before its backslash, an option at the start of this line is joined to another
     // word, as in `admin--password`. So also hide the passwords of this line alone, taken as an incomplete command.
     let alone = redact(line.trim_end_matches('\n'));
     let mut alone = alone.chars();

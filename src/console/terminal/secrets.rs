@@ -4,7 +4,8 @@
 use protocol::user::PASSWORD_LENGTHS;
 use zeroize::Zeroizing;
 
-/// The words of `cloudhsm-cli` that contain `password`, which is also the password of a new HSM.
+/// The words of `cloudhsm-cli` that contain `password`, which is also the password of a new HSM. These words stay
+/// visible in a line with that password.
 const KEYWORDS: [&str; 3] = ["--password", "--change-password", "change-password"];
 
 /// The characters that may stand around a password or its option, as in `--password='secret'`.

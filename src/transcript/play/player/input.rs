@@ -294,7 +294,7 @@ impl<S: Stage> Console for Player<S> {
         }
     }
 
-    /// Selects the prompt that comes first in the remaining lines.
+    /// Selects whichever of the two prompts the transcript has next.
     fn select_prompt<'p>(&self, for_programs: &'p str, with_line_editing: &'p str) -> &'p str {
         let wanted = LineKind::Command(tool_of(for_programs.trim_end()));
         let position = |prompt| self.find(prompt, wanted).map_or(self.end, |(at, _)| at);
