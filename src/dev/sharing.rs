@@ -41,6 +41,7 @@ pub(super) fn write_sockets(directory: &Path, sockets: &[SocketAddr]) -> io::Res
     let written = tempfile::NamedTempFile::new_in(directory)?;
     serde_json::to_writer(&written, sockets)?;
     // The rename is atomic, so no reader sees a partial file. The file keeps the mode 0600 of a temporary file.
+    // Loses nothing: an existing file has the addresses of an earlier run.
     written.persist(directory.join(SOCKETS)).map_err(|error| error.error)?;
     Ok(())
 }
@@ -52,7 +53,8 @@ pub(super) fn read_sockets(directory: &Path) -> Vec<SocketAddr> {
 }
 
 pub(super) fn remove_sockets(directory: &Path) {
-    // A leftover file is harmless: its readers find no HSM at the addresses.
+    // Loses nothing: `write_sockets` has created this file. A leftover file is harmless, because its readers find no
+    // HSM at the addresses.
     let _ = fs::remove_file(directory.join(SOCKETS));
 }
 

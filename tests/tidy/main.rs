@@ -8,6 +8,7 @@ mod front_ends;
 mod guarantees;
 mod layers;
 mod paths;
+mod removals;
 mod test_programs;
 mod vocabulary;
 

@@ -153,6 +153,7 @@ impl StagedFile {
     pub fn commit(self) -> io::Result<()> {
         let Self { target, content, readers, method } = self;
         match method {
+            // Loses nothing: the caller has staged this content in order to replace the target.
             Method::Rename(new) => match new.persist(&target).map_err(|error| error.error) {
                 Ok(_) => sync_directory(parent_directory(&target)),
                 // A file that is mounted into a container cannot be renamed over.

@@ -171,6 +171,7 @@ pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterErro
         set_cluster_name(&directory, identity(Names::Random, member.node_id)?.hsm_id.as_bytes())?;
         // Ignore a failure: if the settings are damaged, the HSM cannot start anyway.
         drop(set_members(&directory, std::slice::from_ref(&member)));
+        // Loses nothing: a directory can replace only an empty directory.
         fs::rename(&directory, &renamed).map_err(|error| WriteError::Unwritable(renamed.clone(), error))?;
     }
 

@@ -98,6 +98,7 @@ impl ZeroizeTarget {
         // be decrypted.
         overwrite_with_zeros(&file(MASTER)).map_err(unreadable(&file(MASTER)))?;
         replace(&file(MASTER), random_key()?.as_slice())?;
+        // Loses nothing: the user has asked to erase this store.
         fs::rename(&next_store, file(STORE)).map_err(unreadable(&file(STORE)))?;
         drop(store);
         for name in [CERTIFICATE, CA] {

@@ -47,6 +47,7 @@ impl Socket {
     /// left over from a process that was killed, so it is safe to replace that file.
     pub fn listen(directory: &Path) -> io::Result<Self> {
         let path = directory.join(FILE_NAME);
+        // Loses nothing: the socket of a killed process holds no data.
         match std::fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             Ok(()) | Err(_) => {}
@@ -105,7 +106,7 @@ pub fn encode(response: &impl Serialize) -> Option<Zeroizing<Vec<u8>>> {
 
 impl Drop for Socket {
     fn drop(&mut self) {
-        // If this fails, the next start replaces the file.
+        // Loses nothing: `listen` has created this file. If the removal fails, the next start replaces the file.
         let _ = std::fs::remove_file(&self.path);
     }
 }

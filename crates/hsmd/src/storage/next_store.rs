@@ -32,7 +32,7 @@ pub(crate) fn create_next_store(
     record: &Event,
 ) -> Result<PathBuf, NextStoreError> {
     let new = directory.join("hsm.redb.new");
-    // An interrupted attempt may have left the file behind.
+    // Loses nothing: an interrupted attempt may have left this file behind, and the present store is still whole.
     match fs::remove_file(&new) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             return Err(WriteError::Unwritable(new, error).into());

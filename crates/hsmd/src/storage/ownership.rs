@@ -57,6 +57,7 @@ impl HsmOwner {
         warn_on_failure(path, self.change_owner(new.as_file()));
 
         new.as_file().sync_all()?;
+        // Loses nothing: the caller has found no file at this path.
         new.persist(path)?;
         File::open(directory)?.sync_all()
     }

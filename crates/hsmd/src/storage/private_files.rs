@@ -72,10 +72,11 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
     populate(staging.path(), &destination)?;
     // Sync the entries first, then the directory's own name: after a crash `dir` is either absent or
     // complete.
-    let rename = || fs::rename(staging.path(), &destination);
+    // Loses nothing: a directory can replace only an empty directory.
+    let publish = || fs::rename(staging.path(), &destination);
     let renamed = match durability {
-        Durability::Durable => sync_tree(staging.path()).and_then(|()| rename()).and_then(|()| sync(parent)),
-        Durability::Temporary => rename(),
+        Durability::Durable => sync_tree(staging.path()).and_then(|()| publish()).and_then(|()| sync(parent)),
+        Durability::Temporary => publish(),
     };
     renamed.map_err(unwritable)?;
     // The directory was renamed, so there is nothing to clean up.
@@ -190,8 +191,9 @@ fn replace_for(readers: Readers, path: &Path, bytes: &[u8]) -> Result<(), WriteE
     StagedFile::new(path, bytes, readers).and_then(StagedFile::commit).map_err(unwritable(path))
 }
 
-/// Removes a file, and syncs its directory.
+/// Removes one of an HSM's own files, and syncs its directory.
 pub fn remove(path: &Path) -> Result<(), WriteError> {
+    // Loses nothing: the callers remove only files that an initialization or a zeroization has made obsolete.
     fs::remove_file(path).and_then(|()| sync(parent(path))).map_err(unwritable(path))
 }
 

@@ -89,7 +89,7 @@ impl Cleanup {
 
         if live.is_none() {
             erase_backup(&self.paths.seed(id));
-            // This fails if the directory still has a user's files, which must stay.
+            // Loses nothing: this fails if the directory still has a user's files.
             let _ = fs::remove_dir(self.paths.cluster(id));
         }
     }
@@ -202,6 +202,7 @@ fn move_into(directory: &Path, sources: &[&PathBuf]) -> io::Result<()> {
         return Err(ErrorKind::AlreadyExists.into());
     }
     create_private_directory(directory)?;
+    // Loses nothing: each new name is free.
     sources.iter().try_for_each(|source| fs::rename(source, namesake_in(directory, source)))
 }
 
@@ -213,6 +214,7 @@ fn erase_backup(backup: &Path) {
 
 /// Removes a file or directory. A failure is only logged, because a later cleanup finds the file again.
 fn erase(path: &Path) {
+    // Loses nothing: the callers pass only the service's own files, by the rules at the top of this module.
     let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
     if let Err(error) = removed
         && error.kind() != ErrorKind::NotFound

@@ -104,7 +104,7 @@ impl Store {
         prefer_newest_commit(&file)?;
         let database = builder().create_with_backend(file);
         let opened = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
-        // If an earlier release has left a journal file, `load` has moved its changes into the store.
+        // Loses nothing: if an earlier release has left a journal file, `load` has moved its changes into the store.
         match fs::remove_file(journal::path(path)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
             Ok(()) | Err(_) => Ok(opened),
