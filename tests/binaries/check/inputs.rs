@@ -30,9 +30,11 @@ fn the_setup_files_of_a_run_are_skipped() {
 }
 
 #[test]
-fn a_setup_alone_does_not_pass() {
+fn a_setup_alone_fails_a_check_but_not_an_update() {
     let home = Home::with(&[("setup.txt", SETUP)]);
-    let ended = home.check("--dev 1 --update --setup setup.txt setup.txt").with_code(2);
+    let ended = home.check("--dev 1 --update --setup setup.txt setup.txt").with_code(0);
+    assert_eq!(ended.stderr, "setup.txt: skipped, as it is a setup file\n");
+    let ended = home.check("--dev 1 --setup setup.txt setup.txt").with_code(2);
     assert_has(&ended.stderr, "there is no test to check");
     assert_eq!(home.read("setup.txt"), SETUP.as_bytes());
 }

@@ -177,7 +177,7 @@ impl CheckArguments {
     fn find_files(&self) -> Result<Vec<Found>, ProgramError> {
         let mut found = search::find(&self.transcripts);
         let setups = setups::find(&found, self.hsms.setup.as_deref(), &self.values);
-        setups::skip(&mut found, &setups);
+        setups::skip(&mut found, &setups, self.mode());
 
         if let Some(report) = &self.junit {
             let inputs = found.iter().map(|file| &file.path).chain(&setups).chain(&self.hsms.config);

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use files::limit;
 
 use super::search::Found;
-use super::verdict::Verdict;
+use super::verdict::{Mode, Verdict};
 use crate::programs::cloudhsm_mgmt_util::text_file::TextFile;
 use crate::testbed::Setup;
 use crate::transcript::{FindingKind, Runbook};
@@ -33,16 +33,18 @@ fn named_in(test: &Path, values: &[String]) -> Vec<PathBuf> {
     paths.iter().map(|path| Setup::locate(path, file.directory())).collect()
 }
 
-/// Marks the setup files among the files to check as skipped. If that leaves nothing to check, they are invalid
-/// instead, so that the run does not pass.
-pub(super) fn skip(found: &mut [Found], setups: &HashSet<PathBuf>) {
+/// Marks the setup files among the files to check as skipped.
+///
+/// If no test is left, a check must not pass, so the setup files are invalid instead. An update still succeeds, so that
+/// a shell loop can update the files of `tests/*` one by one.
+pub(super) fn skip(found: &mut [Found], setups: &HashSet<PathBuf>, mode: Mode) {
     // If a transcript or a page is named as a setup by mistake, it is still a test.
     let is_setup = |file: &Found| {
         file.path.canonicalize().is_ok_and(|path| setups.contains(&path))
             && TextFile::peek(&file.path).is_some_and(|text| text.runbook.is_none())
     };
     let has_test = found.iter().any(|file| file.verdict.is_none() && !is_setup(file));
-    let (verdict, reason) = if has_test {
+    let (verdict, reason) = if has_test || mode != Mode::Check {
         (Verdict::Skipped, FindingKind::SkippedSetup)
     } else {
         (Verdict::Invalid, FindingKind::OnlySetup)
