@@ -131,7 +131,7 @@ impl SessionArguments {
     /// transcript itself shows their effect.
     ///
     /// However, `--on-refusal ignore` also makes some refusals count as success. If the recorded `script` states
-    /// `--on-error stop`, its replay would stop at such a refusal, so the line then has that option.
+    /// `--on-error stop`, its replay would stop at such a refusal, so the line then keeps `--on-refusal ignore`.
     pub(crate) fn directive(self, script: &str) -> Option<String> {
         let states_stop = script.lines().filter_map(Directive::in_line).any(|directive| {
             matches!(directive, Directive::Options(Self { on_error: Some(OnError::Stop), .. }))

@@ -213,8 +213,8 @@ pub(crate) fn names(pattern: &str) -> impl Iterator<Item = &str> {
         .filter_map(|token| if let Token::Named(name) = token { Some(name) } else { None })
 }
 
-/// If a pattern begins with a numbered name or a digest, as an update writes them, splits the pattern after that
-/// wildcard.
+/// If a pattern begins with a wildcard that an update writes for a value, splits the pattern after that wildcard. Such
+/// a wildcard is a digest, or a numbered name such as `[=kcv-1]`.
 pub(crate) fn split_wildcard(pattern: &str) -> Option<(&str, &str)> {
     let inner_length = pattern.strip_prefix('[')?.find(['[', ']'])?;
     let (wildcard, rest) = pattern.split_at(inner_length + "[]".len());

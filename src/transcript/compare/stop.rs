@@ -14,7 +14,8 @@ use crate::transcript::severity::Severity;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StopRule {
     Never,
-    /// Stop before a deletion, if a line above it was not run, or shows another handle than a new key has.
+    /// Stop before a deletion, if a line above it was not run, or shows another handle than a new key has. This
+    /// rule does not stop a script.
     AtDoubtfulDeletion,
     /// Stop as `AtDoubtfulDeletion` does, and also after a command that fails although the file does not show that.
     /// A script, or a transcript without output, cannot show a failure yet, so it goes on until the next deletion.
@@ -75,13 +76,13 @@ impl Evaluation {
     pub(crate) fn stops_in_doubt(&mut self, log: &Log, number: usize, rule: StopRule) -> bool {
         self.advance(log);
         let doubt = self.first_doubt.or(log.unplayed.first().map(|line| line.number));
-        let reason = match (doubt, self.first_unsafe_failure, self.first_difference.or(self.first_regression))
-        {
+        let difference = self.first_difference.or(self.first_regression);
+        let reason = match (doubt, difference, self.first_unsafe_failure) {
             (Some(line), ..) => FindingKind::DeletionBelowDoubt(line),
-            (None, _, Some(line)) if self.on_warning == OnWarning::Stop => {
+            (None, Some(line), _) if self.on_warning == OnWarning::Stop => {
                 FindingKind::DeletionBelowDifference(line)
             }
-            (None, Some(line), _) if rule.heeds_failures() => FindingKind::DeletionBelowFailure(line),
+            (None, _, Some(line)) if rule.heeds_failures() => FindingKind::DeletionBelowFailure(line),
             (None, ..) => return self.stopped_at.is_some(),
         };
         self.findings.push(reason.at(number));

@@ -59,6 +59,16 @@ fn a_deletion_runs_below_a_failure_that_is_accepted_or_is_a_deletion() {
 }
 
 #[test]
+fn accepting_failures_does_not_lift_the_strict_stop_below_a_difference() {
+    let lasting = Lasting::new();
+    let command = "check --update --strict --accept-failures";
+    let script = format!("{LOGIN}{FAILURE}{DELETION}");
+    // A transcript without output differs at its first command, whereas a script is not compared.
+    lasting.assert_deletes(command, &with_prompts("aws-cloudhsm>", &script), false);
+    lasting.assert_deletes(command, &script, true);
+}
+
+#[test]
 fn a_script_stops_before_a_continued_deletion_in_a_later_session() {
     let lasting = Lasting::new();
     let deletion = |name: &str| {

@@ -49,7 +49,7 @@ pub(super) fn would_destroy<'p>(
     path: &Path,
     mut inputs: impl Iterator<Item = &'p PathBuf>,
 ) -> Option<&'static str> {
-    // An earlier report comes first, because it may have any name, and quotes the lines of transcripts.
+    // Test for an earlier report first. It may have any name and quote a session, and so look like a transcript.
     if !replaces_file(path) || is_report(path) {
         None
     } else if files::is_store(path) {
