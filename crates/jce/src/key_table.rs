@@ -106,9 +106,16 @@ impl KeyTable {
         let mut loaded = self.get(client, reference)?;
         if !loaded.attributes.token {
             let changed = client.run(async |connection| connection.make_token_key(&loaded.key).await);
-            // Even after an error, the key may have become a token key.
+            if let Err(error @ client::Error::NotStarted(_)) = changed {
+                return Err(error.into());
+            }
+            // After any other error, the key may have become a token key.
             lock(&self.unfinished).insert(reference);
-            loaded = self.with_current_identity(client, loaded)?;
+            loaded = match changed {
+                // Every HSM has just responded, so there is no need to reconnect before the search.
+                Ok(()) => self.search_for_new_identity(client, loaded)?,
+                Err(_) => self.with_current_identity(client, loaded)?,
+            };
             if !loaded.attributes.token {
                 return Err(changed.err().map_or(JceError::NoSuchKey, JceError::from));
             }
@@ -127,13 +134,18 @@ impl KeyTable {
     /// If an unfinished session key has become a token key, records its new identity, and returns its new entry. Any
     /// other entry is returned as it is.
     fn with_current_identity(&self, client: &Client, entry: LoadedKey) -> Result<LoadedKey, client::Error> {
-        let reference = entry.key.id();
-        if entry.attributes.token || !self.is_unfinished(reference) {
+        if entry.attributes.token || !self.is_unfinished(entry.key.id()) {
             return Ok(entry);
         }
-
         // A search by itself would skip an HSM that failed a moment ago, even if that HSM is back.
         client.connect()?;
+        self.search_for_new_identity(client, entry)
+    }
+
+    /// Searches for the token key that a session key has become, records it, and returns its entry. If no such key is
+    /// found, the session key's entry is returned.
+    fn search_for_new_identity(&self, client: &Client, entry: LoadedKey) -> Result<LoadedKey, client::Error> {
+        let reference = entry.key.id();
         let search = SearchKeys::Held(FindKeys {
             label: Some(entry.attributes.label.clone()),
             lifetime: Some(Lifetime::Token),
@@ -170,7 +182,8 @@ impl KeyTable {
         client: &Client,
         criteria: &SearchCriteria,
     ) -> Result<Vec<LoadedKey>, JceError> {
-        // A session key that has become a token key unnoticed would otherwise be taken for a lost key and a new key.
+        // A session key that has become a token key unnoticed needs its new identity first. Otherwise the search would
+        // drop its entry as that of a lost key, and add the token key under a reference that Java does not know.
         for entry in self.session_keys(criteria) {
             self.with_current_identity(client, entry)?;
         }

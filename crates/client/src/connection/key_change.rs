@@ -18,7 +18,7 @@ use protocol::user::ListUsers;
 use protocol::{Operation, Refusal};
 
 /// The members that have a key, and those that do not.
-struct Location {
+pub(super) struct Location {
     /// The members that have the key, each with its description of the key. A member that has failed to describe the
     /// key may have it too, and is included with `None`.
     holders: BTreeMap<usize, Option<KeyDescription>>,
@@ -52,7 +52,17 @@ impl Connection {
         key: &Key,
         operation: O,
     ) -> Result<Vec<usize>, Error> {
-        let Location { holders, mut lacking } = self.location(key).await?;
+        let location = self.location(key).await?;
+        self.change_located_key(key, location, operation).await
+    }
+
+    /// Works like [`change_key`](Self::change_key), for a caller that has just located the key.
+    pub(super) async fn change_located_key<O: Operation>(
+        &mut self,
+        key: &Key,
+        Location { holders, mut lacking }: Location,
+        operation: O,
+    ) -> Result<Vec<usize>, Error> {
         let scope: Vec<_> = holders.into_keys().collect();
         let request = request_for(&[key], operation)?;
         let mut results = without_replies(self.change_on(&scope, &request, Coverage::Reachable).await?);
@@ -118,7 +128,7 @@ impl Connection {
 
     /// Finds out which members have a key. For a token key, a member counts as a holder unless it reports that it lacks
     /// the key. For a session key, only the member that describes the key counts.
-    async fn location(&mut self, key: &Key) -> Result<Location, Error> {
+    pub(super) async fn location(&mut self, key: &Key) -> Result<Location, Error> {
         let results = self.locate(key, ProbeEffort::Fresh).await?;
         let mut found = results.iter().filter_map(|(_, result)| result.as_ref().ok());
         let is_session_key = found.any(|key| key.lifetime == Lifetime::Session);

@@ -207,7 +207,12 @@ impl Connection {
     ) -> Result<(), Error> {
         let holders = self.change_key(key, SetAttribute { handle: key.handle, attribute, value }).await?;
         // Only a change of `Token` can have turned a session key into a token key, which the other members then need.
-        let (Attribute::Token, Some(holder)) = (attribute, holders.first()) else { return Ok(()) };
+        if attribute == Attribute::Token { self.copy_to_all(key, &holders).await } else { Ok(()) }
+    }
+
+    /// Copies a key from the first of its `holders` to all members, and fails unless every member then has the key.
+    pub(super) async fn copy_to_all(&mut self, key: &Key, holders: &[usize]) -> Result<(), Error> {
+        let Some(holder) = holders.first() else { return Ok(()) };
         let objects = self.extract(Attempt { member: *holder, timeout: None }, vec![key.handle]).await?;
         let results = self.insert(&mut Commit::new(&[]), &objects).await?;
         self.outcome(&results)

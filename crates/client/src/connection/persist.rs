@@ -1,8 +1,9 @@
 //! Makes a session key a token key, by the rule for a new token key: enough members must get the key, and the others
 //! replicate it later.
 //!
-//! The change cannot be undone, and it gives the key a new identity. So there are two steps, between which the caller
-//! searches for the token key. The second step can be repeated until it succeeds.
+//! The change cannot be undone, and it gives the key a new identity. So after [`Connection::make_token_key`], the
+//! caller searches for the token key. If the change has missed a member, the caller then passes the token key to
+//! [`Connection::ensure_copies`], which can be repeated until it succeeds.
 
 use super::fence::without_replies;
 use super::{Connection, Key, ProbeEffort};
@@ -11,7 +12,7 @@ use crate::cluster::ServerError;
 use crate::commit::{Commit, Verdict};
 use crate::schedule::Attempt;
 use protocol::Refusal;
-use protocol::attribute::{Attribute, Value};
+use protocol::attribute::{Attribute, SetAttribute, Value};
 
 impl Connection {
     /// Makes a session key a token key, and copies it to the members that respond. If too few members respond for the
@@ -19,17 +20,28 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// Unless every member has the token key. The key may have become a token key despite an error, and
-    /// [`ensure_copies`](Self::ensure_copies) then finishes the work.
+    /// Unless every member has the token key. After any error but [`Error::NotStarted`], the key may have become a
+    /// token key, and [`ensure_copies`](Self::ensure_copies) then finishes the work.
     pub async fn make_token_key(&mut self, key: &Key) -> Result<(), Error> {
-        for effort in [ProbeEffort::Fresh, ProbeEffort::Thorough] {
-            self.prepare(effort).await;
-            let (ready, absent) = self.split_by_readiness::<()>(&self.members());
-            if absent.is_empty() || ready.len() >= self.settings().copies {
-                return self.set_attribute(key, Attribute::Token, Value::Byte(1)).await;
+        // Locating the key also probes the members. A separate probe would count toward an injected fault's `after N`.
+        let mut location = self.location(key).await?;
+        if self.are_too_many_absent() {
+            self.prepare(ProbeEffort::Thorough).await;
+            if self.are_too_many_absent() {
+                return Err(Error::NotStarted(self.missed_besides(&self.ready_members())));
             }
+            location = self.location(key).await?;
         }
-        Err(Error::NotStarted(self.missed_besides(&self.ready_members())))
+
+        let change = SetAttribute { handle: key.handle, attribute: Attribute::Token, value: Value::Byte(1) };
+        let holders = self.change_located_key(key, location, change).await?;
+        self.copy_to_all(key, &holders).await
+    }
+
+    /// Returns whether a new token key would get too few copies because members are absent.
+    fn are_too_many_absent(&self) -> bool {
+        let (ready, absent) = self.split_by_readiness::<()>(&self.members());
+        !absent.is_empty() && ready.len() < self.settings().copies
     }
 
     /// Copies a new token key to the members that lack it, and records in `key` which members have it. If enough

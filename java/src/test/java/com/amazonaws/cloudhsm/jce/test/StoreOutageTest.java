@@ -56,6 +56,21 @@ class StoreOutageTest {
     assertStored("second-of-two", second);
   }
 
+  /** A fault's count must denote the same request in every release. */
+  @Test
+  void anHsmThatGetsACopyServesFourRequests() throws Exception {
+    SecretKey key = set("counted");
+    String fault = "server 1 dies after 4";
+    run("hsmd fault " + fault);
+    store.store(null, null);
+    assertFalse(hasFired(fault));
+
+    assertTrue(store.containsAlias("counted"));
+    assertTrue(hasFired(fault));
+    run("hsmd fault server all is back");
+    assertStored("counted", key);
+  }
+
   @Test
   void tooFewHsmsGetNoTokenKeyUntilALaterStore() throws Exception {
     SecretKey key = set("postponed");
@@ -151,6 +166,10 @@ class StoreOutageTest {
     cipher.init(Cipher.ENCRYPT_MODE, key);
     assertEquals(17, cipher.doFinal(bytes(1)).length);
     key.destroy();
+  }
+
+  private static boolean hasFired(String fault) throws Exception {
+    return new ProcessBuilder("hsmd", "fault", "--fired", fault).start().waitFor() == 0;
   }
 
   /** Returns whether another program finds a token key with this label. */
