@@ -176,7 +176,8 @@ impl DevCluster {
             return Ok(None);
         }
         // A copy of a directory has the addresses and the certificate of the original, so the original's HSMs would
-        // pass the handshake below. One stopped HSM proves nothing, because its server may be disabled.
+        // pass the handshake below. So do not join if all of this directory's HSMs are stopped. One stopped HSM proves
+        // nothing, because its server may be disabled.
         let hsms = hsm_directories(directory)?;
         if hsms.iter().all(|hsm| sharing::is_stopped(hsm)) {
             return Ok(None);
@@ -191,7 +192,8 @@ impl DevCluster {
         // listener proves in a handshake that it is an HSM of this cluster.
         let runtime = Builder::new_current_thread().enable_all().build().map_err(DevError::Threads)?;
         let Some(cluster_type) = runtime.block_on(ask_cluster_type(&dials)) else { return Ok(None) };
-        check_size(directory, nodes, hsms.len())?;
+        // If a server is disabled, a program that joins may give the number of the enabled servers, or of all HSMs.
+        check_size(directory, nodes, dials.len()).or_else(|_| check_size(directory, nodes, hsms.len()))?;
         let registration = sharing::register_client(directory);
         let registration = registration.map_err(|error| DevError::Sharing(directory.to_owned(), error))?;
 

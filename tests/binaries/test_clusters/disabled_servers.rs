@@ -1,7 +1,9 @@
 //! With `--dev-dir`, each server keeps its own HSM if another server is disabled.
 
+use std::fs::File;
 use std::process::Command;
 
+use hsmd::storage::directory::STORE;
 use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers, listed_users};
 use testutils::process::{PROMPT, Process, console, hsmd, run, utf8};
 
@@ -35,6 +37,10 @@ fn joined_programs_clones_and_faults_skip_a_disabled_server() {
     let _host = start_host(&cluster);
     assert_eq!(marks(&cluster, "#! clone 1\n"), ["hsm1", "hsm2", "hsm1"]);
     assert_eq!(marks(&cluster, "#! server 0 lacks CU hsm1\n"), ["hsm2"]);
+
+    // Another program holds this lock while it checks whether the disabled HSM runs.
+    let store = File::open(cluster.path("hsm0").join(STORE)).unwrap();
+    store.lock_shared().unwrap();
     run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), "server 1 lacks CU hsm2"]), "").with_code(0);
     assert!(marks(&cluster, "").is_empty());
 }
@@ -46,6 +52,16 @@ fn a_joined_program_skips_a_server_that_was_disabled_after_the_start() {
     disable(&cluster, 1);
     assert_eq!(marks(&cluster, ""), ["hsm0", "hsm2"]);
     assert_eq!(marks(&cluster, "#! server 1 lacks CU hsm2\n"), ["hsm0"]);
+}
+
+#[test]
+fn a_program_that_joins_may_count_the_enabled_servers_or_all_hsms() {
+    let cluster = Cluster::activated(3);
+    disable(&cluster, 1);
+    let _host = start_host(&cluster);
+    for (size, code) in [("2", 0), ("3", 0), ("4", 2)] {
+        run(on(&cluster).args(["--dev", size]), "listUsers\n").with_code(code);
+    }
 }
 
 /// Creates three HSMs. Each has a *mark*, which is a CU with the name of the HSM's directory.
