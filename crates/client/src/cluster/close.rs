@@ -32,8 +32,8 @@ impl Cluster {
         logins.wait_until(Instant::now() + CLOSE_WAIT).await;
     }
 
-    /// Closes all connections without waiting for the HSMs. A connection with an unanswered call belongs to that call,
-    /// so it is not in the result.
+    /// Closes all connections without waiting for the HSMs. The result has only the connections with a login. If a call
+    /// is unanswered, that call still holds its connection, which is therefore neither closed here nor waited for.
     pub(crate) async fn begin_close(&mut self) -> EndingLogins {
         let limits = self.limits;
         let mut closing = Vec::new();
