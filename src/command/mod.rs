@@ -42,7 +42,8 @@ pub struct Command<A: ?Sized + 'static> {
     pub description: &'static str,
     /// An example command line.
     pub example: &'static str,
-    /// The permission that the HSMs require, or `None` if the command contacts no HSM.
+    /// The permission that the HSMs require, or `None` if the command needs none. Such a command may still contact the
+    /// HSMs, as `info`, `server` and `enable_e2e` do.
     pub permission: Option<Permission>,
     /// Builds the action from the arguments. It must not prompt, print or send anything.
     pub build: fn(&ParsedArgs<'_>) -> Result<Box<A>, UsageError>,

@@ -69,7 +69,7 @@ fn stray_word_message(flag: Option<&str>) -> String {
     }
 }
 
-/// The flag that requests a command's help page, in the [`Layout::ByFlag`] layout.
+/// The flag that requests a command's help page, in either [`Layout`].
 pub const HELP: &str = "-h";
 
 impl<'a> ParsedArgs<'a> {

@@ -1,4 +1,6 @@
-//! Edits a JSON object as text, so that every other byte is preserved, including comments and trailing commas.
+//! Edits a JSON object as text, so that the bytes outside the edited part are preserved, including comments and
+//! trailing commas. A comment between the elements of an array keeps its position, so after `remove-cluster` it can
+//! stand above another entry.
 //!
 //! Each edit parses a [`blanked`] copy of the text, which has spaces in place of comments and trailing commas. The byte
 //! offsets in that copy are those of the text itself. A `path` is a list of nested keys, such as `["server", "port"]`.

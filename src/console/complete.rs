@@ -98,8 +98,8 @@ fn has_prefix(word: &str, prefix: &str) -> bool {
 }
 
 /// Returns the paths that start with `typed`. A directory ends in a slash, so that its entries can be completed next.
-/// Names that contain whitespace are omitted, because a command line has no quoting. Hidden files are offered only if
-/// the typed name begins with a dot.
+/// Names that contain whitespace are omitted, because completion adds no quotes, which only `cloudhsm-cli` would
+/// understand. Hidden files are offered only if the typed name begins with a dot.
 fn complete_path(typed: &str) -> Vec<String> {
     let (directory, typed_name) = typed.split_at(typed.rfind('/').map_or(0, |at| at.saturating_add(1)));
     let parent = if directory.is_empty() { Path::new(".") } else { Path::new(directory) };

@@ -30,7 +30,8 @@ pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
     tempfile::Builder::new().prefix(PREFIX).tempdir().map_err(DevError::Temporary)
 }
 
-/// Returns the [`temporary_directory`] that holds a cluster's directory, or `None` if the cluster is permanent.
+/// Returns the [`temporary_directory`] that holds a cluster's directory, if any. Only the parent's name is checked, so
+/// a lasting cluster in `cloudhsm-dev-env/c` counts as temporary too.
 pub(crate) fn temporary_parent(directory: &Path) -> Option<&Path> {
     let is_temporary = |name: &OsStr| name.to_string_lossy().starts_with(PREFIX);
     directory.parent().filter(|parent| parent.file_name().is_some_and(is_temporary))

@@ -249,7 +249,8 @@ impl Keys {
         self.change(handle, |key| {
             // The rule that produced the event has already validated the value.
             let _ = key.attributes.set(attribute, value);
-            // A crypto officer's change does not count as approved by the key's users.
+            // A change of an attribute that only a CO sets does not count as approved by the key's users. But when a CO
+            // trusts a key, `guard_related` may also set `WrapWithTrusted`, and that change does count.
             if attribute.set_by() != SetBy::Officer {
                 count_approval(key);
             }

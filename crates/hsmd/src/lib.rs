@@ -1,6 +1,7 @@
 //! The daemon around an [`Hsm`](hsm::Hsm): its data directory, store, clock and network.
 //!
-//! Each module uses only those below it in this list:
+//! Each module uses only those below it in this list, except that `serving` also uses `faults`, and `faults` uses the
+//! certificate code of `provisioning`:
 //!
 //! * [`provisioning`]: creates, initializes, backs up and clones HSMs and clusters.
 //! * [`auditing`]: reads, exports and prunes the audit log.

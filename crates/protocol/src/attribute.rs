@@ -61,8 +61,8 @@ pub struct Attributes {
     pub token: bool,
     /// The label, which need not be unique.
     pub label: String,
-    /// The ID, or an empty string. It is unique among an HSM's keys of one class, so both keys of a pair may
-    /// share it.
+    /// The ID, or an empty string. It need not be unique: both keys of a pair may share it, and `cloudhsm-cli` can
+    /// create several keys of one class with the same ID.
     pub id: String,
     /// Whether a CO has marked the key as a trusted wrapping key.
     pub trusted: bool,

@@ -96,7 +96,8 @@ pub struct KeyFingerprint {
     pub value: Fingerprint,
     /// The fingerprint of all attributes.
     pub attributes: Fingerprint,
-    /// The number of users who must approve the key's use.
+    /// The number of users who must approve a use or change of the key. If the key has a
+    /// [`use_quorum`](crate::key_properties::KeyProperties::use_quorum), this number applies only to changes.
     pub m_value: u8,
     /// Two values in one number: the [marks](Self::marks) in the bits of [`MARKS`], and the number of
     /// [approved changes](Self::approved_changes) in the other bits.

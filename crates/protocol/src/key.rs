@@ -143,7 +143,8 @@ pub struct KeyDescription {
     pub shared_with: Vec<UserId>,
     /// Whether the key is a token key or a session key.
     pub lifetime: Lifetime,
-    /// The number of users who must approve the key's use; 0 and 1 mean no approval.
+    /// The number of users who must approve a use or change of the key; 0 and 1 mean no approval. If the key has a
+    /// [`use_quorum`](crate::key_properties::KeyProperties::use_quorum), this number applies only to changes.
     pub m_value: u8,
 }
 

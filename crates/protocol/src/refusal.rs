@@ -90,7 +90,8 @@ refusals! {
     1: NotAuthorized = 0x10005, "HSM Error: The current logged in user is not authorized to do this operation";
     /// The user has a session open.
     1: UserIsLoggedIn = 0x10006, "HSM Error: Deletion or Changing password of a logged in User is denied";
-    /// Too many wrong passwords were given. Only a CO's `changePswd` unlocks the user.
+    /// Too many wrong passwords were given. The user is unlocked by a CO's `changePswd`, by `hsmd unlock`, or by a copy
+    /// from another HSM that replaces the user.
     1: UserLockedOut = 0x10007, "HSM Error: This user is locked out after too many login failures";
     /// The HSM holds 1,024 users, or has reached a lower quota of its cluster type.
     1: TooManyUsers = 0x10008, "HSM Error: The maximum number of users is reached";

@@ -1,4 +1,4 @@
-"""A temporary cluster, run by `hsmd exec`. This module does not need pytest."""
+"""A temporary cluster, run by `hsmd exec`."""
 
 from __future__ import annotations
 

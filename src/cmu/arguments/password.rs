@@ -37,7 +37,8 @@ pub(in crate::cmu) enum Password {
     Env(String),
     /// Read from the first line of this file.
     File(String),
-    /// Read from the next line of this file descriptor, so that one descriptor can supply several passwords.
+    /// Read from the next line of this file descriptor, so that one descriptor can supply several passwords. If the
+    /// descriptor is a regular file, each session starts at its first line.
     Fd(u32),
 }
 

@@ -63,7 +63,8 @@ impl Data for Attestation {}
 impl Data for Ticket {}
 impl Data for RandomBytes {}
 
-// No console command requests these.
+// No console command reports these as a server's data. `compareHSM` and `syncKey` request some of them, but only to
+// compare the servers.
 impl Data for Vec<CertificateId> {}
 impl Data for Box<StoredCertificate> {}
 impl Data for KeyTemplates {}

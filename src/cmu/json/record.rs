@@ -34,7 +34,8 @@ impl Session<'_> {
         self.console.record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
             // `text` is what the command has printed. It is omitted if the command and all of its servers have
-            // succeeded, because the rows then contain all of its information.
+            // succeeded, because the rows then contain the command's results. A notice that is only in the text, such
+            // as that of a lost login, is omitted with it.
             let is_ok = |row: &Value| row.get("outcome").is_some_and(|outcome| outcome == "ok");
             let text = if ok && !servers.is_empty() && servers.iter().all(is_ok) { "" } else { text };
             let mut object = json!({

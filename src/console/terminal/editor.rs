@@ -286,7 +286,8 @@ fn to_input(line: Result<String, ReadlineError>, has_interrupt_key: bool, tty: &
         Ok(line) => Input::Given(line),
         Err(ReadlineError::Interrupted) if has_interrupt_key => Input::Interrupted,
         Err(ReadlineError::Interrupted) => {
-            // No key was pressed, so another process has sent SIGINT.
+            // No key explains this interruption, so treat it like a SIGINT from another process. A real SIGINT goes to
+            // the signal thread instead: with its `signal-hook` feature, rustyline watches only SIGWINCH.
             exit_by_signal(SIGINT, tty);
             Input::Ended
         }

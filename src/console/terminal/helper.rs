@@ -261,7 +261,8 @@ impl Highlighter for EditorHelper {
     }
 
     fn highlight_prompt<'b, 's: 'b, 'p: 'b>(&'s self, prompt: &'p str, is_default: bool) -> Cow<'b, str> {
-        // Any prompt but the default one is that of a history search.
+        // Any prompt but the default one is taken for that of a history search. That includes rustyline's prompt for a
+        // repeat count, `(arg: N)`.
         self.search_width.set((!is_default).then(|| prompt.width()));
         Cow::Borrowed(prompt)
     }

@@ -86,8 +86,7 @@ impl TextFile {
         self.runbook.as_ref()?.first_loss(text)
     }
 
-    /// Replaces the file's text, and keeps its encoding and line endings. Fails if the file was changed or deleted
-    /// since it was read.
+    /// Replaces the file's text, and keeps its encoding. Fails if the file was changed or deleted since it was read.
     pub(super) fn write(&self, text: &str) -> Result<(), Finding> {
         let is_unchanged = |now: Text| *now == *self.original;
         if !self.path.exists()
@@ -96,8 +95,8 @@ impl TextFile {
         {
             return Err(FindingKind::ChangedOnDisk.into());
         }
-        // The new text of a page still has the original ending of each line. In any other file, the endings must be
-        // restored.
+        // The new text of a page still has the original ending of each line. In any other file, all lines get the same
+        // ending, which is CRLF if even one line of the original had it.
         let text = if self.page().is_some() { text.to_owned() } else { self.saved.with(text) };
         let written = files::replace(&self.path, &self.original.encode(&text), files::Readers::Everybody);
         Ok(written.map_err(AccessError::from)?)

@@ -271,7 +271,8 @@ impl Server {
         self.link.is_some()
     }
 
-    /// Returns whether the server proved that it belongs to the cluster when it was last connected.
+    /// Returns whether the server proved that it belongs to the cluster, in the latest attempt to connect. A lost
+    /// connection does not change the result, but a failed reconnection makes it `false`.
     #[must_use]
     pub fn is_trusted(&self) -> bool {
         matches!(self.state, ConnectionState::Trusted(_))
@@ -365,7 +366,7 @@ impl Server {
         self.overdue.is_some()
     }
 
-    /// Returns the cluster that the server proved to belong to when it was last connected.
+    /// Returns the cluster that the server proved to belong to, or `None` unless it [is trusted](Self::is_trusted).
     pub(crate) fn identity(&self) -> Option<&ClusterIdentity> {
         if let ConnectionState::Trusted(identity) = &self.state { Some(identity) } else { None }
     }

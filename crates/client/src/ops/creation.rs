@@ -55,7 +55,8 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// Fails if an HSM refuses, or if too few HSMs get a token key. No key is left then.
+    /// Fails if an HSM refuses, or if too few HSMs get a token key. The client then tries to delete the new key. A key
+    /// that is not destroyable remains.
     pub fn generate_key(&self, spec: KeySpec, new: NewKey) -> Result<Key, Error> {
         self.run(async |connection| connection.generate_key(spec, new).await)
     }

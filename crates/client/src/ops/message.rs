@@ -28,8 +28,8 @@ pub enum SignatureAlgorithm {
     /// The data is a digest that the caller has computed with this function.
     Prehashed(SignScheme, Hash),
     /// The data is signed as it is: a DigestInfo or other bytes for PKCS #1 v1.5, a number for raw RSA, a digest of any
-    /// length for ECDSA, the message for Ed25519 and ML-DSA, or the 64-byte message representative µ of ML-DSA
-    /// (FIPS 204).
+    /// length for ECDSA (at most 64 bytes with P-521), the message for Ed25519 and ML-DSA, or the 64-byte message
+    /// representative µ of ML-DSA (FIPS 204).
     Raw(SignScheme),
     /// A MAC over at most 16 KiB of data, in any number of parts.
     Mac(MacMechanism),

@@ -121,7 +121,8 @@ impl Client {
     /// # Errors
     ///
     /// Fails with [`Refusal::BadSignature`] if the signature is wrong or malformed. Other errors mean that it was not
-    /// checked.
+    /// checked. In [`EcdsaFormat::Fixed`], a signature whose two halves are padded with extra leading zeros still
+    /// verifies.
     pub fn verify(&self, verifier: Verifier, last: &[u8], signature: &[u8]) -> Result<(), Error> {
         self.run(async |connection| connection.verify(verifier, last, signature).await)
     }

@@ -60,7 +60,8 @@ pub struct ServerConfig {
     /// The name that the console shows. The default is the host name.
     #[serde(default)]
     name: Option<String>,
-    /// An alternative to `e2e_encryption.owner_cert_path`, used by related tools.
+    /// An alternative to `e2e_encryption.owner_cert_path`, used by related tools. It applies only if the entry has no
+    /// `e2e_encryption` section.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     owner_cert_path: Option<PathBuf>,
     /// The private key of `certificate`.
@@ -244,8 +245,8 @@ impl ServerConfig {
         self.name.as_deref().unwrap_or(&self.hostname)
     }
 
-    /// Returns the path of the cluster's CA certificate: the path in `e2e_encryption`, or else the entry's own
-    /// `owner_cert_path`, or else AWS's default.
+    /// Returns the path of the cluster's CA certificate: the path in the `e2e_encryption` section, which must have one.
+    /// Without that section, it is the entry's own `owner_cert_path`, or else AWS's default.
     #[must_use]
     pub fn owner_cert_path(&self) -> &Path {
         let nested = self.e2e_encryption.as_ref().map(|e2e| &e2e.owner_cert_path);

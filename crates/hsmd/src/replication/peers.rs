@@ -88,7 +88,8 @@ pub(super) type ComparedViews = (u64, Digest);
 /// Replication statistics for monitoring.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReplicationStats {
-    /// Keys that replication has created, changed or deleted since the program started.
+    /// Keys that replication has created, changed or deleted. The count restarts with the program, and when the
+    /// cluster's members change.
     pub followed: u64,
     /// Keys that another member has in a newer version.
     pub behind: usize,

@@ -140,8 +140,8 @@ async fn reload_members(hsm: &Shared, directory: &Path) -> Result<(), String> {
     // Replication, which is `part`, and the engine each have a list of the members.
     hsm.part.set_members(&members);
     hsm.engine.set_members(members).await;
-    // The status itself is not needed. The engine runs its jobs in order, so once it has responded, clients get the new
-    // list.
+    // The status itself is not needed. The request waits behind a queued change of the members, so that clients get the
+    // new list afterwards. That is no guarantee: a job that finds the engine idle overtakes the queue.
     hsm.engine.status().await.map(drop).ok_or_else(|| "it is stopping".to_owned())
 }
 

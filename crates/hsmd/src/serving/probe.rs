@@ -43,7 +43,7 @@ pub struct ProbeReport {
     pub status: Option<Status>,
 }
 
-/// How long the engine may take to respond. It runs jobs in order, and may be waiting for the disk.
+/// How long the engine may take to respond. It runs one job at a time, and may be waiting for the disk.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Probe {

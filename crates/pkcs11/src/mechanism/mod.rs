@@ -1,5 +1,6 @@
 //! The mechanisms that the library offers. `C_GetMechanismList`, `C_GetMechanismInfo` and the functions that use a
-//! mechanism all read the same [`table`], so they cannot disagree.
+//! mechanism all read the same [`table`]. A slot can still list a mechanism that it rejects, such as
+//! `CKM_AES_KEY_WRAP`, because AWS's library does so; see [`listed`].
 
 mod table;
 

@@ -58,7 +58,8 @@ impl SigningKey {
     ///
     /// # Errors
     ///
-    /// Fails if the key is not of `key_type`.
+    /// Fails if `key_type` is symmetric, or if it is RSA or EC and the key is not of that type. DSA and ML-DSA keys are
+    /// not parsed until they sign.
     pub fn new(pkcs8: Zeroizing<Vec<u8>>, key_type: KeyType) -> Result<Self, SignError> {
         let parsed = match key_type {
             KeyType::Rsa => ParsedKey::Rsa(Box::new(RsaKeyPair::from_pkcs8(&pkcs8).map_err(|_| SignError)?)),

@@ -66,7 +66,7 @@ final class CertificateFile {
     filePassword = opened != null ? this.password : NO_PASSWORD;
   }
 
-  /** Writes the file. With a null password, it keeps the one that it has. */
+  /** Writes the file. A null password stands for the one that the file had when it was loaded. */
   void store(OutputStream stream, char[] password)
       throws IOException, NoSuchAlgorithmException, CertificateException {
     try {

@@ -117,7 +117,7 @@ final class Login {
     }
   }
 
-  /** Parses and wipes {@code user:password}. */
+  /** Parses and wipes {@code user:password}. A PIN without a colon is rejected, but not wiped. */
   private static AuthenticationStrategy parse(char[] pin) throws LoginException {
     int colon =
         IntStream.range(0, pin.length)
