@@ -18,7 +18,9 @@ use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
 /// Returns advice if the command's first argument has to be a user type, but the operator has typed something else, as
 /// in `loginHSM alice secret`. The advice does not repeat the typed word, because that may be a password.
 pub(in crate::cmu) fn missing_type(command: &Command, arguments: &str) -> Option<String> {
-    command.arguments.first().filter(|first| first.kind == Kind::UserType)?;
+    if command.arguments.first()?.kind != Kind::UserType {
+        return None;
+    }
     let word = arguments.split_ascii_whitespace().next()?;
     let name = command.name;
     (UserType::parse(&word.to_ascii_uppercase()) == UserType::Unknown)
@@ -26,16 +28,19 @@ pub(in crate::cmu) fn missing_type(command: &Command, arguments: &str) -> Option
 }
 
 /// Returns advice for a command that names a user whom the servers `lacking` do not have.
+///
+/// The possible causes are tried in this order: the HSM is not activated, a deletion has reached only some servers, the
+/// user has another type, only other servers have the user, or the name is misspelled.
 pub(super) fn for_missing_user(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
     lacking: &[usize],
 ) -> String {
-    let Some((user_type, name)) = failed.user else {
+    let Some((user_type, name)) = failed.type_and_name else {
         // The command takes users by ID or by name alone, as `shareKey` does. An ID may belong to a different user on
         // another server, so only the names are looked for there.
         let names: Vec<_> =
-            failed.users.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
+            failed.user_refs.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
         return copy_users(session, failed, &names, lacking)
             .unwrap_or_else(|| "listUsers shows the IDs".to_owned());
     };
@@ -43,17 +48,17 @@ pub(super) fn for_missing_user(
     // The user list comes from the first server in `lacking` that responds.
     let users =
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
-    if let Some(preco) = unactivated_user(&users) {
+    if let Some(preco) = preco_if_unactivated(&users) {
         return activation_advice(session, lacking, &preco);
     }
 
-    // For `deleteUser`, what matters is whether the command's other servers still have the user. For any other command,
-    // `others` is empty.
+    // The operator may be repeating a `deleteUser` that has reached only some servers. So find out which of the
+    // command's other servers may still have the user. For any other command, `others` and `remaining` are empty.
     let is_deletion = failed.command.permission == Some(Permission::of::<DeleteUser>());
     let others: Vec<_> =
         session.scope().into_iter().filter(|number| is_deletion && !lacking.contains(number)).collect();
     let user = UserRef::exactly(user_type, name);
-    let command = [failed.line_for_user(user_type, name)];
+    let deletion = [failed.line_for_user(user_type, name)];
     let lists = UserLists::read(session, &others);
     let remaining = not_deleted_on(session, &user, &others, &lists);
     let has_other_responded = !lists.0.is_empty();
@@ -61,7 +66,7 @@ pub(super) fn for_missing_user(
         if remaining.is_empty() {
             return "The deletion is complete: no server has the user".to_owned();
         }
-        let steps = on_each(session, &remaining, &command);
+        let steps = on_each(session, &remaining, &deletion);
         return format!("Only {} can have the user: {steps}", format_servers(&remaining));
     }
 
@@ -78,8 +83,9 @@ pub(super) fn for_missing_user(
         };
     }
 
+    // At this point, any servers in `remaining` have not responded.
     if !remaining.is_empty() {
-        let steps = on_each(session, &remaining, &command);
+        let steps = on_each(session, &remaining, &deletion);
         return format!(
             "No server that responds has the user. If the name is right, start {}; then: {steps}",
             format_servers(&remaining)
@@ -103,8 +109,8 @@ pub(super) fn for_missing_user(
 
 /// Returns the steps that activate these servers. `name` is the PRECO's name.
 fn activation_advice(session: &Session<'_>, servers: &[usize], name: &str) -> String {
-    // The PRECO's initial password is the word "password". A script at a terminal may take that word for a prompt, so
-    // the advice there has `-hpswd` instead.
+    // The PRECO's initial password is the word "password". An expect script that drives the terminal may take that word
+    // for a password prompt. Where that can happen, the advice has `-hpswd` instead.
     let (note, password) = match session.console.may_name_password() {
         true => ("", "password"),
         false => (" (see help loginHSM)", PROMPTED),
@@ -114,7 +120,8 @@ fn activation_advice(session: &Session<'_>, servers: &[usize], name: &str) -> St
 }
 
 /// Returns those of `servers` that may still have a user after `deleteUser`. `lists` has the users of the servers that
-/// respond. Any other server may still have the user, unless the deletion counts as a success there.
+/// respond. A server that does not respond may still have the user, unless it has made the deletion (`Done`) or had
+/// made it before (`Excused`).
 fn not_deleted_on(session: &Session<'_>, user: &UserRef, servers: &[usize], lists: &UserLists) -> Vec<usize> {
     let may_have = |number: &usize| match lists.0.iter().find(|(other, _)| other == number) {
         Some((_, users)) => user.find(users).is_some(),
@@ -127,8 +134,9 @@ fn deleted_on(numbers: &[usize]) -> String {
     format!("The user has been deleted already on {}", format_servers(numbers))
 }
 
-/// After `deleteUser` has found the user on no server in scope, returns advice that names the other servers that have
-/// the user. Those servers may belong to another cluster, whose users are meant to differ, so no command is suggested.
+/// After `deleteUser` has found the user on none of the servers that it went to, returns advice that names the other
+/// servers that have the user. Those servers may belong to another cluster, whose users are meant to differ, so no
+/// command is suggested.
 fn still_elsewhere(session: &mut Session<'_>, user: &UserRef, lacking: &[usize]) -> Option<String> {
     let all_servers = session.cluster.server_numbers();
     let lists = UserLists::read(session, &all_servers).0;
@@ -144,7 +152,7 @@ fn still_elsewhere(session: &mut Session<'_>, user: &UserRef, lacking: &[usize])
 }
 
 /// Returns the PRECO's name if the HSM has not been activated.
-fn unactivated_user(users: &[UserRow]) -> Option<String> {
+fn preco_if_unactivated(users: &[UserRow]) -> Option<String> {
     let first = |user_type| users.iter().find(|user| user.user_type == user_type);
     let preco = first(UserType::PreCo)?;
     first(UserType::Co).is_none().then(|| shown(&preco.name).into_owned())
@@ -156,12 +164,12 @@ pub(super) fn close_sessions(
     failed: &FailedCommand<'_>,
     rejecting: &[usize],
 ) -> Option<String> {
-    let (user_type, name) = match failed.user {
+    let (user_type, name) = match failed.type_and_name {
         Some((user_type, name)) => (user_type, name.to_owned()),
-        // `syncUser` takes an ID or a name on its source, which is the selected server.
+        // `syncUser` may give only an ID or a name. Look that up on the selected server, from which it copies.
         None => {
             let users = session.reply(session.pinned?, ListUsers)?;
-            let user = failed.users.first()?.find(&users)?;
+            let user = failed.user_refs.first()?.find(&users)?;
             (user.user_type, shown(&user.name).into_owned())
         }
     };
@@ -184,17 +192,18 @@ pub(super) fn close_sessions(
 
 /// Returns the steps of the activation if all these servers have a PRECO and no CO, so that no other login can work.
 pub(super) fn for_new_cluster(session: &mut Session<'_>, servers: &[usize]) -> Option<String> {
-    let mut name = None;
+    let mut preco_name = None;
     for number in servers {
-        name = Some(unactivated_user(&session.reply_without_fault_count(*number, ListUsers)?)?);
+        let users = session.reply_without_fault_count(*number, ListUsers)?;
+        preco_name = Some(preco_if_unactivated(&users)?);
     }
 
-    // If all of the command's servers are either new or down, the steps address them all. Steps for only the new
-    // servers would silently leave out a server that is down, and the HSMs would then differ.
+    // Suppose that server 0 is not activated, and server 1 is down. Steps for server 0 alone would succeed, and leave
+    // the HSMs different without a warning. So in that case the steps address all of the command's servers.
     let is_down = |number: usize| session.server(number).is_some_and(|server| !server.is_connected());
     let scope = session.scope();
     let are_all_new_or_down = scope.iter().all(|number| servers.contains(number) || is_down(*number));
     let is_in_scope = servers.iter().all(|number| scope.contains(number));
     let to_activate = if are_all_new_or_down && is_in_scope { &scope } else { servers };
-    Some(activation_advice(session, to_activate, &name?))
+    Some(activation_advice(session, to_activate, &preco_name?))
 }

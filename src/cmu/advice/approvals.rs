@@ -1,7 +1,8 @@
 //! Advice for an operation that lacks quorum approvals.
 //!
 //! Operations that can need approvals are grouped into *services*, such as user management. The operator gets a token
-//! for the service with `getToken`, has M users sign it, and submits their signatures with `approveToken`.
+//! for the service with `getToken`, has the required number of users (the *M value*) sign it, and submits their
+//! signatures with `approveToken`.
 
 use super::failed_command::FailedCommand;
 use super::steps::Steps;
@@ -36,6 +37,6 @@ pub(super) fn for_missing_approvals(
     let get_token = format!("getToken {} {name} <token-file>{key_argument}", service.number());
     let approvals = approvals.unwrap_or(ApprovalStatus::none_of(required));
     // After a failed copy, the server that needs the token may be the destination, and not the selected server.
-    let on_server = |line: &str| Steps::new(session).reaching(&[server], line).text();
-    Some(approvals.advice(&on_server(&get_token), &on_server("approveToken <approval-file>")))
+    let steps_for = |line: &str| Steps::new(session).reaching(&[server], line).text();
+    Some(approvals.advice(&steps_for(&get_token), &steps_for("approveToken <approval-file>")))
 }

@@ -1,10 +1,12 @@
 //! Advice after `compareHSM`, on how to make the other servers match the *source*: the server whose users and keys the
 //! operator has declared to be right. No suggested step changes the source.
 //!
-//! `compareHSM` itself prints a plan, which is a list of copy commands. Jobs run that plan unattended, so it removes
-//! nothing, and removals appear only in this advice. This file suggests the removals from other clusters. Removals in
-//! the source's own cluster need more care, because its HSMs replicate the deletion of a key, or the end of its
-//! sharing, to the source; see [`own_cluster`](super::own_cluster).
+//! `compareHSM` itself prints a plan, which is a list of copy commands. Scripts may run that plan unattended, so it
+//! removes nothing, and removals appear only in this advice.
+//!
+//! The console's servers can belong to several clusters, such as an original and its clone. This file suggests the
+//! removals from clusters other than the source's. In the source's own cluster, removals need more care, because
+//! replication carries each change of a key to the source as well; see [`own_cluster`](super::own_cluster).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,11 +33,13 @@ const MAX_ON_SCREEN: usize = 8;
 /// The result of a comparison with a source.
 pub(in crate::cmu) struct Comparison<'a> {
     pub(in crate::cmu) source: usize,
+    /// The users and keys of each server.
     pub(in crate::cmu) inventories: &'a Inventories,
     /// The copies that each of the other servers needs.
     pub(in crate::cmu) plans: &'a [CopyPlan],
     /// The differences in stored certificates and mutual TLS.
     pub(in crate::cmu) others: &'a [OtherDifference],
+    /// The labels with which the advice names keys.
     pub(in crate::cmu) labels: &'a Labels,
     /// Whether the advice has to fit a screen.
     pub(in crate::cmu) is_brief: bool,
@@ -43,10 +47,12 @@ pub(in crate::cmu) struct Comparison<'a> {
     pub(in crate::cmu) is_plan_condensed: bool,
 }
 
-/// The users and keys that some servers have, and the source or its whole cluster lacks.
+/// The users and keys that some servers would have to lose in order to match the source. In the source's cluster, that
+/// is what the source lacks. In another cluster, it is what all servers of the source's cluster lack.
 ///
-/// A key does not count as surplus if the source has a different key with the same handle. If the operator deleted that
-/// handle with the wrong configuration file, the command would delete the source's key.
+/// A key does not count as surplus if the source has a different key with the same handle. The advice would be
+/// `deleteKey` with that handle. If the operator ran it on the source's cluster by mistake, it would delete the
+/// source's key.
 #[derive(Default)]
 pub(super) struct Surplus<'a> {
     /// The servers that have each user.
@@ -67,21 +73,23 @@ impl Surplus<'_> {
 }
 
 impl Comparison<'_> {
-    /// Returns the hints, in the order in which to follow them. Copies come before removals, because a copy can change
-    /// a key's owner on the destination to the owner that it has on the source. Keys are removed before users, because
-    /// a user who owns keys cannot be deleted.
+    /// Returns the hints, in the order in which to follow them. A user who owns keys cannot be deleted, so the removal
+    /// of users comes last. Before that, the copies give each of the source's keys its right owner, and the surplus
+    /// keys are removed.
     pub(in crate::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
         let mut hints = Vec::new();
-        let can_copy = self.inventories.missing.is_empty() && !self.plans.iter().all(CopyPlan::is_empty);
+        let are_all_compared = self.inventories.missing.is_empty();
+        let can_copy = are_all_compared && !self.plans.iter().all(CopyPlan::is_empty);
         if can_copy && !self.is_plan_condensed {
-            let steps = Steps::new(session).in_mode(Some(source), "syncHSM all").text();
+            let steps = Steps::new(session).on_server(source, "syncHSM all").text();
             hints.push(format!("To make the others match server {source}: {steps}"));
         }
         hints.extend(self.unlock_hints(session));
 
         let (with_source, other_clusters): (Vec<_>, Vec<_>) =
             session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
+        // Only one cluster contains the source.
         let source_cluster = with_source.concat();
         hints.extend(self.within_cluster(session, &source_cluster));
 
@@ -108,7 +116,8 @@ impl Comparison<'_> {
     /// Returns a hint for each user who would stay locked out on some servers. The hint unlocks the user in server
     /// mode, because `changePswd` in global mode would reach the source too.
     fn unlock_hints(&self, session: &Session<'_>) -> Vec<String> {
-        // A CO may have a second factor on only some of the servers, which then need a hint of their own.
+        // Group the servers by the locked user, and by whether that user has a second factor there, for which
+        // `changePswd` needs another option.
         let mut locked = BTreeMap::<(&Name, bool), Vec<usize>>::new();
         for plan in self.plans {
             let Some(destination) = self.inventories.of(plan.destination) else { continue };
@@ -137,8 +146,8 @@ impl Comparison<'_> {
         hints
     }
 
-    /// Returns the users who are locked on the plan's destination but not on the source, and whom the plan does
-    /// not replace. A replacement would unlock them.
+    /// Returns the users who are locked on the plan's destination but not on the source, and whom the plan does not
+    /// overwrite with the source's unlocked version.
     fn still_locked(&self, plan: &CopyPlan) -> Vec<&Name> {
         let Some((from, to)) = self.inventories.of(self.source).zip(self.inventories.of(plan.destination))
         else {
@@ -154,13 +163,13 @@ impl Comparison<'_> {
     }
 
     /// Returns whether there is room to spell out the removal of a surplus.
-    pub(super) fn fits(&self, surplus: &Surplus<'_>) -> bool {
+    pub(super) fn has_room_for(&self, surplus: &Surplus<'_>) -> bool {
         !self.is_brief || surplus.users.len().saturating_add(surplus.key_count()) <= MAX_ON_SCREEN
     }
 
     /// Returns the hints that remove a surplus from the servers of a cluster other than the source's.
     fn removal_hints(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
-        if !self.fits(surplus) {
+        if !self.has_room_for(surplus) {
             return vec![format!(
                 "For the commands that remove {} and {} from {}: compareHSM full {}",
                 counted(surplus.users.len(), "user"),
@@ -185,7 +194,8 @@ impl Comparison<'_> {
     }
 
     /// To delete keys, their owner has to log in with `key_mgmt_util`, which logs in on all servers of the cluster. If
-    /// some of those servers lack the owner, this returns the hint that copies the owner there, and those servers.
+    /// some of those servers lack the owner, this function returns the hint that copies the owner there, together with
+    /// the numbers of those servers.
     ///
     /// If the source has the owner, no hint is needed, because the plan makes the copy.
     fn owner_copy(
@@ -202,8 +212,11 @@ impl Comparison<'_> {
         if lacking.is_empty() || has_owner(self.source)? {
             return None;
         }
-        let copy = |steps: Steps, number| steps.in_mode(Some(donor), format!("syncUser {owner} {number}"));
-        let steps = lacking.iter().fold(Steps::new(session), copy).text();
+        let mut steps = Steps::new(session);
+        for number in &lacking {
+            steps = steps.on_server(donor, format!("syncUser {owner} {number}"));
+        }
+        let steps = steps.text();
         Some((
             format!(
                 "To delete keys, their owner {owner} must first be on {} too: {steps}",
@@ -222,7 +235,7 @@ impl Comparison<'_> {
         let is_surplus = |name: &&Name| !baseline.iter().any(|inventory| inventory.users.contains_key(*name));
         let mut surplus = Surplus::default();
         for inventory in cluster.iter().filter_map(|number| self.inventories.of(*number)) {
-            // A CU compares no users.
+            // If a CU has run `compareHSM`, only keys were compared.
             if self.inventories.crypto_user.is_none() {
                 for name in inventory.users.keys().filter(is_surplus) {
                     surplus.users.entry(name).or_default().push(inventory.number);
@@ -242,8 +255,8 @@ impl Comparison<'_> {
             let name = owner.word();
             let keys = self.labels.compact(&Items::Keys(handles.iter().copied().collect()));
             let how = if session.console.screen().is_some() {
-                // A person may paste any command that the advice spells out into this console, so the command lines of
-                // another tool are not spelled out.
+                // A person is reading, and might paste the command lines of `key_mgmt_util` into this console, where
+                // they do not work. So the advice only names the command.
                 "uses deleteKey in key_mgmt_util, on that cluster.".to_owned()
             } else {
                 let deletions: String =

@@ -35,12 +35,13 @@ pub(super) fn copy_users(
     let source = donors.into_iter().find(|number| has_all(lists.of(*number)))?;
     let rows = lists.of(source);
 
-    let mut steps = as_officer(session, &[&[source], lacking.as_slice()].concat());
+    let source_and_destinations = [&[source], lacking.as_slice()].concat();
+    let mut steps = as_officer(session, &source_and_destinations);
     let mut names = Vec::new();
     for row in users.iter().filter_map(|user| user.find(rows)) {
         let user = UserRef::exactly(row.user_type, &row.name);
         for number in lacking.iter().filter(|number| user.find(lists.of(**number)).is_none()) {
-            steps = steps.in_mode(Some(source), format!("syncUser {} {number}", UserRef::naming(row, rows)));
+            steps = steps.on_server(source, format!("syncUser {} {number}", UserRef::naming(row, rows)));
             names.push(user.to_string());
         }
     }
@@ -60,18 +61,21 @@ pub(super) fn copy_users(
 
 /// Returns advice for a key that these servers do not have.
 pub(super) fn missing_key(session: &Session<'_>, failed: &FailedCommand<'_>, lacking: &[usize]) -> String {
-    // A server has the key if the command has succeeded there, or has passed its dry run (`NotAttempted`).
+    // A server has the key if the command has succeeded there, or would have: `NotAttempted` means that the server has
+    // passed the dry run, after which the change was not sent.
     let has_key =
         |number: &usize| matches!(session.tally.row(*number), Some(Row::Done(_) | Row::NotAttempted));
     let Some((source, handle)) = session.scope().into_iter().find(has_key).zip(failed.key) else {
         return "To see the keys and their handles: listKeys".to_owned();
     };
-    let copy = |steps: Steps, number| steps.in_mode(Some(source), format!("syncKey {handle} {number}"));
-    let steps = lacking.iter().fold(Steps::new(session), copy);
+    let mut steps = Steps::new(session);
+    for number in lacking {
+        steps = steps.on_server(source, format!("syncKey {handle} {number}"));
+    }
     format!("{MAY_UNDO}Key {handle} is missing on {}: {}", format_servers(lacking), steps.text())
 }
 
 /// Returns advice for a key copy whose handle belongs to another key on the destination.
 pub(super) fn handle_taken(session: &Session<'_>) -> String {
-    format!("To see both keys: {}", Steps::new(session).in_mode(None, "listKeys").text())
+    format!("To see both keys: {}", Steps::new(session).in_global_mode("listKeys").text())
 }

@@ -11,14 +11,15 @@ use protocol::user::UserType;
 /// A failed command, and the objects that its arguments name.
 pub(super) struct FailedCommand<'l> {
     pub(super) command: &'l Command,
-    /// The user's type and name, if the command takes both.
-    pub(super) user: Option<(UserType, &'l str)>,
+    /// The user's type and name, if the command takes both, as in `deleteUser CU alice`.
+    pub(super) type_and_name: Option<(UserType, &'l str)>,
     pub(super) key: Option<KeyHandle>,
     /// The users given by ID or by name alone, such as those to share a key with.
-    pub(super) users: Vec<UserRef>,
+    pub(super) user_refs: Vec<UserRef>,
     /// The server that the command copies to.
     pub(super) destination: Option<usize>,
-    /// The server that the command copies from or compares with. Advice must not change it.
+    /// The server that the command copies from or compares with. The operator takes this server's users and keys to be
+    /// right, so advice must suggest no change to them.
     pub(super) source: Option<usize>,
 }
 
@@ -31,7 +32,7 @@ impl<'l> FailedCommand<'l> {
             let args = args.as_ref().filter(|args| args.takes(argument))?;
             args.word(argument).ok()
         };
-        let user = word(&USER_TYPE).map(UserType::parse).zip(word(&USER_NAME));
+        let type_and_name = word(&USER_TYPE).map(UserType::parse).zip(word(&USER_NAME));
         let key = word(&KEY_HANDLE).and_then(|word| word.parse().ok()).map(KeyHandle);
         let users_argument =
             command.arguments.iter().find(|argument| matches!(argument.kind, Kind::UserId | Kind::UserIds));
@@ -44,10 +45,11 @@ impl<'l> FailedCommand<'l> {
         // server.
         let is_copy = command.arguments.iter().any(|argument| argument.kind == Kind::Server);
         let source = word(&SOURCE_SERVER).and_then(|word| word.parse().ok()).or(selected.filter(|_| is_copy));
-        Self { command, user, key, users: users.unwrap_or_default(), destination, source }
+        Self { command, type_and_name, key, user_refs: users.unwrap_or_default(), destination, source }
     }
 
-    /// Returns the command line for a different user, with `-hpswd`, which prompts, in place of any password.
+    /// Returns the command line for a different user, with `-hpswd`, which prompts, in place of any password. For
+    /// example, `loginHSM CO alice secret` becomes `loginHSM CU alice -hpswd`.
     pub(super) fn line_for_user(&self, user_type: UserType, name: &str) -> String {
         let takes_password = self.command.arguments.iter().any(|argument| argument.kind == Kind::Password);
         let password = if takes_password { " -hpswd" } else { "" };
@@ -55,9 +57,9 @@ impl<'l> FailedCommand<'l> {
     }
 
     /// Returns the type of user who has to log in for the command, or `None` if the command is not tied to one type.
-    pub(super) fn user_type(&self) -> Option<UserType> {
+    pub(super) fn required_user_type(&self) -> Option<UserType> {
         match self.command.permission?.access {
-            // `Overseer` also admits the appliance user, but nobody can log in as that user.
+            // `Overseer` admits a CO or the built-in appliance user (AU), but nobody can log in as the AU.
             Access::Officer | Access::Overseer => Some(UserType::Co),
             Access::CryptoUser => Some(UserType::Cu),
             Access::Public

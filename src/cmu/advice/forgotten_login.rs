@@ -22,7 +22,8 @@ pub(in crate::cmu) fn hint_at_missing_login(session: &mut Session<'_>) {
     let mut logins = Vec::new();
     for number in session.scope() {
         logins.extend(current_user(session, number).map(|user| user.user_type));
-        // The console can repeat a kept login after a lost connection, so that login counts too.
+        // After a lost connection, the console can log in again with the credentials that it has kept. So their user
+        // counts as logged in.
         logins.extend(session.cluster.kept_login(number).map(|user| user.user_type));
     }
 

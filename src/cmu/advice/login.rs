@@ -30,7 +30,7 @@ pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, reje
     needing_login.dedup();
 
     // Suggest a user who is or was logged in on some server. A CU may have to be copied to the other servers first.
-    let user = suitable_user(session, failed.user_type());
+    let user = suitable_user(session, failed.required_user_type());
     if let Some(LoggedInUser { user_type: UserType::Cu, name }) = &user
         && let Some(advice) =
             for_missing_user(session, failed, &UserRef::exactly(UserType::Cu, name), &needing_login)
@@ -38,7 +38,7 @@ pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, reje
         return advice;
     }
     let steps = Steps::new(session)
-        .reaching(&needing_login, login_line(session, user.as_ref(), failed.user_type()))
+        .reaching(&needing_login, login_line(session, user.as_ref(), failed.required_user_type()))
         .text();
     if needing_login == session.scope() {
         format!("Log in first: {steps}")
@@ -58,7 +58,8 @@ fn for_missing_user(
         // Advice must not change the command's source, so a user who is missing there is not copied to it.
         let source = failed.source.filter(|source| needing_login.contains(source))?;
         let is_missing = user.find(&session.reply_without_fault_count(source, ListUsers)?).is_none();
-        let steps = Steps::new(session).in_mode(None, login_line(session, None, Some(UserType::Co))).text();
+        let any_officer_login = login_line(session, None, Some(UserType::Co));
+        let steps = Steps::new(session).in_global_mode(any_officer_login).text();
         is_missing.then(|| format!("Server {source} has no {user}, so a CO has to do this: {steps}"))
     })
 }
@@ -78,15 +79,17 @@ pub(super) fn log_in_as_another(
         return Some(format!("Change the {} to make this user a CO: {steps}", session.secret_word()));
     }
 
+    // With `OfficerOrSelf`, users may run the command on their own account. For any other account, a CO is needed.
     let is_for_officer =
         failed.command.permission.is_some_and(|permission| permission.access == Access::OfficerOrSelf);
-    let wanted = failed.user_type().or(is_for_officer.then_some(UserType::Co));
+    let wanted = failed.required_user_type().or(is_for_officer.then_some(UserType::Co));
     // If the command is not tied to one type of user, or the user has that type already, then the permission depends
     // on the arguments, such as a quorum service, an attribute or a file.
     let Some(wanted) = wanted.filter(|wanted| *wanted != user.user_type) else {
         return Some(format!("help {name} shows who may do this"));
     };
 
+    // A copy needs the same type of user on its destination.
     let mut needing_login = rejecting.to_vec();
     needing_login.extend(
         failed
@@ -121,7 +124,7 @@ pub(super) fn for_rejected_credentials(
     if failed.command.permission != Some(Permission::of::<Login>()) {
         return Some("Sign the current file, with the registered key: cloudhsm_mgmt_util sign".to_owned());
     }
-    let (user_type, name) = failed.user?;
+    let (user_type, name) = failed.type_and_name?;
     if user_type == UserType::Au {
         return Some(format!(
             "The AU has no {} and cannot log in; a CO has all of its permissions",
@@ -129,7 +132,8 @@ pub(super) fn for_rejected_credentials(
         ));
     }
     let lists: Vec<_> = UserLists::read(session, servers).0.into_iter().map(|(_, users)| users).collect();
-    // A CO unlocks a user in this console, so the advice need not name another tool.
+    // `after_login` also serves tools that cannot unlock a user, and takes the words that name the tool that can. This
+    // console can do it itself, so those words are empty.
     let unlock_tool = "";
     let lockout_advice = common::after_login(&lists, user_type, name, unlock_tool, session.secret_word())?;
     let user = LoggedInUser { user_type, name: name.to_owned() };

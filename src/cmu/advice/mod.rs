@@ -1,5 +1,5 @@
-//! Tells the operator what to do after a command has failed. AWS's CMU prints no such advice, and leaves that to its
-//! user guide.
+//! Tells the operator what to do after a command has failed. AWS's `cloudhsm_mgmt_util` prints no such advice, and
+//! leaves that to its user guide.
 //!
 //! The advice depends on the error, on the servers that returned it, and on whether the console is in global mode or
 //! in server mode. [`remedy`] maps each HSM error to a remedy. [`Steps`](steps::Steps) surrounds the suggested command
@@ -8,6 +8,31 @@
 //!
 //! Some advice depends on the HSMs' contents. Those are read with requests that the same user could send with a
 //! command. Finding advice never involves a login, so it cannot use up a login attempt.
+//!
+//! # Example
+//!
+//! Server 1 has the crypto user (CU) alice, and server 0 does not. The last two lines are the advice:
+//!
+//! ```text
+//! aws-cloudhsm>loginHSM CU alice *********
+//! loginHSM failed: HSM Error: This user doesn't exist
+//! loginHSM failed on server 0(127.0.1.1)
+//! loginHSM success on server 1(127.0.1.2)
+//! …
+//! Make sure that no deletion was intended, because a copy would undo it
+//! alice(CU) is missing on server 0: loginHSM CO admin -hpswd, then server 1, then syncUser alice 0, then exit
+//! ```
+//!
+//! 1. [`FailedCommand`] parses the line again, and finds the user `CU alice`.
+//! 2. [`first_failure`] reads `session.tally`, which has the command's result on each server. It finds the error
+//!    `NoSuchUser` on server 0, whose remedy is [`Remedy::MissingUser`].
+//! 3. [`account::for_missing_user`] lists the users of server 0, to rule out a new HSM and a wrong user type.
+//! 4. [`copying::copy_users`] finds alice on server 1, and suggests `syncUser` there. That command needs a crypto
+//!    officer (CO) on both servers, so a login comes first. Its `-hpswd` prompts for the password.
+//! 5. `Steps` adds `server 1` and `exit`, so that the operator ends in global mode again.
+//!
+//! Throughout this module, a server is given by its number. `session.pinned` is the server that is selected in server
+//! mode, and `session.scope()` lists the servers that a command goes to in the current mode.
 
 mod account;
 mod approvals;
@@ -62,7 +87,8 @@ fn for_running_command(session: &mut Session<'_>) -> Option<String> {
     }
 }
 
-/// Returns the first HSM error, or else the first failure, with all servers that failed in the same way.
+/// Returns the failure to give advice on, with all servers that failed in that way. An error from an HSM takes
+/// precedence over other failures, such as a lost connection. Otherwise the lowest server number decides.
 fn first_failure(session: &Session<'_>) -> Option<(ServerError, Vec<usize>)> {
     let failure = |number: usize| Some((number, session.tally.latest_failure(number)?));
     let failures: Vec<_> = session.cluster.server_numbers().into_iter().filter_map(failure).collect();
@@ -82,6 +108,7 @@ fn for_remedy(
     match remedy {
         Remedy::NoAdvice => None,
         Remedy::Line(line) => Some(line.to_owned()),
+        // For `shareKey`, the invalid argument can be identified. Other commands refer to their help.
         Remedy::Help => sharing::diagnose(session, failed, servers)
             .or_else(|| Some(format!("help {} describes its arguments", failed.command.name))),
         Remedy::LogIn if failed.command.name == "logoutHSM" => None,

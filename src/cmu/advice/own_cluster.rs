@@ -18,7 +18,7 @@ impl Comparison<'_> {
         let source = self.source;
         let surplus = self.surplus(&[source], cluster);
         let parts = self.by_holders(&surplus, cluster);
-        if !self.fits(&surplus) {
+        if !self.has_room_for(&surplus) {
             let holders =
                 Vec::from_iter(parts.into_iter().flat_map(|(holders, _)| holders).collect::<BTreeSet<_>>());
             let deletion_hint = format!(
@@ -38,8 +38,10 @@ impl Comparison<'_> {
         hints
     }
 
-    /// Divides a surplus into parts whose users and keys have the same holders. A user must be deleted after the user's
-    /// keys. A key's holders all have its owner too, so it is enough to put the parts with fewer holders first.
+    /// Divides a surplus into parts whose users and keys have the same holders.
+    ///
+    /// The parts with fewer holders come first, so that keys are deleted before their owner. That works because every
+    /// server with a key also has the key's owner: a key never has more holders than its owner.
     fn by_holders<'s>(&self, surplus: &Surplus<'s>, cluster: &[usize]) -> Vec<(Vec<usize>, Surplus<'s>)> {
         let mut parts = BTreeMap::<Vec<usize>, Surplus<'s>>::new();
         for (name, holders) in &surplus.users {
@@ -61,8 +63,8 @@ impl Comparison<'_> {
         parts
     }
 
-    /// Returns the hint that lists a surplus, and suggests a comparison with a holder as the source, which keeps the
-    /// surplus.
+    /// Returns the hint that lists a surplus, and suggests running `compareHSM` again with a holder as the source. That
+    /// comparison then plans to copy the surplus to the servers that lack it.
     fn missed_creation_hint(
         &self,
         surplus: &Surplus<'_>,
@@ -97,8 +99,8 @@ impl Comparison<'_> {
         let mut hints = Vec::new();
         for (owner, handles) in &surplus.keys {
             let keys = self.labels.compact(&Items::Keys(handles.iter().copied().collect()));
-            // `key_mgmt_util` logs in on all servers of its configuration. If the owner cannot log in on the source,
-            // the advice must not change the source to allow that. The configuration has to omit the source instead.
+            // `key_mgmt_util` logs in on all servers of its configuration. That fails if the owner is missing or locked
+            // on the source. Advice never changes the source, so the configuration then has to omit it.
             let scope = if self.can_log_in_on_source(owner) {
                 "on that cluster".to_owned()
             } else {
@@ -124,22 +126,22 @@ impl Comparison<'_> {
     /// Returns the steps that delete the surplus users.
     ///
     /// Deleting a user also changes each key that is shared with the user. If the source has that key too, replication
-    /// would merge the holder's changed version into the source's version. So a holder with such a key first gets the
-    /// source's version, through `syncHSM`.
+    /// would carry the change to the source, which must stay as it is. So `syncHSM` first gives the holder the source's
+    /// version of the key, which is not shared with that user.
     fn user_deletions(&self, session: &Session<'_>, surplus: &Surplus<'_>, holders: &[usize]) -> String {
         let mut steps = Steps::new(session);
         for number in holders.iter().filter(|number| self.shares_key_with_surplus_user(**number, surplus)) {
-            steps = steps.in_mode(Some(self.source), format!("syncHSM {number}"));
+            steps = steps.on_server(self.source, format!("syncHSM {number}"));
         }
         for number in holders {
             for name in surplus.users.keys() {
-                steps = steps.in_mode(Some(*number), delete_user_line(name));
+                steps = steps.on_server(*number, delete_user_line(name));
             }
         }
         steps.text()
     }
 
-    /// Returns whether a server shares one of the source's keys with a surplus user.
+    /// Returns whether server `number` has a key that is shared with a surplus user there, and that the source has too.
     fn shares_key_with_surplus_user(&self, number: usize, surplus: &Surplus<'_>) -> bool {
         let Some((source, holder)) = self.inventories.of(self.source).zip(self.inventories.of(number)) else {
             return false;

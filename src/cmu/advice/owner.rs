@@ -1,8 +1,8 @@
 //! Advice for leaving limited commands mode.
 //!
-//! A server is *limited* until it has proved that it belongs to the cluster, and the console then sends it only public
-//! requests. For that proof, the cluster must have been initialized by its owner, and the console must have the owner's
-//! CA certificate.
+//! A server is *limited* until it has proved that it belongs to the cluster, and the console then sends it only
+//! requests for public information. For that proof, the cluster must have been initialized by its owner, and the
+//! console must have the owner's CA certificate.
 
 use crate::cmu::Session;
 use crate::common::{TrustAdvice, trust_advice};
@@ -22,7 +22,7 @@ pub(in crate::cmu) fn for_limited_server(session: &mut Session<'_>) -> Option<St
 
 /// Returns what the operator has to do so that a limited server can prove that it belongs to the cluster.
 pub(super) fn for_untrusted_server(session: &mut Session<'_>, server: usize) -> Option<String> {
-    // An uninitialized cluster has no CA certificate to copy.
+    // The usual advice is to copy the CA certificate. An uninitialized cluster has none, so ask the HSM first.
     let operation = GetCertificate { kind: CertificateKind::CustomerRoot };
     let responses = session.watched(async |cluster| cluster.read(&[server], operation).await).ok()?;
     if responses.contains(&Err(ServerError::Refused(Refusal::NotInitialized))) {

@@ -17,8 +17,8 @@ use protocol::{Refusal, Secret};
 pub(in crate::cmu) struct RefusedLogins {
     /// For each server that has refused a password that another server has accepted, the user of that login.
     users: BTreeMap<usize, LoggedInUser>,
-    /// The hash of the password that a server has accepted last. In server mode a login goes to only one server, so a
-    /// refusal alone may mean a typo. If the refused password has this hash, it was no typo.
+    /// The hash of the password that a server has accepted last. If another server then refuses a password with this
+    /// hash, the operator has not mistyped it: the servers have different passwords.
     last_accepted_hash: Option<u64>,
     hasher: RandomState,
 }
@@ -85,9 +85,9 @@ pub(in crate::cmu) fn password_mismatch_note(
 pub(super) fn without_refused_login(session: &Session<'_>, advice: String) -> String {
     // The advice is plain text, so a suggested login is found by searching for the line that `login_line` builds. All
     // advice that suggests a known user's login must therefore use that function.
-    let is_offered = |user: &&LoggedInUser| advice.contains(&login_line(session, Some(user), None));
-    let offered = session.refused_logins.users.values().find(is_offered);
-    offered
+    let is_suggested = |user: &&LoggedInUser| advice.contains(&login_line(session, Some(user), None));
+    let suggested_user = session.refused_logins.users.values().find(is_suggested);
+    suggested_user
         .and_then(|user| password_mismatch_note(session, user, &session.cluster.server_numbers()))
         .unwrap_or(advice)
 }

@@ -5,8 +5,8 @@ use crate::cmu::Session;
 use client::cluster::ServerError;
 use protocol::quorum::Service;
 
-/// Returns the lines, ready to paste, that make a change on the server `lacking`. They run `command` in server mode,
-/// with the server `selected`. For a copy, that is the source; for any other change, it is `lacking` itself.
+/// Returns the lines, ready to paste, that make a change on the server `lacking`. They run `command` in the server mode
+/// of `selected`. For a copy, `selected` is the copy's source; for any other change, it is `lacking` itself.
 pub(in crate::cmu) fn repair_instructions(
     session: &Session<'_>,
     lacking: usize,
@@ -15,11 +15,11 @@ pub(in crate::cmu) fn repair_instructions(
 ) -> String {
     let mut steps = Steps::new(session);
     if let Some(login) = login_before_repair(session, [lacking, selected], command) {
-        // A copy needs a login on both servers, so its login runs in global mode, which is `None`.
-        let login_mode = (lacking == selected).then_some(selected);
-        steps = steps.in_mode(login_mode, login);
+        // A copy needs a login on both servers.
+        let is_copy = lacking != selected;
+        steps = if is_copy { steps.in_global_mode(login) } else { steps.on_server(selected, login) };
     }
-    let lines = steps.in_mode(Some(selected), command).lines();
+    let lines = steps.on_server(selected, command).lines();
     format!("To repair server {lacking}, enter these lines, one at a time:\n{}\n", lines.join("\n"))
 }
 
@@ -70,7 +70,7 @@ fn login_before_repair(session: &Session<'_>, servers: [usize; 2], command: &str
 
 /// Returns the user's name if the line activates an HSM, by changing the password of its precrypto officer (PRECO).
 fn activated_user(line: &str) -> Option<&str> {
-    // This relies on the wording of the `repeat_line` that `changePswd` builds. Passing the name separately would add a
-    // field to every other change and copy as well.
+    // The line is not what the operator typed. `changePswd` has built it for the repair, as its `repeat_line`, and this
+    // prefix must match that spelling.
     line.strip_prefix("changePswd PRECO ")?.split(' ').next()
 }

@@ -7,14 +7,14 @@ use protocol::key::{DescribeKey, KeyClass, ReadAttributes};
 use protocol::user::{ListUsers, UserType};
 
 /// Returns the reason why the failed command's key cannot be shared with the users that the command names. The first of
-/// `servers` is asked about the key and the users. Returns `None` for other commands, or if one of those requests
-/// fails.
+/// `servers` is asked about the key and the users. Returns `None` for other commands, which do not name both a key and
+/// users, or if one of those requests fails.
 pub(super) fn diagnose(
     session: &mut Session<'_>,
     failed: &FailedCommand<'_>,
     servers: &[usize],
 ) -> Option<String> {
-    if failed.users.is_empty() {
+    if failed.user_refs.is_empty() {
         return None;
     }
     let handle = failed.key?;
@@ -22,7 +22,8 @@ pub(super) fn diagnose(
     let attributes = session.reply(server, ReadAttributes { handle })?;
     let owner = session.reply(server, DescribeKey { handle })?.owner;
     let users = session.reply(server, ListUsers)?;
-    let recipients: Vec<_> = failed.users.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
+    let recipients: Vec<_> =
+        failed.user_refs.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
     let is_crypto_user =
         |user: &UserRef| user.find(&users).is_some_and(|user| user.user_type == UserType::Cu);
     Some(if attributes.class == KeyClass::Public {

@@ -8,6 +8,9 @@ use client::cluster::{LoggedInUser, Server};
 use protocol::user::UserType;
 
 /// A sequence of lines to enter, which ends in the mode in which it began.
+///
+/// For example, `Steps::new(session).on_server(1, "listUsers").text()` is `server 1, then listUsers, then exit` in
+/// global mode, and just `listUsers` if server 1 is selected already.
 pub(in crate::cmu) struct Steps {
     /// The selected server before the first line, or `None` in global mode.
     initial_mode: Option<usize>,
@@ -21,17 +24,27 @@ impl Steps {
         Self { initial_mode: session.pinned, mode: session.pinned, lines: Vec::new() }
     }
 
+    /// Appends a line that runs in the server mode of `server`.
+    pub(super) fn on_server(self, server: usize, line: impl Into<String>) -> Self {
+        self.in_mode(Some(server), line)
+    }
+
+    /// Appends a line that runs in global mode.
+    pub(super) fn in_global_mode(self, line: impl Into<String>) -> Self {
+        self.in_mode(None, line)
+    }
+
     /// Appends a line that runs in the server mode of `server`, or in global mode for `None`.
-    pub(in crate::cmu) fn in_mode(mut self, server: Option<usize>, line: impl Into<String>) -> Self {
+    fn in_mode(mut self, server: Option<usize>, line: impl Into<String>) -> Self {
         self.switch(server);
         self.lines.push(line.into());
         self
     }
 
-    /// Appends a line that must reach these servers, and is harmless on others.
+    /// Appends a line that must reach these servers, and is harmless on others, such as a login.
     ///
-    /// The line runs in global mode, unless it is for a single server and the earlier lines end in server mode. In that
-    /// case, it runs in the server mode of that single server.
+    /// Global mode reaches any servers, so the line usually runs there. But if the operator is in server mode at this
+    /// point, and the line is for only one server, the line runs on that server alone.
     pub(in crate::cmu) fn reaching(self, servers: &[usize], line: impl Into<String>) -> Self {
         let server = match servers {
             [only] if self.mode.is_some() => Some(*only),
@@ -71,7 +84,8 @@ pub(in crate::cmu) fn as_officer(session: &Session<'_>, servers: &[usize]) -> St
     Steps::new(session).reaching(&lacking, login_line(session, officer.as_ref(), Some(UserType::Co)))
 }
 
-/// Returns the steps that run these lines on these servers and on no other, joined for use in a sentence.
+/// Returns the steps that run these lines on these servers and on no other, joined for use in a sentence. For servers 0
+/// and 2 of three, that is `server 0, then LINE, then server 2, then LINE, then exit`.
 pub(in crate::cmu) fn on_each(session: &Session<'_>, servers: &[usize], lines: &[String]) -> String {
     let modes = if servers == session.scope() {
         // The current mode reaches exactly these servers, so the lines are needed only once.
@@ -116,6 +130,7 @@ pub(in crate::cmu) fn login_line(
 ) -> String {
     match (user, user_type) {
         (Some(LoggedInUser { user_type, name }), _) => {
+            // If the user has needed the `-2fa` option earlier in this session, the line repeats that option.
             let known = session.second_factors.iter().find(|(user, _)| is_user(user, *user_type, name));
             let second_factor = known.map_or("", |(_, option)| option);
             format!("loginHSM {user_type} {name} -hpswd{second_factor}")
