@@ -18,7 +18,7 @@ use protocol::user::{UserId, UserType};
 pub(super) const ALL_KEYS: &str = "20000";
 
 /// The commands that prompt for confirmation.
-pub(super) const CONFIRMED: [&str; 7] =
+pub(super) const NEEDS_CONFIRMATION: [&str; 7] =
     ["changePswd", "createUser", "registerQuorumPubKey", "setAttribute", "setMValue", "shareKey", "syncHSM"];
 
 /// The attributes, other than the label, that both tools set in the same way.
@@ -37,16 +37,16 @@ const BOOLEAN_ATTRIBUTES: [&str; 10] = [
 
 /// Translates one command of the console.
 pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Rewrite {
-    let is_cross_cluster = !state.servers.is_empty();
     let why_needless = match name {
         "server" | "exit" => {
+            // `exit` has no number, so it clears the selection.
             state.selected_server = words.value("server-number").and_then(|number| number.parse().ok());
             "cloudhsm-cli has no server mode"
         }
         "enable_e2e" => "connections are always encrypted",
         "help" | "listAttributes" => "it only explained the old tool",
-        // The PRECO is the admin of a cluster that is not activated. Its login and its later `changePswd` together
-        // become `cluster activate`.
+        // The precrypto officer (PRECO) is the admin of a cluster that is not activated. Its login and its later
+        // `changePswd` together become `cluster activate`.
         "loginHSM" if UserType::parse(words.required("user-type")) == UserType::PreCo => {
             let password = command.inputs.first().map_or(words.required("password"), String::as_str);
             if !words.required("user-name").eq_ignore_ascii_case("admin")
@@ -57,7 +57,7 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
             state.login = Some((UserType::PreCo, "admin".to_owned()));
             "cluster activate logs in by itself"
         }
-        "logoutHSM" if is_cross_cluster || matches!(state.login, Some((UserType::PreCo, _))) => {
+        "logoutHSM" if state.is_cross_cluster() || matches!(state.login, Some((UserType::PreCo, _))) => {
             state.login = None;
             "no login outlasts the session"
         }
@@ -73,25 +73,30 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
 /// Translates a command for each cluster that the session addresses.
 ///
 /// In server mode, an old command goes to one server, whereas a new command always goes to a whole cluster. That is
-/// harmless for a command that only reads. A change is translated only if it was meant for one whole cluster.
+/// harmless for a command that only reads. A change is translated only in global mode, and only in a session that stays
+/// within one cluster.
 fn on_clusters(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
     let (lines, is_change) = match read_only(name, words, state) {
         Some(lines) => (lines, false),
-        // A session that spans clusters must log in to them, so there a login does not count as a change.
-        None => (change(name, words, command, state), name != "loginHSM" || state.servers.is_empty()),
+        None => {
+            // A session that spans clusters must log in to each, so its login is repeated for them like a read.
+            let is_cross_cluster_login = name == "loginHSM" && state.is_cross_cluster();
+            (change(name, words, command, state), !is_cross_cluster_login)
+        }
     };
-    if is_change && !lines.is_empty() && (state.selected_server.is_some() || !state.servers.is_empty()) {
+    if is_change && !lines.is_empty() && (state.selected_server.is_some() || state.is_cross_cluster()) {
         return state
             .record_gap("it is for one server, or for two clusters; a new command is for one whole cluster");
     }
-    if state.servers.is_empty() {
+    if !state.is_cross_cluster() {
         return lines;
     }
     if state.login.is_none() && name != "listUsers" {
         state.record_gap("nobody is logged in");
     }
-    let servers = state.selected_server.map_or_else(|| state.servers.clone(), |server| vec![server]);
-    let ids: Vec<String> = servers.into_iter().map(|server| state.setting(Origin::Cluster(server))).collect();
+    let servers = state.selected_server.map_or_else(|| state.sync_servers.clone(), |server| vec![server]);
+    let ids: Vec<String> =
+        servers.into_iter().map(|server| state.setting_variable(Origin::Cluster(server))).collect();
     ids.iter().flat_map(|id| lines.iter().map(|line| line.clone().with("--cluster-id", id))).collect()
 }
 
@@ -110,7 +115,7 @@ fn read_only(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Lin
             Line::new("key list").with("--max-items", ALL_KEYS)
         }
         "getKeyInfo" | "getAttribute" => {
-            state.with_key(Line::new("key list --verbose"), "--filter", words.text("key-handle"))
+            state.with_key_filter(Line::new("key list --verbose"), "--filter", words.text("key-handle"))
         }
         _ => return None,
     };
@@ -201,11 +206,13 @@ fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
         return state.record_gap(no_translation_reason("setAttribute"));
     };
     let handle = words.text("key-handle");
-    let line = state.with_key(Line::new("key set-attribute"), "--filter", handle).with("--name", &name);
+    let line =
+        state.with_key_filter(Line::new("key set-attribute"), "--filter", handle).with("--name", &name);
     if name == "label" {
-        // Keys that the script creates are selected by label, so keep track of the labels. If an existing key gets the
-        // label, add it to the setup text, which is searched for labels that are already in use.
-        if let Some(key) = state.created_key(handle).and_then(|at| state.keys.get_mut(at)) {
+        // Later lines select a key that the script has created by its label, which must be current and unique. So
+        // record the new label. For a key from before the script, it goes into `state.setup`, whose words count as
+        // labels in use.
+        if let Some(key) = state.created_key_index(handle).and_then(|at| state.keys.get_mut(at)) {
             words.text("value").clone_into(&mut key.label);
         } else {
             state.setup.extend([" ", words.text("value"), " "]);
@@ -223,8 +230,9 @@ fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
 }
 
 fn share(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    // The long text is the argument's name in the syntax of `shareKey`.
     let command = if words.required("(share/unshare key?) 1/0") == "1" { "key share" } else { "key unshare" };
-    let line = state.with_key(Line::new(command), "--filter", words.text("key-handle"));
+    let line = state.with_key_filter(Line::new(command), "--filter", words.text("key-handle"));
     let names = state.shared_user_names(words.required("user-ids"));
     names.iter().map(|name| line.clone().with("--username", name).with("--role", "crypto-user")).collect()
 }
@@ -243,7 +251,7 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
             .record_gap("it needs a login and a second server, and replicate replaces without asking");
     }
     let line = if name == "syncKey" {
-        state.with_key(Line::new("key replicate"), "--filter", words.text("key-handle"))
+        state.with_key_filter(Line::new("key replicate"), "--filter", words.text("key-handle"))
     } else {
         let Some((user_type, user_name)) = state.user(words.required("user-id")) else { return Vec::new() };
         let Some(role) = role(user_type) else {
@@ -256,8 +264,8 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
         }
         Line::new("user replicate").with("--username", &user_name).with("--role", role)
     };
-    let line = line.with("--source-cluster-id", &state.setting(Origin::Cluster(source)));
-    vec![line.with("--destination-cluster-id", &state.setting(Origin::Cluster(destination)))]
+    let line = line.with("--source-cluster-id", &state.setting_variable(Origin::Cluster(source)));
+    vec![line.with("--destination-cluster-id", &state.setting_variable(Origin::Cluster(destination)))]
 }
 
 /// Returns the name of the quorum service with this number.
@@ -271,8 +279,8 @@ fn service(number: &str) -> Option<&'static str> {
     }
 }
 
-/// Translates `getToken` of either tool, given that tool's names for the three arguments. The result is only a
-/// suggestion, so it always has a gap.
+/// Translates `getToken` of either tool, given that tool's names for the three arguments. The new token file has
+/// another format, so a gap is always recorded, and the new line is only a starting point for the user.
 pub(super) fn get_token(
     words: &Words<'_>,
     [service_argument, file_argument, key_argument]: [&'static str; 3],
@@ -285,7 +293,7 @@ pub(super) fn get_token(
         .with("--token", words.text(file_argument));
     words.ignore_rest();
     vec![if words.has(key_argument) {
-        state.with_key(line, "--filter", words.text(key_argument))
+        state.with_key_filter(line, "--filter", words.text(key_argument))
     } else {
         line
     }]

@@ -23,14 +23,20 @@ const SECRET: &str = "secret-key";
 const PUBLIC: &str = "public-key";
 const PRIVATE: &str = "private-key";
 
+// The numbers that `key_mgmt_util` has for those classes.
+const PUBLIC_NUMBER: &str = "2";
+const PRIVATE_NUMBER: &str = "3";
+const SECRET_NUMBER: &str = "4";
+
 /// Translates one command of `key_mgmt_util`.
 pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Rewrite {
     let without_arguments = |line: &str| {
         words.ignore_rest();
         vec![Line::new(line)]
     };
+    // Completes a line with a filter for the key whose handle follows `handle_flag`, as in `-k 7`.
     let mut for_key =
-        |line: Line, handle_flag| vec![state.with_key(line, "--filter", words.text(handle_flag))];
+        |line: Line, handle_flag| vec![state.with_key_filter(line, "--filter", words.text(handle_flag))];
 
     Rewrite::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
@@ -56,13 +62,15 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
                 "-k",
             )
         }
-        // Attribute 1 is `OBJ_ATTR_TOKEN`, and its new value is typed at a prompt.
+        // Attribute 1 is `OBJ_ATTR_TOKEN`, and its new value is typed at a prompt. The value 1 turns a session key into
+        // a token key.
         "setAttribute" if words.required("-a") == "1" && command.inputs == ["1"] => {
             for_key(Line::new("key set-attribute --name token --value true"), "-o")
         }
         "deleteKey" => {
             let lines = for_key(Line::new("key delete"), "-k");
-            if let Some(key) = state.created_key(words.text("-k")).and_then(|at| state.keys.get_mut(at)) {
+            if let Some(key) = state.created_key_index(words.text("-k")).and_then(|at| state.keys.get_mut(at))
+            {
                 key.is_deleted = true;
             }
             lines
@@ -80,30 +88,35 @@ fn other_command(name: &str, words: &Words<'_>, command: &Command, state: &mut S
             return log_in(user, &password, state);
         }
         "getToken" => return get_token(words, ["-s", "-f", "-k"], state),
-        "findKey" => return find(words, state),
-        "wrapKey" => return wrap(words, state),
-        "sign" | "verify" => return signature(name, words, state),
-        "genSymKey" => (&[SECRET], symmetric(words, state)),
+        "findKey" => return find_key(words, state),
+        "wrapKey" => return wrap_key(words, state),
+        "sign" | "verify" => return sign_or_verify(name, words, state),
+        "genSymKey" => (&[SECRET], generate_symmetric(words, state)),
         "genRSAKeyPair" => {
             let line = Line::new("key generate-asymmetric-pair rsa")
                 .with("--modulus-size-bits", words.required("-m"));
             let line = line.with("--public-exponent", words.required("-e"));
             (
                 &[PUBLIC, PRIVATE],
-                pair(line, [&["encrypt", "verify", "wrap"], &["decrypt", "sign", "unwrap"]], words, state),
+                generate_pair(
+                    line,
+                    [&["encrypt", "verify", "wrap"], &["decrypt", "sign", "unwrap"]],
+                    words,
+                    state,
+                ),
             )
         }
         "genECCKeyPair" => match curve(words.required("-i")) {
             Some(curve) => {
                 let line = Line::new("key generate-asymmetric-pair ec").with("--curve", curve);
-                (&[PUBLIC, PRIVATE], pair(line, [&["verify"], &["sign"]], words, state))
+                (&[PUBLIC, PRIVATE], generate_pair(line, [&["verify"], &["sign"]], words, state))
             }
             None => (&[PUBLIC, PRIVATE], state.record_gap("cloudhsm-cli has no keys on this curve")),
         },
-        "importPubKey" => (&[PUBLIC], import(words, state)),
+        "importPubKey" => (&[PUBLIC], import_public_key(words, state)),
         "unWrapKey" => {
-            let is_private_key = words.value("-kc") == Some("3");
-            (if is_private_key { &[PRIVATE] } else { &[SECRET] }, unwrap(words, state))
+            let is_private_key = words.value("-kc") == Some(PRIVATE_NUMBER);
+            (if is_private_key { &[PRIVATE] } else { &[SECRET] }, unwrap_key(words, state))
         }
         _ => return state.record_gap(no_translation_reason(name)),
     };
@@ -152,6 +165,7 @@ fn attributes(uses: &[&str], class: &str, words: &Words<'_>, state: &mut State) 
     if class != PUBLIC && words.has("-nex") {
         attributes.push("extractable=false".to_owned());
     }
+    // The old tool's secret keys cannot sign or verify, whereas those of `cloudhsm-cli` can by default.
     if class == SECRET {
         attributes.extend(["sign=false", "verify=false"].map(str::to_owned));
     }
@@ -162,7 +176,7 @@ fn id_attribute(word: &str) -> String {
     format!("id=0x{}", data_encoding::HEXLOWER.encode(&key_id::bytes(word)))
 }
 
-fn symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+fn generate_symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let (kind, uses): (_, &[_]) = match words.required("-t") {
         "31" => ("aes", &["encrypt", "decrypt", "wrap", "unwrap"]),
         "16" => ("generic-secret", &[]),
@@ -174,7 +188,7 @@ fn symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
 }
 
 /// Completes a line that generates a key pair, with the labels, attributes and options of both keys.
-fn pair(
+fn generate_pair(
     line: Line,
     [public_uses, private_uses]: [&[&str]; 2],
     words: &Words<'_>,
@@ -198,8 +212,8 @@ fn lookup(number: &str, names: &[(&str, &'static str)]) -> Option<&'static str> 
     names.iter().find(|(known, _)| *known == number).map(|(_, name)| *name)
 }
 
-fn find(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let classes = [("2", PUBLIC), ("3", PRIVATE), ("4", SECRET)];
+fn find_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+    let classes = [(PUBLIC_NUMBER, PUBLIC), (PRIVATE_NUMBER, PRIVATE), (SECRET_NUMBER, SECRET)];
     let types =
         [("0", "rsa"), ("1", "dsa"), ("3", "ec"), ("16", "generic-secret"), ("21", "des3"), ("31", "aes")];
     let mut conditions = Vec::new();
@@ -224,13 +238,14 @@ fn find(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     vec![if conditions.is_empty() { line } else { line.and(["--filter"]).and(conditions) }]
 }
 
-fn import(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+fn import_public_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let file = words.required("-f");
     let (class, uses): (_, &[_]) = match public_key(file).ok().and_then(|spki| type_of_public(&spki)) {
         Some(KeyType::Rsa) => ("rsa-public", &["encrypt", "verify", "wrap"]),
         Some(KeyType::Ec) => ("ec-public", &["verify"]),
         _ => {
-            // An earlier command of the script may write the file. A trial run of the old script would then create it.
+            // The file may not exist yet, because an earlier command of the script writes it. So ask for a trial run of
+            // the old script, after which the translation is repeated.
             state.needs_trial_run = true;
             return state.record_gap(
                 "the file is not an RSA or EC public key here, and --key-type-class must say which it is",
@@ -283,33 +298,37 @@ fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option
     })
 }
 
-fn wrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+fn wrap_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let Some(line) = with_mechanism("key wrap", words, state) else { return Vec::new() };
-    let line = state.with_key(line, "--payload-filter", words.text("-k"));
-    vec![state.with_key(line, "--wrapping-filter", words.text("-w")).with("--path", words.text("-out"))]
+    let line = state.with_key_filter(line, "--payload-filter", words.text("-k"));
+    vec![
+        state.with_key_filter(line, "--wrapping-filter", words.text("-w")).with("--path", words.text("-out")),
+    ]
 }
 
-fn unwrap(words: &Words<'_>, state: &mut State) -> Vec<Line> {
+fn unwrap_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let Some(line) = with_mechanism("key unwrap", words, state) else { return Vec::new() };
-    // `-kt` is the key's type, and `-kc` is its class: 3 for a private key, and 4 for a secret key.
+    // `-kt` is the key's type, and `-kc` is its class.
     let (kind, class, uses): (_, _, &[_]) = match (words.value("-kt"), words.value("-kc")) {
-        (Some("0"), Some("3")) => ("rsa-private", PRIVATE, &["decrypt", "sign", "unwrap"]),
-        (Some("3"), Some("3")) => ("ec-private", PRIVATE, &["sign"]),
-        (Some("16"), Some("4")) => ("generic-secret", SECRET, &[]),
-        (Some("21"), Some("4")) => ("des3", SECRET, &["encrypt", "decrypt"]),
-        (Some("31"), Some("4")) => ("aes", SECRET, &["encrypt", "decrypt", "wrap", "unwrap"]),
+        (Some("0"), Some(PRIVATE_NUMBER)) => ("rsa-private", PRIVATE, &["decrypt", "sign", "unwrap"]),
+        (Some("3"), Some(PRIVATE_NUMBER)) => ("ec-private", PRIVATE, &["sign"]),
+        (Some("16"), Some(SECRET_NUMBER)) => ("generic-secret", SECRET, &[]),
+        (Some("21"), Some(SECRET_NUMBER)) => ("des3", SECRET, &["encrypt", "decrypt"]),
+        (Some("31"), Some(SECRET_NUMBER)) => ("aes", SECRET, &["encrypt", "decrypt", "wrap", "unwrap"]),
         _ => return state.record_gap("--key-type-class must name the type of the key"),
     };
-    let line = state.with_key(line, "--filter", words.text("-w")).with("--data-path", words.text("-f"));
+    let line =
+        state.with_key_filter(line, "--filter", words.text("-w")).with("--data-path", words.text("-f"));
     let line = line.with("--label", words.text("-l")).with("--key-type-class", kind).and(["--attributes"]);
     with_key_options(line.and(attributes(uses, class, words, state)), words, state, QUORUM)
 }
 
-/// Translates `sign` or `verify`, whose `-m` selects both the scheme and the hash function.
-fn signature(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line> {
+/// Translates `sign` or `verify`, whose `-m` selects both the scheme and the hash function. Each scheme has five
+/// numbers, one for each hash function: 0 to 4 for PKCS #1 v1.5, 5 to 9 for PSS, and 15 to 19 for ECDSA.
+fn sign_or_verify(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line> {
     // Each hash function with the length of its digest in bytes, which is also the length of the salt for PSS.
     let rsa_hashes = [("sha1", "20"), ("sha256", "32"), ("sha384", "48"), ("sha512", "64"), ("sha224", "28")];
-    // The mechanisms for ECDSA, which begin at 15, have the hash functions in a different order.
+    // The mechanisms for ECDSA have the hash functions in a different order.
     let [sha1, sha256, sha384, sha512, sha224] = rsa_hashes;
     let ecdsa_hashes = [sha1, sha224, sha256, sha384, sha512];
 
@@ -320,7 +339,7 @@ fn signature(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line> {
         _ => ("ecdsa", mechanism.checked_sub(15).and_then(|index| ecdsa_hashes.get(index))),
     };
     let Some((hash, salt_length)) = hash else { return state.record_gap(no_translation_reason(name)) };
-    let line = state.with_key(Line::new("crypto").and([name, kind]), "--key-filter", words.text("-k"));
+    let line = state.with_key_filter(Line::new("crypto").and([name, kind]), "--key-filter", words.text("-k"));
     let mut line = line.with("--hash-function", hash).with("--data-path", words.text("-f"));
     if kind == "rsa-pkcs-pss" {
         line = line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt_length);

@@ -3,13 +3,13 @@
 
 use super::variable::{MARKS, Piece, pieces};
 
-/// The shell function that quotes the value of a variable for `cloudhsm-cli`.
+/// The shell function that quotes the value of a variable for `cloudhsm-cli`. It turns `it's` into `'it'\''s'`.
 pub(super) const QUOTE: &str =
     r#"cli_quote() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/'/'\\\\''/g")"; }"#;
 
-/// The shell function that prints an unknown option, and so makes its line invalid, unless each of its arguments is
-/// exactly one word. The old tools reject a line in which an empty variable leaves out an argument. Without the guard,
-/// a quoted empty password would reach the HSMs and count as a failed login.
+/// The shell function that makes a line fail if a variable is empty or has a space, as the line did in the old tools.
+/// In that case it prints an option that `cloudhsm-cli` does not know, and otherwise nothing. Without the guard, a
+/// quoted empty password would reach the HSMs and count as a failed login.
 pub(super) const GUARD: &str = concat!(
     "cli_guard() { for word; do case $word in '' | *[[:space:]]*) ",
     "echo --a-variable-is-empty-or-has-a-space; break;; esac; done; }"
@@ -67,11 +67,12 @@ impl Line {
     /// Renders the line for a here-document, in which the shell expands the variables.
     #[must_use]
     pub fn in_shell(&self) -> String {
-        self.escaping(IN_HERE_DOCUMENT)
+        self.render(IN_HERE_DOCUMENT)
     }
 
-    /// Renders the line for a context in which the shell interprets the `special` characters.
-    pub(super) fn escaping(&self, special: &str) -> String {
+    /// Renders the line for a context in which the shell interprets the `special` characters. With a variable and a
+    /// guard, the result looks like `user delete --username=$(cli_quote "$NAME") --role admin $(cli_guard "$NAME")`.
+    pub(super) fn render(&self, special: &str) -> String {
         let piece = |piece: Piece<'_>| match piece {
             Piece::Literal(text) => escaped(&quoted(text), special),
             Piece::Variable(expansion) => format!("$(cli_quote {})", expansion.in_shell()),

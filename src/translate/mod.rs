@@ -5,6 +5,46 @@
 //! command, a rule in `console` or `keys` produces the new lines, or records a *gap*: a reason why the command cannot
 //! be translated. `output` writes the new script, which exits before its first command if any gap remains. [`proof`]
 //! runs both scripts on development clusters and compares the results.
+//!
+//! # Example
+//!
+//! This file of commands is one *session*, that is, one run of an old tool:
+//!
+//! ```text
+//! enable_e2e
+//! loginHSM CO admin adminpw12
+//! setAttribute 7 134 1
+//! y
+//! info server 0
+//! ```
+//!
+//! Each of its four commands becomes a [`Step`]:
+//!
+//! | Line | [`Rewrite`] | Why |
+//! | --- | --- | --- |
+//! | 1 | `Needless` | `cloudhsm-cli` always encrypts. |
+//! | 2 | `Same` | The password is replaced with the marker of a new [`Variable`], `CO_ADMIN_PASSWORD`. |
+//! | 3 | `Same` | The `y` confirms the command. Handle 7 becomes a filter, and attribute 134 gets its name. |
+//! | 5 | `Lost` | `info` has no equivalent, so the rule records a gap. |
+//!
+//! In the new script, the marker has become a call of `cli_quote`. The gap causes both the TODO and the `exit 4`:
+//!
+//! ```text
+//! #!/bin/sh
+//! echo 'This translation is incomplete: resolve each TODO, then delete this line.' >&2; exit 4
+//! : "${CO_ADMIN_PASSWORD:?must be the password of CO admin}"
+//! cli_quote() { … }
+//! cloudhsm-cli interactive <<END
+//! # line 1: enable_e2e: connections are always encrypted
+//! login --username admin --role admin --password=$(cli_quote "$CO_ADMIN_PASSWORD")
+//! key set-attribute --filter key-reference=0x7 --name trusted --value true
+//! # TODO line 5: info: commands always address the whole cluster
+//! END
+//! ```
+//!
+//! Some lines need more than the script's text. `shareKey 7 4 1` gives a user by the ID 4, but `cloudhsm-cli` needs
+//! the name. The name can come from [`Options::users`], from the output in a *saved session* (a copy of a terminal's
+//! text), or from a *trial run* of the old script on a development cluster.
 
 mod console;
 mod keys;
@@ -122,7 +162,7 @@ impl Translation {
     ///
     /// Fails if that cluster does not start, or if its setup fails.
     pub fn new(scripts: &[&str], options: &Options) -> Result<Self, proof::ProofError> {
-        // Scripts are numbered from 1.
+        // `number` counts from 1, so it equals the length for the last script.
         let position = |number| if number < scripts.len() { Position::Followed } else { Position::Last };
         let mut sources: Vec<Source> =
             (1..).zip(scripts).map(|(number, script)| Source::read(script, position(number))).collect();
@@ -138,9 +178,10 @@ impl Translation {
         let setup = setups.flat_map(|item| [item, "\n"]).collect();
         let words =
             sources.iter().flat_map(|source| source.text.split(|character| !is_name_character(character)));
-        // The new script's variables must not collide with the old scripts' variables, so they avoid every word.
-        let names = words.map(str::to_owned).collect();
-        let mut state = State { names, setup, ..State::default() };
+        // The new script's variables must not collide with the old scripts' variables, so every word of the old scripts
+        // counts as a name that is taken.
+        let taken_names = words.map(str::to_owned).collect();
+        let mut state = State { taken_names, setup, ..State::default() };
         state.users.on_hsms.clone_from(&options.users);
         let mut translated =
             |source: &Source| source.sessions.iter().map(|item| translate(item, &mut state)).collect();
@@ -152,9 +193,10 @@ impl Translation {
     pub fn unresolved(&self) -> Vec<(usize, usize, &str)> {
         let mut found = Vec::new();
         for (script, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
-            // The parser has marked the lines that it did not understand. Their continuation lines have no reason.
+            // The parser has flagged the statements that it did not understand. Only the first line of each has a
+            // reason, and is reported.
             found.extend(
-                source.marked.iter().filter_map(|(number, reason)| Some((script, *number, (*reason)?))),
+                source.flagged.iter().filter_map(|(number, reason)| Some((script, *number, (*reason)?))),
             );
             for step in sessions.iter().flat_map(|session| &session.steps) {
                 if let Rewrite::Lost(_, reason) = &step.new {
@@ -190,8 +232,8 @@ fn translate(session: &Session, state: &mut State) -> Translated {
     state.login = None;
     state.config.clone_from(&session.config);
     state.selected_server = None;
-    state.servers = servers(session);
-    let config = session.config.clone().map(|path| state.setting(Origin::Config(path)));
+    state.sync_servers = sync_servers(session);
+    let config = session.config.clone().map(|path| state.setting_variable(Origin::Config(path)));
 
     let mut has_quit = false;
     let step = |command: &Command| {
@@ -211,6 +253,7 @@ fn translate(session: &Session, state: &mut State) -> Translated {
             number: command.number,
             name,
             new,
+            // If the command has a password, its rule has just appended that to the list.
             password: state.passwords.get(earlier_passwords).map(|(_, marker)| marker.clone()),
             server,
             note: state.note.take(),
@@ -218,11 +261,11 @@ fn translate(session: &Session, state: &mut State) -> Translated {
         }
     };
     let steps = session.commands.iter().map(step).collect();
-    Translated { config, is_cross_cluster: !state.servers.is_empty(), steps }
+    Translated { config, is_cross_cluster: state.is_cross_cluster(), steps }
 }
 
 /// Returns the servers that a session copies from or to.
-fn servers(session: &Session) -> Vec<usize> {
+fn sync_servers(session: &Session) -> Vec<usize> {
     let mut selected_server = None;
     let mut servers = Vec::new();
     for command in session
@@ -230,6 +273,7 @@ fn servers(session: &Session) -> Vec<usize> {
         .iter()
         .filter(|command| session.tool == Tool::Console && !command.observed.has_failed)
     {
+        // The server is the last word of both `server 0` and `syncKey 7 2`.
         let server = command.line.split_ascii_whitespace().last().and_then(|word| word.parse::<usize>().ok());
         match session.tool.command(&command.line) {
             Some("server") => selected_server = server,
@@ -270,12 +314,15 @@ fn apply_rule<A: ?Sized>(
         return lost(&format!("{} is a variable, and the new command depends on its value", argument.what));
     }
     if table.read(old, &substitute(arguments, |_| "1".to_owned())).is_err()
-        || command.inputs.len() < command.prompts(session.tool)
+        || command.inputs.len() < command.input_count(session.tool)
     {
         return lost("the arguments are not valid");
     }
 
-    if session.tool == Tool::Console && console::CONFIRMED.contains(&old.name) && !session.is_confirmed {
+    if session.tool == Tool::Console
+        && console::NEEDS_CONFIRMATION.contains(&old.name)
+        && !session.is_confirmed
+    {
         match command.answers.first().map(|answer| answer.to_ascii_lowercase()).as_deref() {
             Some("y" | "yes") => {}
             Some("n" | "no") => return Rewrite::Needless("it was answered with n"),
@@ -286,13 +333,14 @@ fn apply_rule<A: ?Sized>(
     }
 
     let words = Words::new(given.all());
-    // A `Words` records which arguments were read, and takes those as translated. So this check gets its own `Words`.
-    let hidden_failure =
-        status::hidden_failure(old.name, &Words::new(given.all()), (session, command), state);
+    // An argument that is read from `words` counts as translated. `old_only_failure` reads arguments without
+    // translating them, so it gets a separate `Words`.
+    let old_only_failure =
+        status::old_only_failure(old.name, &Words::new(given.all()), (session, command), state);
     let new = rule(old.name, &words, command, state).guarded(&guards(command));
 
     let mut gaps = std::mem::take(&mut state.gaps);
-    if let Some(case) = hidden_failure
+    if let Some(case) = old_only_failure
         && session.returns_status
         && gaps.is_empty()
     {
@@ -308,12 +356,13 @@ fn apply_rule<A: ?Sized>(
 }
 
 /// The old tool rejects a command if a variable leaves an argument empty, or splits it at a space. The new line must
-/// then fail, too. Returns the shell words that the new line checks, each of which must expand to exactly one word.
+/// then fail, too. Returns the shell words that the new line checks, each of which must expand to exactly one word. For
+/// `loginHSM CU $NAME -env PIN`, they are `"$NAME"` and `"${PIN:+set}"`.
 fn guards(command: &Command) -> Vec<String> {
     let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
-    let in_line = words.iter().filter(|word| has_variable(word)).map(|word| variable::outline(word));
+    let in_line = words.iter().filter(|word| has_variable(word)).map(|word| variable::redacted_word(word));
     // A password from a prompt or the environment may contain spaces, so it only has to be non-empty. For such a
-    // variable, `${NAME:+set}` expands to the one word `set`.
+    // variable, `${NAME:+set}` expands to the one word `set`, or to nothing if the variable is empty.
     let from_environment = words.iter().skip_while(|word| **word != "-env").nth(1).copied();
     let prompted = command.inputs.iter().take(1).flat_map(|input| expansions(input)).map(|item| item.name);
     let passwords = from_environment.filter(|name| is_identifier(name)).into_iter().chain(prompted);

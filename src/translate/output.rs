@@ -33,8 +33,10 @@ impl Translation {
         let mut body = String::new();
         for (index, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
             let Rendered { mut text, has_exit } = match &source.shell {
-                Some(shell) => Rendered { text: spliced(source, shell, sessions), has_exit: shell.has_exit },
-                None => plain(source, sessions),
+                Some(shell) => {
+                    Rendered { text: with_calls_replaced(source, shell, sessions), has_exit: shell.has_exit }
+                }
+                None => standalone(source, sessions),
             };
             if index == 0
                 && let Some((first_line, rest)) = text.split_once('\n')
@@ -89,17 +91,18 @@ fn in_subshell(script: &str) -> String {
 ///
 /// A shell script exits with the status of its last command. So a script with several calls remembers a failure, goes
 /// on as the old tools do, and exits with that failure's status.
-fn plain(source: &Source, sessions: &[Translated]) -> Rendered {
+fn standalone(source: &Source, sessions: &[Translated]) -> Rendered {
+    // A comment or a blank line is `Same` with no lines. A session that has nothing else needs no call.
     let needs_call = |new: &Translated| new.steps.iter().any(|step| step.new != Rewrite::Same(Vec::new()));
     let has_several_calls = sessions.iter().filter(|new| needs_call(new)).count() > 1;
     let on_failure = if has_several_calls { " || cli_status=$?" } else { "" };
 
-    let todos = source.marked.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
-    let calls = source
-        .sessions
-        .iter()
-        .zip(sessions)
-        .map(|(old, new)| if needs_call(new) { call(old, new, on_failure) } else { body(old, new, "") });
+    let todos = source.flagged.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
+    // Without a call, the comments stand in the script itself, where nothing needs a backslash.
+    let no_special = "";
+    let calls = source.sessions.iter().zip(sessions).map(|(old, new)| {
+        if needs_call(new) { call(old, new, on_failure) } else { body(old, new, no_special) }
+    });
     let mut text: String = todos.chain(calls).collect();
     if has_several_calls {
         text = format!("cli_status=0\n{text}exit \"$cli_status\"\n");
@@ -111,7 +114,7 @@ fn plain(source: &Source, sessions: &[Translated]) -> Rendered {
 /// has the form ` || COMMAND`.
 pub(super) fn call(old: &Session, new: &Translated, on_failure: &str) -> String {
     let without_sudo = "";
-    let end = match &old.call {
+    let delimiter = match &old.call {
         Some(ToolCall { document: None, .. }) => {
             return format!("{}{on_failure}\n", pipeline(new, without_sudo));
         }
@@ -119,20 +122,24 @@ pub(super) fn call(old: &Session, new: &Translated, on_failure: &str) -> String 
         // The session does not come from a shell script.
         None => "END",
     };
-    format!("{} <<{end}{on_failure}\n{}{end}\n", program(new, without_sudo), body(old, new, IN_HERE_DOCUMENT))
+    format!(
+        "{} <<{delimiter}{on_failure}\n{}{delimiter}\n",
+        program(new, without_sudo),
+        body(old, new, IN_HERE_DOCUMENT)
+    )
 }
 
 /// Renders the old shell script with each call replaced in place.
-fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
+fn with_calls_replaced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
     // Each edit is a range of bytes in the old script, with the text that replaces it.
     let mut edits: Vec<(Range<usize>, String)> =
         shell.redacted_comments.iter().map(|range| (range.clone(), REDACTED_COMMENT.to_owned())).collect();
     let mut start = 0_usize;
     for (number, line) in (1..).zip(source.text.split_inclusive('\n')) {
         let end = start.saturating_add(line.len());
-        // A line that the parser did not understand becomes a TODO. Its continuation lines have no reason, and are
-        // removed.
-        if let Some(reason) = source.marked.get(&number) {
+        // If the parser did not understand a statement, its first line has the reason, and becomes a TODO. Its other
+        // lines are removed.
+        if let Some(reason) = source.flagged.get(&number) {
             let replacement = reason.map(|reason| todo(number, reason) + "\n").unwrap_or_default();
             edits.push((start..end, replacement));
         }
@@ -146,7 +153,7 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
             edits.push((call.words.clone(), pipeline(new, sudo)));
             continue;
         };
-        // Unquote the delimiter, because the shell has to expand the password variables.
+        // Turn `<<'END'` into `<<END`, because the shell has to expand the password variables.
         edits.push((document.start.clone(), document.delimiter.clone()));
         edits.extend([
             (call.words.clone(), program(new, sudo)),
@@ -164,6 +171,7 @@ fn spliced(source: &Source, shell: &Shell, sessions: &[Translated]) -> String {
     text + source.text.get(copied_until..).unwrap_or_default()
 }
 
+/// Renders the command that starts `cloudhsm-cli`. `sudo` is `"sudo "` or empty.
 fn program(new: &Translated, sudo: &str) -> String {
     let config =
         new.config.as_ref().map(|marker| format!("--config {} ", substitute(marker, Expansion::in_shell)));
@@ -182,7 +190,7 @@ fn body(old: &Session, new: &Translated, special: &str) -> String {
             Some(substitute(&command.line, |variable| format!("${{{}}}", variable.name)))
         };
         let comment = comment.map(|text| escaped(&text, special));
-        comment.into_iter().chain(step.new.lines().iter().map(|line| line.escaping(special)))
+        comment.into_iter().chain(step.new.lines().iter().map(|line| line.render(special)))
     });
     lines.map(|line| line + "\n").collect()
 }
@@ -192,7 +200,7 @@ fn body(old: &Session, new: &Translated, special: &str) -> String {
 fn pipeline(new: &Translated, sudo: &str) -> String {
     let lines = new.steps.iter().flat_map(|step| {
         let comment = comment(step).map(|item| escaped(&item, IN_DOUBLE_QUOTES));
-        comment.into_iter().chain(step.new.lines().iter().map(|line| line.escaping(IN_DOUBLE_QUOTES)))
+        comment.into_iter().chain(step.new.lines().iter().map(|line| line.render(IN_DOUBLE_QUOTES)))
     });
     let lines: String = lines.map(|line| format!("    \"{line}\" \\\n")).collect();
     format!("printf '%s\\n' \\\n{lines}    | {}", program(new, sudo))

@@ -59,15 +59,18 @@ pub(super) struct CreatedKey {
 #[derive(Default)]
 pub(super) struct State {
     /// The names that a new variable must avoid: all words of the old scripts, and the variables created so far.
-    pub(super) names: BTreeSet<String>,
-    /// The last numeric suffix that was tried for each base name.
+    pub(super) taken_names: BTreeSet<String>,
+    /// The last numeric suffix that was tried for each variable name. For example, alice's second password is in
+    /// `CU_ALICE_PASSWORD_2`.
     pub(super) suffix: BTreeMap<String, u32>,
     /// The text of the setup scripts, plus the labels that the scripts give to existing keys. If a label is a word of
     /// this text, an existing key may have that label.
     pub(super) setup: String,
+    /// The users that numeric IDs stand for.
     pub(super) users: KnownUsers,
     pub(super) variables: Vec<Variable>,
-    /// The names of reusable variables, by the [identity](Origin::identity) of their origins.
+    /// The variables' names, by the [identity](Origin::identity) of their origins, so that a value which occurs twice
+    /// gets only one variable.
     pub(super) by_origin: BTreeMap<String, String>,
     /// The marker of each user's latest password, by the user's [`identity`].
     pub(super) latest_passwords: BTreeMap<String, String>,
@@ -85,8 +88,8 @@ pub(super) struct State {
     pub(super) config: Option<String>,
     /// The server that the old script has selected with `server N`, to which its commands then go.
     pub(super) selected_server: Option<usize>,
-    /// The servers that the session copies from or to. If there are any, each line names its cluster.
-    pub(super) servers: Vec<usize>,
+    /// The servers that the session copies from or to, with `syncUser` or `syncKey`.
+    pub(super) sync_servers: Vec<usize>,
     /// The reasons why the current command's translation is incomplete.
     pub(super) gaps: Vec<String>,
     /// The comment for the current command's translation.
@@ -101,6 +104,12 @@ const HOW_TO_RESOLVE: &str =
     "translate a saved session or a command log, or give a --setup on which the script succeeds";
 
 impl State {
+    /// Returns whether the session copies between servers. Those are taken to be in different clusters, so each new
+    /// line has to name its cluster.
+    pub(super) fn is_cross_cluster(&self) -> bool {
+        !self.sync_servers.is_empty()
+    }
+
     /// Records a gap in the current command's translation. Returns no lines, so that a rule can return the result
     /// directly.
     pub(super) fn record_gap(&mut self, reason: impl Into<String>) -> Vec<Line> {
@@ -124,6 +133,7 @@ impl State {
             self.record_gap("the two passwords differ");
         }
 
+        // On the line itself, the password follows `-p` in `key_mgmt_util`, and is positional in the console.
         let typed = prompted
             .unwrap_or_else(|| if words.has("-p") { words.text("-p") } else { words.text("password") });
         let latest = self.latest_passwords.get(&identity(user)).cloned();
@@ -184,7 +194,7 @@ impl State {
         let name = loop {
             *suffix = suffix.saturating_add(1);
             let name = if *suffix == 1 { base.clone() } else { format!("{base}_{suffix}") };
-            if self.names.insert(name.clone()) {
+            if self.taken_names.insert(name.clone()) {
                 break name;
             }
         };
@@ -194,12 +204,13 @@ impl State {
         marker(&name)
     }
 
-    /// Returns the marker of a variable that is not a password.
-    pub(super) fn setting(&mut self, origin: Origin) -> String {
+    /// Returns the marker of the variable for a configuration file or a cluster's ID. It belongs to no user.
+    pub(super) fn setting_variable(&mut self, origin: Origin) -> String {
         self.variable(origin, &(UserType::Unknown, String::new()))
     }
 
-    /// Records that this user must exist before the script runs, unless the script has created the user.
+    /// Records that this user must exist before the script runs, unless the script has created the user. `password` is
+    /// the marker of the password with which the script logs in as the user, if it does.
     pub(super) fn assume_exists(&mut self, user: &User, password: Option<&str>) {
         if self.known_users.insert(identity(user)) {
             self.assumed_users.push((user.clone(), password.map(str::to_owned)));
@@ -275,18 +286,19 @@ impl State {
     }
 
     /// Returns the index of the key that the script has created with this handle.
-    pub(super) fn created_key(&self, handle: &str) -> Option<usize> {
+    pub(super) fn created_key_index(&self, handle: &str) -> Option<usize> {
         let handle = handle.parse().ok()?;
         self.keys.iter().rposition(|key| key.handle == Some(handle))
     }
 
     /// Appends `option` and a filter that selects the key with this handle.
     ///
-    /// An existing key is selected by its handle, which `cloudhsm-cli` calls a reference. A key that the script creates
-    /// gets a different handle in the new script, so it is selected by its label and class.
-    pub(super) fn with_key(&mut self, line: Line, option: &str, handle: &str) -> Line {
+    /// An existing key is selected by its handle, as in `key-reference=0x7`. A key that the script creates gets a
+    /// different handle in the new script, so it is selected by its label and class, as in
+    /// `attr.label=kek attr.class=secret-key`.
+    pub(super) fn with_key_filter(&mut self, line: Line, option: &str, handle: &str) -> Line {
         if let Some(CreatedKey { label, class, is_deleted, .. }) =
-            self.created_key(handle).and_then(|at| self.keys.get(at))
+            self.created_key_index(handle).and_then(|at| self.keys.get(at))
         {
             let line =
                 line.and([option.to_owned(), format!("attr.label={label}"), format!("attr.class={class}")]);

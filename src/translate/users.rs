@@ -78,6 +78,7 @@ impl KnownUsers {
 }
 
 impl Place {
+    /// Returns whether all HSMs of `other` are in this place.
     fn includes(&self, other: &Self) -> bool {
         self.config == other.config && (self.server.is_none() || self.server == other.server)
     }

@@ -2,13 +2,18 @@
 //!
 //! The script parsers replace each variable, such as `$PIN`, with a *marker*: the variable's name between the two
 //! [`MARKS`]. The old tools' own parsers can then split the line, and no character of the user's text is ever mistaken
-//! for shell syntax.
+//! for shell syntax. With ‹ and › for the marks, `loginHSM CU bob $PIN` becomes `loginHSM CU bob ‹PIN›`.
 
 /// The characters that open and close a marker, from Unicode's private use area. A script that contains them is not
 /// translated.
 pub(super) const MARKS: [char; 2] = [OPENING_MARK, CLOSING_MARK];
 const OPENING_MARK: char = '\u{e000}';
 const CLOSING_MARK: char = '\u{e001}';
+
+/// The argument with which `printf` treats a value as `echo -e "… $PIN"` does: `printf %b "$PIN"`.
+pub(super) const LIKE_ECHO_E: &str = "%b";
+/// The argument with which `printf` takes a value as its format, as `printf "… $PIN"` does: `printf -- "$PIN"`.
+pub(super) const LIKE_PRINTF_FORMAT: &str = "--";
 
 /// A part of a text that contains markers.
 #[derive(Clone, Copy)]
@@ -22,8 +27,8 @@ pub(super) enum Piece<'a> {
 pub(super) struct Expansion<'a> {
     /// The variable's name, such as `PIN` or `1`.
     pub(super) name: &'a str,
-    /// If the old script passes the value to `echo -e`, or within the format of `printf`, its backslashes are
-    /// interpreted. This is then the first argument of a `printf` call that does the same: `%b` or `--`.
+    /// `None` if the value reaches the tool unchanged. If the old script interprets the backslashes in the value, the
+    /// new script passes it through `printf`, with this first argument: [`LIKE_ECHO_E`] or [`LIKE_PRINTF_FORMAT`].
     pub(super) format: Option<&'a str>,
 }
 
@@ -32,8 +37,8 @@ pub(super) fn marker(name: &str) -> String {
     format!("{OPENING_MARK}{name}{CLOSING_MARK}")
 }
 
-/// Records in each marker that its value passes through `printf FORMAT`. With the format `%b`, a marker that contains
-/// `PIN` then contains `%b:PIN`.
+/// Records in each marker that its value passes through `printf FORMAT`. With the format `%b`, `‹PIN›` becomes
+/// `‹%b:PIN›`, which the new script has as `"$(printf %b "$PIN")"`.
 pub(super) fn through_printf(text: &str, format: &str) -> String {
     text.replace(OPENING_MARK, &format!("{OPENING_MARK}{format}:"))
 }
@@ -71,7 +76,7 @@ pub(super) fn substitute<'a>(text: &'a str, mut value: impl FnMut(Expansion<'a>)
 
 /// Returns a shell word that has the variables of the text, but an `x` in place of each literal part, which may be a
 /// secret. For example, `secret$N` becomes `x"$N"`.
-pub(super) fn outline(text: &str) -> String {
+pub(super) fn redacted_word(text: &str) -> String {
     let piece = |piece| match piece {
         Piece::Literal(_) => "x".to_owned(),
         Piece::Variable(expansion) => Expansion::in_shell(expansion),

@@ -30,7 +30,8 @@ impl<'a> Words<'a> {
         self.find(flag).is_some()
     }
 
-    /// Returns a value that determines the translation, and so must not be a variable.
+    /// Returns a value that the rule has to inspect, such as a key type. If it contains a variable, the line gets a
+    /// TODO.
     pub(super) fn value(&self, name: &'static str) -> Option<&'a str> {
         self.literal.borrow_mut().push(name);
         self.find(name).flatten()
@@ -41,7 +42,8 @@ impl<'a> Words<'a> {
         self.value(name).unwrap_or_default()
     }
 
-    /// Returns a value that is passed on unchanged, and so may contain variables.
+    /// Returns a value that is passed on unchanged, such as a label, and so may contain variables. It is empty if the
+    /// argument is not given.
     pub(super) fn text(&self, name: &'static str) -> &'a str {
         self.find(name).flatten().unwrap_or_default()
     }

@@ -22,9 +22,11 @@ pub(super) fn inventory(prepared: &PreparedCluster) -> String {
             hsm.users().map(|(_, user)| format!("server {server}: {}\n", describe_user(user, prepared))),
         );
         lines.push(format!("server {server}: quorum values {:?}\n", hsm.quorum_values()));
-        let site = prepared.testbed.site_of(server).id();
+        let cluster_id = prepared.testbed.site_of(server).id();
+        // The set merges the replicas of a key. The handle keeps two keys with the same description apart.
         keys.extend(
-            hsm.token_keys().map(|(handle, key)| (handle, format!("{site}: {}\n", describe_key(key, hsm)))),
+            hsm.token_keys()
+                .map(|(handle, key)| (handle, format!("{cluster_id}: {}\n", describe_key(key, hsm)))),
         );
     }
     lines.extend(keys.into_iter().map(|(_, key)| key));
@@ -54,6 +56,7 @@ fn describe_user(user: &User, prepared: &PreparedCluster) -> String {
 fn describe_key(key: &Key, hsm: &Hsm) -> String {
     let name = |id: &UserId| hsm.users().find(|(known, _)| known == id).map(|(_, user)| user.name.folded());
     let shared_with: BTreeSet<String> = key.shared_with.iter().filter_map(name).collect();
+    // The check value and the modulus depend on the random key material.
     let attributes = Attributes { kcv: None, modulus: None, ..key.attributes.clone() };
     let owner = name(&key.owner).unwrap_or_default();
     // The M values 0 and 1 both mean that the key needs no approval.

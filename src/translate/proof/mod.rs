@@ -36,6 +36,9 @@ pub enum ProofError {
     NoCli,
 }
 
+/// The error message of a command, or `None` if it has succeeded.
+type Failure = Option<String>;
+
 /// The result of a check.
 #[derive(Default)]
 pub struct Report {
@@ -53,41 +56,41 @@ pub struct Report {
     pub clusters: [String; 2],
 }
 
-/// Completes the `first` translation of scripts that refer to users or to their own keys by number. Runs the old
+/// Completes the `draft` translation of scripts that refer to users or to their own keys by number. Runs the old
 /// scripts to see what those numbers stand for, and translates the scripts again.
 ///
 /// Such a run is reliable only if the scripts have no branches, and use one cluster whose initial users and keys are
-/// known. Otherwise `first` is returned unchanged.
-pub(super) fn retranslate(mut first: Translation, options: &Options) -> Result<Translation, ProofError> {
+/// known. Otherwise `draft` is returned unchanged.
+pub(super) fn retranslate(mut draft: Translation, options: &Options) -> Result<Translation, ProofError> {
     let has_branches =
-        first.sources.iter().filter_map(|source| source.shell.as_ref()).any(|shell| shell.has_branches);
-    let has_several_clusters = first
+        draft.sources.iter().filter_map(|source| source.shell.as_ref()).any(|shell| shell.has_branches);
+    let has_several_clusters = draft
         .all_sessions()
-        .zip(first.all_sessions().skip(1))
+        .zip(draft.all_sessions().skip(1))
         .any(|((_, _, one), (_, _, next))| one.config != next.config);
-    if has_branches || has_several_clusters || !preparation::is_cluster_known(&first, options) {
-        return Ok(first);
+    if has_branches || has_several_clusters || !preparation::is_cluster_known(&draft, options) {
+        return Ok(draft);
     }
 
-    let prepared = PreparedCluster::new(&first, options)?;
+    let prepared = PreparedCluster::new(&draft, options)?;
     let scratch = tempdir()?;
     with_scratch(scratch.path(), || {
-        let runs = old::run(&first, &prepared)?;
+        let runs = old::run(&draft, &prepared)?;
 
-        let commands = first
+        let commands = draft
             .sources
             .iter_mut()
             .flat_map(|source| &mut source.sessions)
             .flat_map(|item| &mut item.commands);
         for (command, run) in commands.zip(runs.into_iter().flatten()) {
             let Some(run) = run else { continue };
-            // Handles from a saved session take precedence.
+            // If a saved session has shown the handles, its later commands use those, and not the trial run's.
             if command.observed.handles.is_empty() {
                 command.observed.handles = run.handles;
             }
             command.observed.users_in_trial = run.users;
         }
-        Ok(Translation::of_sources(first.sources, options))
+        Ok(Translation::of_sources(draft.sources, options))
     })
 }
 
@@ -121,6 +124,7 @@ pub fn check(translation: &Translation, options: &Options) -> Result<Report, Pro
             let old_result = run.map(|run| run.failure);
             report.count(old_result.as_ref(), &step_results);
             let old_failure = old_result.unwrap_or_else(|| Some("it did not run".to_owned()));
+            // The translation has failed if any of its lines has.
             let new_failure = step_results.into_iter().flatten().next();
             let entry = |text: String| (script, step.number, format!("{name} {text}"));
             match (&step.new, old_failure, new_failure) {
@@ -149,10 +153,9 @@ pub fn check(translation: &Translation, options: &Options) -> Result<Report, Pro
 }
 
 impl Report {
-    /// Counts one old command, if it ran, and the new lines that replace it. Each result is an error message, or `None`
-    /// for success.
-    fn count(&mut self, old: Option<&Option<String>>, new: &[Option<String>]) {
-        let add = |(ran, succeeded): &mut (usize, usize), failure: &Option<String>| {
+    /// Counts one old command, if it ran, and the new lines that replace it.
+    fn count(&mut self, old: Option<&Failure>, new: &[Failure]) {
+        let add = |(ran, succeeded): &mut (usize, usize), failure: &Failure| {
             *ran = ran.saturating_add(1);
             *succeeded = succeeded.saturating_add(usize::from(failure.is_none()));
         };

@@ -30,11 +30,9 @@ pub(super) fn run(
     let cli = env::current_exe()?.with_file_name(Tool::Cli.name());
     let cli_directory = cli.parent().filter(|_| cli.is_file()).ok_or(ProofError::NoCli)?;
 
-    let config = prepared
-        .testbed
-        .cli_config((!translated.is_cross_cluster).then_some(Site::Original))?
-        .display()
-        .to_string();
+    // A session that copies between servers needs the original cluster and its clone. `None` selects both.
+    let site = (!translated.is_cross_cluster).then_some(Site::Original);
+    let config = prepared.testbed.cli_config(site)?.display().to_string();
     let path = format!("{}:{}", cli_directory.display(), env::var("PATH").unwrap_or_default());
     let config_variables =
         translation.state.variables.iter().filter(|variable| matches!(variable.origin, Origin::Config(_)));
@@ -75,8 +73,8 @@ pub(super) fn run(
         return Ok(results);
     }
 
-    // A line that is rejected prints no result. The remaining results then cannot be matched to their lines, so every
-    // line is reported as failed.
+    // A line with invalid arguments prints no JSON. The remaining results then cannot be matched to their lines, so
+    // every line is reported as failed.
     let reason = String::from_utf8_lossy(&output.stderr);
     let reason = reason
         .lines()

@@ -28,7 +28,7 @@ pub(super) struct Run {
     pub(super) users: BTreeMap<UserId, User>,
 }
 
-/// Runs all sessions. Returns the result of each command, or `None` if it did not run.
+/// Runs all sessions. Returns, for each session, the result of each command, or `None` if it did not run.
 pub(super) fn run(
     translation: &Translation,
     prepared: &PreparedCluster,
@@ -51,9 +51,11 @@ fn run_session(
         steps.map(|(command, step)| typed_lines(session.tool, command, step, prepared)).collect();
     let console = Script::new(input.as_bytes(), io::sink(), session.tool.redact(), EchoedBy::Console);
     let mut console = console.skipping_answers(session.tool.is_answer());
+    // With `--yes`, the tool takes its confirmation prompts as answered.
     let caution = if session.is_confirmed { Caution::Taken } else { Caution::Asked };
 
-    // `shell` is the command loop of the tool. Once the tool has quit, the remaining commands do not run.
+    // `shell` is the command loop of the tool. Once the tool has quit, `shell` is `None`, and the remaining commands do
+    // not run.
     let run_commands = |mut shell: Option<&mut dyn Shell>| {
         let mut run_next = |step: &Step| {
             let hsms = prepared.testbed.snapshots();
@@ -77,11 +79,13 @@ fn run_session(
             .zip(&translated.steps)
             .map(|(command, step)| if should_run(command) { run_next(step) } else { None })
             .collect();
-        shell.into_iter().for_each(Shell::say_goodbye);
+        if let Some(shell) = shell {
+            shell.say_goodbye();
+        }
         runs
     };
 
-    // A session that copies between servers needs the clone too. `None` selects both clusters.
+    // A session that copies between servers needs the original cluster and its clone. `None` selects both.
     let site = (!translated.is_cross_cluster).then_some(Site::Original);
     Ok(prepared.testbed.session(
         (session.tool, site),
@@ -96,21 +100,28 @@ fn run_session(
 /// The script may show a password only as stars, or take it from `-env NAME` or `-file PATH`. Those words are then
 /// replaced with `-hpswd`, and the password that was chosen for the check is typed at the prompt.
 fn typed_lines(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCluster) -> String {
-    let mut line = prepared.text(&command.line);
-    let mut inputs = command.inputs.iter().map(|item| prepared.text(item)).collect::<Vec<_>>();
+    let mut line = prepared.expand(&command.line);
+    let mut inputs = command.inputs.iter().map(|item| prepared.expand(item)).collect::<Vec<_>>();
+    // The login on a cluster that is not activated has no password variable. It uses a new HSM's password.
     let password =
-        step.password.as_ref().map_or(FIRST_PASSWORD.to_owned(), |password| prepared.text(password));
+        step.password.as_ref().map_or(FIRST_PASSWORD.to_owned(), |password| prepared.expand(password));
     let words: Vec<&str> = command.line.split_ascii_whitespace().collect();
     let password_at = words.iter().position(|word| is_masked(word) || ["-env", "-file"].contains(word));
     match password_at.filter(|_| matches!(step.name, Some("loginHSM" | "createUser" | "changePswd"))) {
         Some(at) => {
-            // Remove `-env` or `-file` with the value after it, or the stars with `key_mgmt_util`'s `-p` before them.
             let is_flag = words.get(at).is_some_and(|word| !is_masked(word));
-            let start = at.saturating_sub(usize::from(tool == Tool::Keys && !is_flag));
-            let end = at.saturating_add(usize::from(is_flag));
+            let removed = if is_flag {
+                // `-env NAME` or `-file PATH`
+                at..=at.saturating_add(1)
+            } else if tool == Tool::Keys {
+                // `-p ****`
+                at.saturating_sub(1)..=at
+            } else {
+                at..=at
+            };
             let kept =
-                words.iter().enumerate().filter(|(at, _)| !(start..=end).contains(at)).map(|(_, word)| *word);
-            line = prepared.text(&kept.chain([PROMPTED]).collect::<Vec<_>>().join(" "));
+                words.iter().enumerate().filter(|(at, _)| !removed.contains(at)).map(|(_, word)| *word);
+            line = prepared.expand(&kept.chain([PROMPTED]).collect::<Vec<_>>().join(" "));
             // A new password is typed twice.
             inputs = vec![password; if step.name == Some("loginHSM") { 1 } else { 2 }];
         }

@@ -66,14 +66,14 @@ impl PreparedCluster {
             prepared.create_keys(translation)?;
         }
         let with_values = |((user_type, name), password): &(User, String)| {
-            ((*user_type, prepared.text(name)), prepared.text(password))
+            ((*user_type, prepared.expand(name)), prepared.expand(password))
         };
         prepared.passwords = translation.state.passwords.iter().map(with_values).collect();
         Ok(prepared)
     }
 
     /// Replaces the variables in a text with their values.
-    pub(super) fn text(&self, text: &str) -> String {
+    pub(super) fn expand(&self, text: &str) -> String {
         substitute(text, |Expansion { name, format }| {
             let value = self.values.get(name).cloned().unwrap_or_default();
             // If the script passes the value through `printf`, do the same.
@@ -83,7 +83,8 @@ impl PreparedCluster {
         })
     }
 
-    /// Gives each variable a value. The steps go from the best source to the worst, and the first value stays.
+    /// Gives each variable a value. The sources below are tried in order, and a variable keeps the first value that it
+    /// gets.
     fn choose_values(&mut self, translation: &Translation) {
         let state = &translation.state;
         // The variables that the translation has introduced stand for a known password, file or cluster.
@@ -105,14 +106,14 @@ impl PreparedCluster {
         let constants: BTreeMap<_, _> = translation
             .sources
             .iter()
-            .flat_map(|item| &item.shell)
-            .flat_map(|item| &item.constants)
+            .flat_map(|source| &source.shell)
+            .flat_map(|shell| &shell.constants)
             .collect();
         let from_environment = |name: &str| env::var(name).ok().filter(|_| is_identifier(name));
         for name in &names {
             let constant = constants
                 .get(&(*name).to_owned())
-                .map(|item| substitute(item, |item| from_environment(item.name).unwrap_or_default()));
+                .map(|value| substitute(value, |inner| from_environment(inner.name).unwrap_or_default()));
             if let Some(value) = constant.or_else(|| from_environment(name)) {
                 self.values.entry((*name).to_owned()).or_insert(value);
             }
@@ -120,13 +121,13 @@ impl PreparedCluster {
 
         // The variable for an existing user's password gets the password from the setup.
         for ((user_type, name), password) in &state.assumed_users {
-            let known = self.testbed.password_of(*user_type, &self.text(name));
+            let known = self.testbed.password_of(*user_type, &self.expand(name));
             for (variable, known) in password.iter().flat_map(|item| expansions(item)).zip(known) {
                 self.values.entry(variable.name.to_owned()).or_insert_with(|| known.expose().to_owned());
             }
         }
 
-        // The variables for existing keys get the handles of an HSM's first keys.
+        // A variable that holds the handle of an existing key gets one of the first handles that an HSM assigns.
         let handles = state.assumed_keys.iter().flat_map(|(handle, _)| expansions(handle));
         for (variable, handle) in handles.zip(FIRST_INDEX..) {
             self.values.entry(variable.name.to_owned()).or_insert_with(|| handle.to_string());
@@ -142,14 +143,15 @@ impl PreparedCluster {
     fn create_users(&self, translation: &Translation, nodes: u32) -> Result<(), ProofError> {
         let mut lines = Vec::new();
         for ((user_type, name), password) in &translation.state.assumed_users {
-            let name = self.text(name);
-            let password = password.as_ref().map_or("password1".to_owned(), |item| self.text(item));
+            let name = self.expand(name);
+            let password = password.as_ref().map_or("password1".to_owned(), |item| self.expand(item));
             // Every cluster has the CO `admin`, so that user only needs the right password.
             let is_admin = *user_type == UserType::Co && name.eq_ignore_ascii_case("admin");
             let (old_command, new_command) =
                 if is_admin { ("changePswd", "change-password") } else { ("createUser", "create") };
             let role = if *user_type == UserType::Cu { "crypto-user" } else { "admin" };
-            // Only the old tool accepts a password of seven characters, and only the new one accepts a space.
+            // A setup may mix the commands of both tools. Only the old tool accepts a password of seven characters, and
+            // only the new one accepts a space.
             lines.push(if password.contains(char::is_whitespace) {
                 format!(
                     "user {new_command} --username {} --role {role} --password={}",
@@ -174,18 +176,19 @@ impl PreparedCluster {
             });
         lines.extend(indexes_in_clone.max().map(|last| format!("#! clone {}", last.saturating_add(1))));
 
-        // An invalid user is simply missing on both clusters, and the commands that need it report that.
+        // Errors are ignored. A user who cannot be created is missing for both the old and the new script, whose
+        // commands then report that.
         lines.iter().for_each(|line| drop(self.testbed.set_up(line)));
-        // Even an empty setup activates the cluster.
+        // Any setup activates the cluster. Run an empty one, in case there were no lines.
         Ok(self.testbed.set_up("")?)
     }
 
     /// Creates AES keys with the low handles that the scripts use, each owned by the CU who uses it.
     fn create_keys(&self, translation: &Translation) -> Result<(), ProofError> {
         let handle_and_owner = |(handle, user): &(String, Option<User>)| {
-            let handle = self.text(handle).parse().ok().filter(|handle| *handle <= LAST_HANDLE)?;
+            let handle = self.expand(handle).parse().ok().filter(|handle| *handle <= LAST_HANDLE)?;
             let crypto_user = user.as_ref().filter(|(user_type, _)| *user_type == UserType::Cu);
-            let name = crypto_user.map(|(_, name)| self.text(name));
+            let name = crypto_user.map(|(_, name)| self.expand(name));
             Some((handle, name))
         };
         let owners: BTreeMap<u32, Option<String>> =

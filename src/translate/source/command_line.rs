@@ -13,7 +13,8 @@ const OPTIONS_WITH_VALUE: &str = "-c --clone --command --dev --dev-dir -f --faul
 /// cluster for the user's default cluster.
 const TEST_CONFIG: [&str; 2] = ["$CLOUDHSM_CONSOLE_CONFIG", "${CLOUDHSM_CONSOLE_CONFIG}"];
 
-/// The limit on the lines that continue one command, so that no text takes quadratic time.
+/// The limit on the lines that continue one command. Without it, a text whose lines all end in a backslash could be
+/// read to its end once for each line.
 const MAX_CONTINUATIONS: usize = 20;
 
 /// Returns the session that a shell line starts, if any. After a backslash, the command goes on in `later_lines`.

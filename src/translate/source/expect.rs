@@ -23,19 +23,20 @@ struct Interpreter {
     sessions: Vec<Session>,
     has_exited: bool,
     /// The number of the first line that waits for a command's result instead of a prompt, as `expect "success"` does.
-    condition: Option<usize>,
-    /// The number of the line in `condition`, once the script has sent a later line that does not just end the tool.
-    /// That later line may depend on the result, whereas its translation would always run.
-    blocking_condition: Option<usize>,
+    result_wait: Option<usize>,
+    /// A copy of `result_wait`, made once the script has gone on to send anything but the tool's `quit` or `exit`. The
+    /// script may send that only after the awaited result, but a translation would always run it. So the script is not
+    /// translated.
+    blocking_result_wait: Option<usize>,
 }
 
 /// The command prompts, in the forms that a pattern may use.
 const COMMAND_PROMPTS: [&str; 3] = ["aws-cloudhsm>", "server>", "Command:"];
 
-/// The length up to which a pattern from the middle of a prompt is too short to identify that prompt.
+/// A pattern that matches the middle of a prompt must be longer than this to count as that prompt.
 const MAX_SHORT_WORD: usize = 6;
 
-const CONDITION: &str =
+const WAITS_FOR_RESULT: &str =
     "this line waits for a command's result, and the translation would go on after a failure too";
 
 /// Adds the sessions of an expect script to `source`, or flags one line and adds no session.
@@ -44,11 +45,11 @@ pub(super) fn read(text: &str, source: &mut Source) {
     for (number, line) in numbered(text) {
         if interpreter.line(number, line).is_none() {
             // The line may open a block, so the lines after it cannot be trusted.
-            return source.mark(number, USE_COMMAND_LOG);
+            return source.flag(number, USE_COMMAND_LOG);
         }
     }
-    match interpreter.blocking_condition {
-        Some(number) => source.mark(number, CONDITION),
+    match interpreter.blocking_result_wait {
+        Some(number) => source.flag(number, WAITS_FOR_RESULT),
         None => source.sessions = interpreter.sessions,
     }
 }
@@ -84,7 +85,8 @@ impl Interpreter {
             }
             ["spawn", "sudo" | "-noecho", program, config @ ..] | ["spawn", program, config @ ..] => {
                 let tool = Tool::named(program).filter(|tool| *tool != Tool::Cli && config.len() < 2)?;
-                // An argument of the script, whose name is a number, could select a different cluster on each run.
+                // The script's arguments are variables named `1`, `2` and so on. They are rejected here, because they
+                // could select a different cluster on each run.
                 let mut variables = words.iter().flat_map(|word| expansions(word));
                 if !variables.all(|variable| is_identifier(variable.name)) {
                     return None;
@@ -97,7 +99,7 @@ impl Interpreter {
             ["expect", options @ .., pattern] if are_options(options) => {
                 let has_sent = self.sessions.last().is_some_and(|session| !session.commands.is_empty());
                 if has_sent && !is_prompt(pattern) {
-                    self.condition = self.condition.or(Some(number));
+                    self.result_wait = self.result_wait.or(Some(number));
                 }
             }
             // `interact` is harmless once the tool has exited, because nothing more can be typed.
@@ -116,15 +118,15 @@ impl Interpreter {
         while let Some((line, rest)) = self.typed.split_once('\n') {
             session.type_line(number, line);
             if !session.has_ended() {
-                self.blocking_condition = self.blocking_condition.or(self.condition);
+                self.blocking_result_wait = self.blocking_result_wait.or(self.result_wait);
             }
             self.typed = rest.to_owned();
         }
         Some(())
     }
 
-    /// Parses one Tcl word, and returns its value. A word in braces must end on the same line. Such a word can be a
-    /// pattern for `expect`, but never a list of actions.
+    /// Parses one Tcl word, and returns its value. A word in braces must end on the same line, and have no further
+    /// braces. That admits `expect {Command:}`, but no block of patterns and actions over several lines.
     fn word(&self, chars: &mut Peekable<Chars<'_>>) -> Option<String> {
         if chars.next_if_eq(&'{').is_some() {
             return take_until(chars, '}').filter(|text| !text.contains('{') && !text.ends_with('\\'));
@@ -140,7 +142,8 @@ impl Interpreter {
                 '\\' => word.push(match chars.next()? {
                     'r' => '\r',
                     'n' => '\n',
-                    other => Some(other).filter(|other| other.is_ascii_punctuation() || *other == ' ')?,
+                    other if other.is_ascii_punctuation() || other == ' ' => other,
+                    _ => return None,
                 }),
                 '$' => word.push_str(&self.variable(chars)?),
                 '[' => {
@@ -154,6 +157,7 @@ impl Interpreter {
                 return None;
             }
         }
+        // A quoted word gets here only if its closing quote is missing.
         (!is_quoted).then_some(word)
     }
 
@@ -163,7 +167,8 @@ impl Interpreter {
             return self.variables.get(&take_until(chars, '}')?).cloned();
         }
         let name: String = std::iter::from_fn(|| chars.next_if(|next| is_name_character(*next))).collect();
-        match (name.as_str(), chars.next_if(|next| *next == '(' || (*next == ':' && name.is_empty()))) {
+        let array_or_namespace = chars.next_if(|next| *next == '(' || (*next == ':' && name.is_empty()));
+        match (name.as_str(), array_or_namespace) {
             ("", None) => Some("$".to_owned()),
             ("env", Some('(')) => {
                 take_until(chars, ')').filter(|name| is_identifier(name)).map(|name| marker(&name))
@@ -184,7 +189,7 @@ fn is_prompt(pattern: &str) -> bool {
         kept.flat_map(char::to_lowercase).collect()
     };
     let wanted = simplify(&pattern.replace("\\s", "").replace("\\d", ""));
-    // A variable could have any value, and a bare number is a result.
+    // A pattern with a variable could match anything. A bare number, such as a key handle, is part of a result.
     let has_variable = pattern.contains(MARKS);
     let is_number = wanted.is_empty() && pattern.contains(char::is_numeric);
     // The pattern must be the end of a prompt, or a long part of it. A short word from the middle of a prompt, such as

@@ -1,8 +1,8 @@
 //! Parses a script for the old tools, `cloudhsm_mgmt_util` and `key_mgmt_util`, into sessions of commands.
 //!
-//! The script may be a shell script, an expect script, a saved session, or a plain file of commands. Each parser
-//! accepts only what it fully understands. It *flags*, or *marks*, every other line, which the translation then
-//! replaces with a TODO.
+//! The script may be a shell script, an expect script, a saved session (a copy of a terminal's text), or a plain file
+//! of commands. Each parser accepts only what it fully understands. It *flags* every other line, which the translation
+//! then replaces with a TODO.
 //!
 //! In the parsed text, a variable of the script appears as a *marker*: its name between the two characters of `MARKS`.
 
@@ -30,7 +30,7 @@ pub(super) struct Source {
     pub(super) sessions: Vec<Session>,
     /// The lines that were not understood, by number, with the reason. If a flagged statement has several lines, only
     /// the first has a reason.
-    pub(super) marked: BTreeMap<usize, Option<&'static str>>,
+    pub(super) flagged: BTreeMap<usize, Option<&'static str>>,
     /// Present if the sessions are embedded in a shell script, which the translation keeps.
     pub(super) shell: Option<Shell>,
     /// The script's directives that prepare its cluster, such as `#! setup createUser CU alice crypto123`.
@@ -57,8 +57,7 @@ pub(super) struct Session {
     pub(super) config: Option<String>,
     /// Whether the tool was started with `--yes`.
     pub(super) is_confirmed: bool,
-    /// Whether the tool's exit status reaches a script or its caller. It does not in a saved session or an
-    /// expect script.
+    /// Whether anything may depend on the tool's exit status. This is false for saved sessions and expect scripts.
     pub(super) returns_status: bool,
     /// The commands, including comments and blank lines.
     pub(super) commands: Vec<Command>,
@@ -168,20 +167,22 @@ impl Source {
             text.lines().map(str::trim_start).any(|line| !line.starts_with('#') && is_wanted(line))
         };
 
+        // A script that has the characters of `MARKS` itself would seem to contain markers.
         if let Some((number, _)) = numbered(&text).find(|(_, line)| line.contains([MARKS[0], MARKS[1], '\0']))
         {
-            source.mark(number, "a control or private-use character");
+            source.flag(number, "a control or private-use character");
         } else if has_interpreter(&["sh", "bash", "dash", "ksh", "zsh"]) {
             shell::read(&text, position, &mut source);
         } else if has_interpreter(&["expect"]) || has_code_line(|line| line.starts_with("spawn ")) {
             expect::read(&text, &mut source);
         } else if interpreter.is_some() {
-            source.mark(1, USE_COMMAND_LOG);
+            source.flag(1, USE_COMMAND_LOG);
         } else if has_code_line(|line| command(line).is_some()) {
             // Some line begins with a prompt, such as `aws-cloudhsm>`.
             saved::read(&text, &mut source);
         } else if has_code_line(|line| shell::suggests_shell(line) && Tool::of(line).command(line).is_none())
         {
+            // Some line is no command of an old tool, and has a tool's name or a here-document.
             shell::read(&text, position, &mut source);
         } else {
             source.read_command_file(&text);
@@ -189,16 +190,17 @@ impl Source {
 
         if source.sessions.iter().map(|session| session.commands.len()).sum::<usize>() > MAX_COMMANDS {
             source = Self::default();
-            source.mark(1, TOO_LONG);
+            source.flag(1, TOO_LONG);
         }
 
         let has_commands =
             source.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
-        if !has_commands && source.marked.is_empty() {
-            source.mark(1, "no command for cloudhsm_mgmt_util or key_mgmt_util was found");
+        if !has_commands && source.flagged.is_empty() {
+            source.flag(1, "no command for cloudhsm_mgmt_util or key_mgmt_util was found");
         }
         if source.sessions.is_empty() {
-            // The text may be a program in any language, with passwords anywhere, so none of it is copied.
+            // The text may be a program in any language, with passwords anywhere, so none of it may be copied into the
+            // new script. Without `shell`, the output has only the TODOs.
             source.shell = None;
         }
         Self { text, ..source }
@@ -210,7 +212,7 @@ impl Source {
         let first_session = text.split("#! tool ").next().unwrap_or_default();
         self.sessions.push(Session::new(Tool::of(first_session), None));
         for (number, line) in numbered(text) {
-            let is_directive = self.takes_directive(number, line);
+            let is_directive = self.read_directive(number, line);
             if !is_directive && let Some(session) = self.sessions.last_mut() {
                 session.type_line(number, line);
             }
@@ -219,7 +221,7 @@ impl Source {
 
     /// Returns whether the line is a directive, which begins with `#!`. Records a directive that starts a session, or
     /// that prepares the cluster before the first command. Flags any other directive.
-    fn takes_directive(&mut self, number: usize, line: &str) -> bool {
+    fn read_directive(&mut self, number: usize, line: &str) -> bool {
         let has_begun =
             || self.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
         match Directive::in_line(line) {
@@ -232,14 +234,14 @@ impl Source {
             Some(Directive::Setup(_) | Directive::Clone(_) | Directive::Next(_)) if !has_begun() => {
                 self.setup.extend([line, "\n"]);
             }
-            Some(_) => self.mark(number, "this directive has no translation"),
+            Some(_) => self.flag(number, "this directive has no translation"),
         }
         true
     }
 
     /// Flags a line. If the line already has a reason, that reason stays.
-    fn mark(&mut self, number: usize, reason: &'static str) {
-        self.marked.entry(number).or_default().get_or_insert(reason);
+    fn flag(&mut self, number: usize, reason: &'static str) {
+        self.flagged.entry(number).or_default().get_or_insert(reason);
     }
 }
 
@@ -258,13 +260,14 @@ impl Session {
     /// Consumes the next line of input as the tool would: as the answer to a prompt of the last command, or else as a
     /// new command.
     fn type_line(&mut self, number: usize, line: &str) {
+        // `Source::read` will reject the script as too long.
         if self.commands.len() > MAX_COMMANDS {
             return;
         }
         let tool = self.tool;
         match self.commands.iter_mut().rfind(|command| !command.is_comment()) {
             // An empty line is not an input, because the tool would repeat its password prompt.
-            Some(last) if last.inputs.len() < last.prompts(tool) => {
+            Some(last) if last.inputs.len() < last.input_count(tool) => {
                 last.inputs.extend((!line.is_empty()).then(|| line.to_owned()));
             }
             Some(last) if tool == Tool::Console && is_answer(line) => {
@@ -286,7 +289,7 @@ impl Command {
     }
 
     /// Returns the number of passwords or values that the command prompts for.
-    pub(super) fn prompts(&self, tool: Tool) -> usize {
+    pub(super) fn input_count(&self, tool: Tool) -> usize {
         let is_prompted = self.line.split_ascii_whitespace().any(|word| word == PROMPTED);
         match tool.command(&self.line) {
             // `key_mgmt_util` prompts for the attribute's value.

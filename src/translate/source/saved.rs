@@ -8,57 +8,60 @@ use crate::shell::Tool;
 use crate::transcript::line::{answer, command, is_password_prompt, tool_of};
 use protocol::user::{UserId, UserType, is_name};
 
-/// What the last command's output has shown so far.
+/// Reads the output of one command, and remembers what it has shown so far.
 #[derive(Default)]
-struct Evidence {
-    success: bool,
-    failure: bool,
+struct OutputReader {
+    shows_success: bool,
+    shows_failure: bool,
     /// The server whose users are being listed.
     server: Option<usize>,
 }
 
 /// Adds the sessions in `text` to `source`, and flags the lines that prevent a translation.
 pub(super) fn read(text: &str, source: &mut Source) {
-    // The session that a shell line has started, until the tool's first prompt appears.
+    // A shell line such as `$ cloudhsm_mgmt_util a.cfg` starts a session, which waits here until the tool's first
+    // prompt appears.
     let mut started = None;
-    let mut evidence = Evidence::default();
+    let mut output = OutputReader::default();
     let lines: Vec<&str> = text.lines().collect();
 
     for (number, line) in numbered(text) {
-        if source.takes_directive(number, line) {
+        if source.read_directive(number, line) {
             continue;
         }
+        // `number` counts from 1, so it is the index of the next line.
+        let later_lines = lines.get(number..).unwrap_or_default();
         if let Some((prompt, typed)) = command(line.trim_start()) {
-            evidence = Evidence::default();
+            output = OutputReader::default();
             type_command(source, started.take(), tool_of(prompt), (number, typed.trim_ascii()));
         } else if line.contains('\x1b') || (!line.starts_with('#') && line.contains("aws-cloudhsm>")) {
-            source.mark(
+            source.flag(
                 number,
                 "a command may be hidden in this line, after other text or terminal control codes",
             );
         } else if line == OVERLAP {
-            source.mark(number, "two sessions overlap here: put the commands of each together");
+            source.flag(number, "two sessions overlap here: put the commands of each together");
         } else if line.contains("singlecmd") {
-            source.mark(number, "a saved singlecmd: translate the command line itself, as a shell script");
+            source.flag(number, "a saved singlecmd: translate the command line itself, as a shell script");
         } else if is_reconfiguration(line) {
-            source.mark(number, RECONFIGURED);
-        } else if let Some(session) = session_started_by(line, lines.get(number..).unwrap_or_default()) {
+            source.flag(number, RECONFIGURED);
+        } else if let Some(session) = session_started_by(line, later_lines) {
             started = Some(session);
         } else if let Some(session) = source.sessions.last_mut().filter(|_| started.is_none()) {
             // Any other line is output of the last command.
             let tool = session.tool;
             let Some(last) = session.commands.last_mut() else { continue };
             let number = last.number;
-            evidence.read(tool, last, line);
-            if line == PARTIAL || (evidence.success && evidence.failure) {
-                source.mark(number, "this command succeeded only in part");
+            output.read(tool, last, line);
+            if line == PARTIAL || (output.shows_success && output.shows_failure) {
+                source.flag(number, "this command succeeded only in part");
             }
         }
     }
 
     for session in &mut source.sessions {
         session.returns_status = false;
-        session.commands.retain(|command| !source.marked.contains_key(&command.number));
+        session.commands.retain(|command| !source.flagged.contains_key(&command.number));
     }
 }
 
@@ -66,7 +69,7 @@ pub(super) fn read(text: &str, source: &mut Source) {
 /// shell line has just `started` one, or if the last session has ended or belongs to another tool.
 fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (number, typed): (usize, &str)) {
     if tool == Tool::Cli {
-        return source.mark(number, "a command of cloudhsm-cli, which needs no translation");
+        return source.flag(number, "a command of cloudhsm-cli, which needs no translation");
     }
     let has_ended = |session: &Session| session.tool != tool || session.has_ended();
     if started.is_some() || source.sessions.last().is_none_or(has_ended) {
@@ -78,8 +81,8 @@ fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (numb
     let line = if typed == "^D" || typed.ends_with("^C") { "" } else { typed };
     let mut command = Command { number, line: line.to_owned(), ..Command::default() };
     // A terminal does not echo passwords, so a star stands for each input. If the text does show an input,
-    // `Evidence::read` fills it in.
-    command.inputs = vec!["*".to_owned(); command.prompts(tool)];
+    // `OutputReader::read` fills it in.
+    command.inputs = vec!["*".to_owned(); command.input_count(tool)];
     if let Some(session) = source.sessions.last_mut() {
         session.commands.push(command);
     }
@@ -97,7 +100,7 @@ fn is_reconfiguration(line: &str) -> bool {
     words.windows(2).any(is_call)
 }
 
-impl Evidence {
+impl OutputReader {
     /// Reads one line of the output of `command`. Records the answers, users and handles that the line shows, and
     /// whether it reports success or failure.
     fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
@@ -120,12 +123,13 @@ impl Evidence {
         }
         let name = tool.command(&command.line).unwrap_or_default();
         let new_handles = handles(line);
-        self.success |= !new_handles.is_empty() || line.trim_start().starts_with(&format!("{name} success"));
-        self.failure |= line.contains("HSM Error:")
+        self.shows_success |=
+            !new_handles.is_empty() || line.trim_start().starts_with(&format!("{name} success"));
+        self.shows_failure |= line.contains("HSM Error:")
             || line.trim_start().starts_with("Error")
             || line.trim_start().starts_with(&format!("{name} failed"));
         command.observed.handles.extend(new_handles);
-        command.observed.has_failed = self.failure;
+        command.observed.has_failed = self.shows_failure;
     }
 }
 
@@ -138,7 +142,7 @@ fn server_in_heading(line: &str) -> Option<usize> {
 /// Parses a row of `listUsers`, or a log line such as `# user 4 is CU bob`.
 fn user(line: &str) -> Option<(UserId, (UserType, String))> {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
-    // A row ends with three more columns. In `key_mgmt_util`, it also begins with an index.
+    // The patterns are the log line, the console's row, and the row of `key_mgmt_util`, which begins with an index.
     let (["#", "user", id, "is", user_type, name]
     | [id, user_type, name, _, _, _]
     | [_, id, user_type, name, _, _, _]) = words.as_slice()

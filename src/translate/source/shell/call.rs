@@ -11,7 +11,9 @@ use super::word::{in_here_document, word};
 use crate::kmu::SingleCommand;
 use crate::shell::Tool;
 use crate::translate::source::{HereDocument, Session, ToolCall};
-use crate::translate::variable::{has_variable, is_name_character, through_printf};
+use crate::translate::variable::{
+    LIKE_ECHO_E, LIKE_PRINTF_FORMAT, has_variable, is_name_character, through_printf,
+};
 
 const UNSUPPORTED_EXPANSION: &str = "an expansion other than $NAME, ${NAME} or $1";
 const UNSUPPORTED_INPUT: &str =
@@ -23,12 +25,13 @@ impl<'t> ShellScript<'t> {
     pub(super) fn call(&self, command: Node<'t>, tool: Tool) -> Result<Session, &'static str> {
         let nodes = words(command);
         let redirections = own_redirections(command);
-        // The grammar puts an argument that follows a redirection inside that redirection, as in `tool >log argument`.
+        // In `tool >log argument`, tree-sitter's grammar makes `argument` a child of the redirection. It would be
+        // missing from `nodes`, so such a call is rejected.
         let hides_no_argument = |node: &Node<'_>| {
             node.child_by_field_name("argument").is_none()
                 && node.children_by_field_name("destination", &mut node.walk()).count() < 2
         };
-        // Any other child is, for example, the assignment in `NAME=value tool`.
+        // A command can have children other than its words, such as the assignment in `NAME=value tool`.
         let has_only_words = command.named_child_count() == nodes.len();
         if !has_only_words || !redirections.iter().all(hides_no_argument) {
             return Err(UNSUPPORTED_ARGUMENTS);
@@ -40,29 +43,35 @@ impl<'t> ShellScript<'t> {
             .collect::<Option<_>>()
             .ok_or(UNSUPPORTED_EXPANSION)?;
         let has_sudo = values.first().is_some_and(|first| first == "sudo");
-        let program = values.get(usize::from(has_sudo)).and_then(|program| self.resolved(program));
-        program.ok_or("the path of the program varies")?;
+        let program_at = usize::from(has_sudo);
+        let program = values.get(program_at).and_then(|program| self.resolved(program));
+        if program.is_none() {
+            return Err("the path of the program varies");
+        }
 
-        let arguments = values.get(if has_sudo { 2.. } else { 1.. }).unwrap_or_default();
+        let arguments = values.get(program_at.saturating_add(1)..).unwrap_or_default();
         // `key_mgmt_util singlecmd …` takes its commands from the remaining arguments.
         let singlecmd_at = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Keys);
         let (options, singlecmd) = arguments.split_at(singlecmd_at.unwrap_or(arguments.len()));
         let mut session = self.session(tool, options)?;
 
         let mut call = ToolCall { words: command.byte_range(), has_sudo, document: None };
+        // A redirection of standard input begins with `<` or `0<`.
         let stdin_redirections: Vec<_> = redirections
             .into_iter()
             .filter(|node| self.text(*node).trim_start_matches('0').starts_with('<'))
             .collect();
+        // The commands must come from exactly one place: `singlecmd`, a here-document, or a pipe.
         match (singlecmd.split_first(), stdin_redirections.as_slice(), pipe_before(command)) {
             (Some((_, words)), [], None) => {
                 for line in SingleCommand::parse(words).map_err(|_| UNSUPPORTED_ARGUMENTS)?.lines() {
                     session.type_line(*lines(command).start(), &line);
-                    // `singlecmd` reads the answers to its prompts from the terminal. A star stands for each.
+                    // `singlecmd` reads the answers to its prompts from the terminal. The script does not contain them,
+                    // so each is recorded as `*`, like a hidden password in a saved session.
                     session
                         .commands
                         .iter_mut()
-                        .for_each(|item| item.inputs = vec!["*".to_owned(); item.prompts(tool)]);
+                        .for_each(|item| item.inputs = vec!["*".to_owned(); item.input_count(tool)]);
                 }
             }
             (None, [input], None) => call.document = Some(self.here_document(*input, &mut session)?),
@@ -89,13 +98,14 @@ impl<'t> ShellScript<'t> {
 
     /// Parses the input of `cat <<END | tool`, `echo … | tool` or `printf … | tool`.
     fn piped(&self, pipe: Node<'t>, session: &mut Session, call: &mut ToolCall) -> Result<(), &'static str> {
-        // In `cat <<END | tool`, the `|` begins a pipeline that the grammar nests in the here-document's node.
+        // In `cat <<END | tool`, the `|` begins a pipeline that the grammar nests in the here-document's node. So that
+        // node is the grandparent of the `|`.
         let document = ancestors(pipe)
             .nth(2)
             .filter(|node| node.kind() == "heredoc_redirect" && pipe.prev_sibling().is_none());
         // The producer is the command whose output goes into the pipe.
         let end = document.unwrap_or(pipe).prev_sibling().ok_or(UNSUPPORTED_INPUT)?.end_byte();
-        let producer = self.by_end.get(&end).ok_or(UNSUPPORTED_INPUT)?;
+        let producer = self.commands_by_end.get(&end).ok_or(UNSUPPORTED_INPUT)?;
 
         let values: Vec<String> = words(*producer)
             .iter()
@@ -103,26 +113,29 @@ impl<'t> ShellScript<'t> {
             .collect::<Option<_>>()
             .ok_or(UNSUPPORTED_EXPANSION)?;
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
-        let has_no_other_input_or_output = pipe_before(*producer).is_none()
-            && own_redirections(*producer).len() == usize::from(document.is_some());
+        // The only redirection that the producer may have is its here-document.
+        let has_other_input_or_output = pipe_before(*producer).is_some()
+            || own_redirections(*producer).len() != usize::from(document.is_some());
 
-        // `echo -e` and a `printf` format also interpret the backslashes in a variable's value. `through_printf`
-        // records that for each variable, as the `printf` call that has the same effect.
+        // `echo -e` and a `printf` format also interpret the backslashes in a variable's value. `through_printf` makes
+        // the new script do the same: the `$PIN` in `echo -e "… $PIN"` becomes `$(printf %b "$PIN")`.
         let typed = match (values.as_slice(), document) {
-            _ if !has_no_other_input_or_output => return Err(UNSUPPORTED_INPUT),
+            _ if has_other_input_or_output => return Err(UNSUPPORTED_INPUT),
             (["cat"], Some(document)) => {
                 call.document = Some(self.here_document(document, session)?);
                 return Ok(());
             }
-            (["echo", "-e", words @ ..], None) => through_printf(&words.join(" "), "%b").replace("\\n", "\n"),
-            (["echo", words @ ..], None) if !words.iter().take(1).any(|word| word.starts_with('-')) => {
+            (["echo", "-e", words @ ..], None) => {
+                through_printf(&words.join(" "), LIKE_ECHO_E).replace("\\n", "\n")
+            }
+            (["echo", words @ ..], None) if words.first().is_none_or(|word| !word.starts_with('-')) => {
                 words.join(" ")
             }
             (["printf", "%s\\n", lines @ ..], None) => {
                 return Self::type_lines(&lines.join("\n"), *producer, session, call);
             }
             (["printf", format], None) if !format.contains('%') => {
-                through_printf(format, "--").replace("\\n", "\n")
+                through_printf(format, LIKE_PRINTF_FORMAT).replace("\\n", "\n")
             }
             _ => return Err(UNSUPPORTED_INPUT),
         };
@@ -133,8 +146,8 @@ impl<'t> ShellScript<'t> {
         Self::type_lines(&typed, *producer, session, call)
     }
 
-    /// Types the `text` that `producer` prints into the session. The translation replaces the producer too, so the
-    /// call is extended to begin there.
+    /// Adds `text` to the session as its input. `producer` is the `echo` or `printf` command that prints the text. The
+    /// translation replaces that command too, so the call's range is extended to include it.
     fn type_lines(
         text: &str,
         producer: Node<'_>,
@@ -180,7 +193,8 @@ impl<'t> ShellScript<'t> {
         let body = part("heredoc_body")?;
         let end = part("heredoc_end")?;
         let delimiter = self.text(start).replace(['\'', '"', '\\'], "");
-        // Rows count from 0 and lines from 1, so the number of the line before the body is the body's first row.
+        // tree-sitter's rows count from 0, and lines from 1. If `<<END` is on line 3, the body begins on line 4, which
+        // is row 3.
         let first_row = *lines(body.prev_sibling()?).end();
         let end_row = end.start_position().row;
         let line = |row: usize| self.text.get(*self.line_starts.get(row)?..)?.lines().next();

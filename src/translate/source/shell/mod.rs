@@ -26,7 +26,7 @@ use crate::shell::Tool;
 use output::{Outputs, mentions};
 use tree::{ancestors, descendants, is_block, lines, own_redirections, pipe_before, words};
 
-/// Every session of an old tool contains one of these words.
+/// The words that show that a text may start an old tool.
 const TOOL_WORDS: [&str; 3] = ["cloudhsm_mgmt_util", "key_mgmt_util", "singlecmd"];
 
 /// A shell script's syntax tree, with indexes into it.
@@ -40,9 +40,9 @@ struct ShellScript<'t> {
     /// All commands, ordered by their start offsets.
     commands: Vec<Node<'t>>,
     /// The commands, by their first word.
-    by_name: BTreeMap<&'t str, Vec<Node<'t>>>,
+    commands_by_name: BTreeMap<&'t str, Vec<Node<'t>>>,
     /// The outermost command that ends at each offset.
-    by_end: BTreeMap<usize, Node<'t>>,
+    commands_by_end: BTreeMap<usize, Node<'t>>,
     /// The names of the functions that the script defines.
     functions: BTreeSet<&'t str>,
     /// Whether `exec` redirects all output to a process, as in `exec > >(tee log)`.
@@ -61,16 +61,17 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     let mut parser = Parser::new();
     let tree =
         parser.set_language(&tree_sitter_bash::LANGUAGE.into()).ok().and_then(|()| parser.parse(text, None));
-    let Some(tree) = tree else { return source.mark(1, USE_COMMAND_LOG) };
+    let Some(tree) = tree else { return source.flag(1, USE_COMMAND_LOG) };
     let nodes = match descendants(tree.root_node()) {
         Ok(nodes) => nodes,
-        Err(node) => return source.mark(*lines(node).start(), "this is nested more than 100 levels deep"),
+        Err(node) => return source.flag(*lines(node).start(), "this is nested more than 100 levels deep"),
     };
     if nodes.iter().filter(|node| node.kind() == "command").count() > MAX_COMMANDS {
-        return source.mark(1, TOO_LONG);
+        return source.flag(1, TOO_LONG);
     }
 
     let script = ShellScript::new(text, nodes);
+    // If tree-sitter has not parsed some part as a shell would, the whole tree is unreliable.
     let is_misread = |node: &&Node<'_>| {
         node.is_error()
             || node.is_missing()
@@ -79,7 +80,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     if let Some(node) = script.nodes.iter().find(is_misread) {
         // A closing token that is missing at the end of the text is positioned after the last line.
         let line = text.lines().count().min(*lines(*node).start());
-        return source.mark(line, "this cannot be read as shell syntax. If it is another language, run it with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE");
+        return source.flag(line, "this cannot be read as shell syntax. If it is another language, run it with CLOUDHSM_COMMAND_LOG=FILE on a development cluster, and translate FILE");
     }
 
     let calls = understood_calls(&script, position, source);
@@ -107,7 +108,7 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
     let redacted_comments =
         script.nodes.iter().filter(|node| node.kind() == "comment" && may_hold_password(script.text(**node)));
     shell.redacted_comments = redacted_comments
-        .filter(|node| !source.marked.contains_key(lines(**node).start()))
+        .filter(|node| !source.flagged.contains_key(lines(**node).start()))
         .map(Node::byte_range)
         .collect();
 
@@ -127,20 +128,21 @@ fn understood_calls<'t>(
         (script.changes_of_target(&calls, position), RECONFIGURED),
         (script.uses_of_status_values(), "cloudhsm-cli has other exit codes: compare a status only with 0"),
     ] {
-        nodes.into_iter().for_each(|node| mark(source, statement_lines(node), reason));
+        nodes.into_iter().for_each(|node| flag_statement(source, statement_lines(node), reason));
     }
     // A flagged line is left out of the translation as a whole, so a call that touches such a line must be dropped.
-    // That flags all lines of the call, which another call may share. Repeat until no more calls are dropped.
+    // Dropping a call flags all of its lines, and one of those may hold another call. So repeat until no more calls are
+    // dropped.
     loop {
-        let is_marked = |(call, _): &mut (Node<'_>, Session)| {
-            statement_lines(*call).any(|line| source.marked.contains_key(&line))
+        let is_flagged = |(call, _): &mut (Node<'_>, Session)| {
+            statement_lines(*call).any(|line| source.flagged.contains_key(&line))
         };
-        let dropped: Vec<_> = calls.extract_if(.., is_marked).collect();
+        let dropped: Vec<_> = calls.extract_if(.., is_flagged).collect();
         if dropped.is_empty() {
             return calls;
         }
         for (call, _) in dropped {
-            mark(
+            flag_statement(
                 source,
                 statement_lines(call),
                 "this call shares a line with something that is not understood",
@@ -150,12 +152,12 @@ fn understood_calls<'t>(
 }
 
 /// Flags all `lines` of a statement. The first line gets the reason, unless one of the lines is flagged already.
-fn mark(source: &mut Source, lines: RangeInclusive<usize>, reason: &'static str) {
-    if !lines.clone().any(|line| source.marked.contains_key(&line)) {
-        source.mark(*lines.start(), reason);
+fn flag_statement(source: &mut Source, lines: RangeInclusive<usize>, reason: &'static str) {
+    if !lines.clone().any(|line| source.flagged.contains_key(&line)) {
+        source.flag(*lines.start(), reason);
     }
     for line in lines {
-        source.marked.entry(line).or_default();
+        source.flagged.entry(line).or_default();
     }
 }
 
@@ -173,16 +175,15 @@ impl<'t> ShellScript<'t> {
             match (node.kind(), script.field(node, "name")) {
                 ("command", name) => {
                     script.commands.push(node);
-                    script.by_name.entry(name.unwrap_or_default()).or_default().push(node);
-                    script.by_end.entry(node.end_byte()).or_insert(node);
+                    script.commands_by_name.entry(name.unwrap_or_default()).or_default().push(node);
+                    script.commands_by_end.entry(node.end_byte()).or_insert(node);
                 }
                 ("function_definition", name) => script.functions.extend(name),
                 _ => {}
             }
         }
         script.nodes = nodes;
-        script.is_all_piped =
-            script.common_outputs().iter().any(|file| file.kind() == "process_substitution");
+        script.is_all_piped = script.exec_outputs().iter().any(|file| file.kind() == "process_substitution");
         script.record_assignments();
         script
     }
@@ -197,7 +198,7 @@ impl<'t> ShellScript<'t> {
 
     /// Returns the commands whose first word is `name`.
     fn named(&self, name: &str) -> impl Iterator<Item = Node<'t>> {
-        self.by_name.get(name).into_iter().flatten().copied()
+        self.commands_by_name.get(name).into_iter().flatten().copied()
     }
 
     /// Returns the program that a command runs, with the script's constants substituted.
@@ -218,17 +219,19 @@ impl<'t> ShellScript<'t> {
         for (command, tool) in
             self.commands.iter().filter_map(|command| Some((*command, self.tool(*command)?)))
         {
-            let unread_output = self
-                .follow_output(command, &mut outputs, 0)
-                .ok_or("the script reads this output, which will be JSON");
-            match unread_output.and_then(|()| self.call(command, tool)) {
+            let session = if self.is_output_unread(command, &mut outputs) {
+                self.call(command, tool)
+            } else {
+                Err("the script reads this output, which will be JSON")
+            };
+            match session {
                 Ok(session) => calls.push((command, session)),
-                Err(reason) => mark(source, statement_lines(command), reason),
+                Err(reason) => flag_statement(source, statement_lines(command), reason),
             }
         }
-        outputs.files.extend(self.common_outputs());
+        outputs.files.extend(self.exec_outputs());
         for reader in self.readers(&outputs.files, &calls.iter().map(|(call, _)| call.id()).collect()) {
-            mark(
+            flag_statement(
                 source,
                 statement_lines(reader),
                 "this line reads the output of an old tool, which will be JSON",
@@ -243,10 +246,11 @@ impl<'t> ShellScript<'t> {
             [Some(call.words.clone()), call.document.as_ref().map(|item| item.body.clone())]
         };
         let calls = calls.iter().filter_map(|(_, session)| session.call.as_ref());
-        let ends_by_start: BTreeMap<usize, usize> =
+        // This maps the start of each replaced range to its end.
+        let replaced_ranges: BTreeMap<usize, usize> =
             calls.flat_map(replaced).flatten().map(|item| (item.start, item.end)).collect();
         self.nodes.iter().copied().filter(move |node| {
-            let nearest_replaced = ends_by_start.range(..=node.start_byte()).next_back();
+            let nearest_replaced = replaced_ranges.range(..=node.start_byte()).next_back();
             nearest_replaced.is_none_or(|(_, end)| *end <= node.start_byte())
         })
     }
@@ -264,11 +268,11 @@ impl<'t> ShellScript<'t> {
                 && node.child_by_field_name("name").is_some_and(|name| is_alias(self.text(name)))
         };
         let mut outputs = Outputs::default();
-        let mut is_message = |node: Node<'t>| {
+        let mut only_prints_message = |node: Node<'t>| {
             words(node).first().is_some_and(|name| self.text(*name) == "echo")
                 && own_redirections(node).is_empty()
                 && pipe_before(node).is_none()
-                && self.follow_output(node, &mut outputs, 0).is_some()
+                && self.is_output_unread(node, &mut outputs)
         };
 
         let is_use_of_tool = |node: &Node<'t>| {
@@ -283,7 +287,9 @@ impl<'t> ShellScript<'t> {
             contains_command(text)
                 || (names_tool
                     && !ancestors(*node).any(is_alias_definition)
-                    && !ancestors(*node).find(|item| item.kind() == "command").is_some_and(&mut is_message))
+                    && !ancestors(*node)
+                        .find(|item| item.kind() == "command")
+                        .is_some_and(&mut only_prints_message))
         };
         self.outside(calls).filter(is_use_of_tool).collect()
     }

@@ -24,8 +24,14 @@ pub(super) struct Outputs<'t> {
 
 impl<'t> ShellScript<'t> {
     /// Returns the files to which `exec` redirects the output of all commands.
-    pub(super) fn common_outputs(&self) -> Vec<Node<'t>> {
+    pub(super) fn exec_outputs(&self) -> Vec<Node<'t>> {
         self.named("exec").flat_map(|exec| self.written_files(exec.parent().unwrap_or(exec))).collect()
+    }
+
+    /// Returns whether a command's output only goes to the script's own output or to files. Those files are added to
+    /// `outputs`, so that [`Self::readers`] can find the lines that read them.
+    pub(super) fn is_output_unread(&self, command: Node<'t>, outputs: &mut Outputs<'t>) -> bool {
+        self.follow_output(command, outputs, 0).is_some()
     }
 
     /// Follows a command's output through redirections, `tee` and the callers of a function, and records the files that
@@ -33,12 +39,7 @@ impl<'t> ShellScript<'t> {
     ///
     /// Returns `None` if the script may read the output directly: if the output is captured, as by `$(…)`, is piped to
     /// anything but `tee`, or goes to a process substitution. Also returns `None` if the chain is too long to follow.
-    pub(super) fn follow_output(
-        &self,
-        command: Node<'t>,
-        outputs: &mut Outputs<'t>,
-        depth: usize,
-    ) -> Option<()> {
+    fn follow_output(&self, command: Node<'t>, outputs: &mut Outputs<'t>, depth: usize) -> Option<()> {
         let depth = depth.saturating_add(1);
         if depth >= MAX_DEPTH || self.is_all_piped {
             return None;
@@ -57,8 +58,11 @@ impl<'t> ShellScript<'t> {
                 let next_index = self.commands.partition_point(|next| next.start_byte() < pipe.end_byte());
                 let next = *self.commands.get(next_index)?;
                 let words = words(next);
-                let (_, names) = words.split_first().filter(|(name, _)| self.text(**name) == "tee")?;
-                outputs.add(names.iter().copied().filter(|name| !self.text(*name).starts_with('-')))?;
+                let (program, arguments) = words.split_first()?;
+                if self.text(*program) != "tee" {
+                    return None;
+                }
+                outputs.add(arguments.iter().copied().filter(|word| !self.text(*word).starts_with('-')))?;
                 self.follow_output(next, outputs, depth)?;
             }
 
@@ -76,7 +80,7 @@ impl<'t> ShellScript<'t> {
         if let Some(is_unread) = outputs.functions.get(function) {
             return is_unread.then_some(());
         }
-        // The output counts as read until all callers are followed, so that a recursive function ends the search.
+        // Record the output as read for now. If the function calls itself, the search finds this entry and stops.
         outputs.functions.insert(function, false);
         self.named(function).try_for_each(|caller| self.follow_output(caller, outputs, depth))?;
         outputs.functions.insert(function, true);
@@ -120,7 +124,7 @@ impl<'t> ShellScript<'t> {
                     .any(|old| text.contains(old))
         };
 
-        let inputs = self
+        let input_redirections = self
             .nodes
             .iter()
             .filter(|node| node.kind() == "file_redirect" && !self.text(**node).contains('>'));
@@ -129,21 +133,26 @@ impl<'t> ShellScript<'t> {
             searches_for_messages(text)
                 || (!is_harmless(**node) && short_names.iter().any(|name| mentions(text, name)))
         };
+        // `$(<file)` reads a file without any command.
         let substitutions = self
             .nodes
             .iter()
             .filter(|node| node.kind() == "command_substitution" && self.text(**node).starts_with("$(<"));
         let others = self.commands.iter().filter(|command| !calls.contains(&command.id()));
-        others.chain(inputs).chain(substitutions).filter(reads).copied().collect()
+        others.chain(input_redirections).chain(substitutions).filter(reads).copied().collect()
     }
 }
 
 impl<'t> Outputs<'t> {
     /// Records output files. Returns `None` if one of them is a process substitution, such as `>(grep x)`.
     fn add(&mut self, files: impl IntoIterator<Item = Node<'t>>) -> Option<()> {
-        files
-            .into_iter()
-            .try_for_each(|file| (file.kind() != "process_substitution").then(|| self.files.push(file)))
+        for file in files {
+            if file.kind() == "process_substitution" {
+                return None;
+            }
+            self.files.push(file);
+        }
+        Some(())
     }
 }
 
@@ -153,10 +162,9 @@ pub(super) fn mentions(text: &str, word: &str) -> bool {
     text.match_indices(word).any(|(at, _)| {
         let before = text.get(..at).unwrap_or_default();
         let after = text.get(at.saturating_add(word.len())..).unwrap_or_default();
-        let is_joined = continues_name(word.chars().next(), before.chars().next_back());
-        !is_joined
-            && !continues_name(word.chars().next_back(), after.chars().next())
-            && !after.starts_with(".cfg")
+        let is_joined_before = continues_name(word.chars().next(), before.chars().next_back());
+        let is_joined_after = continues_name(word.chars().next_back(), after.chars().next());
+        !is_joined_before && !is_joined_after && !after.starts_with(".cfg")
     })
 }
 

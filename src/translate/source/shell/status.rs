@@ -23,7 +23,8 @@ impl<'t> ShellScript<'t> {
             if is_being_set || !status_variables.contains(self.text(node)) {
                 continue;
             }
-            // The consumer is the nearest ancestor that is more than the value itself, such as the test around `"$?"`.
+            // Go up past the `$`, braces and quotes to the node that uses the value, such as the comparison in
+            // `[ "$?" -eq 2 ]`.
             let is_value = |item: &Node<'_>| {
                 item.id() == node.id()
                     || matches!(item.kind(), "simple_expansion" | "expansion" | "subscript" | "string")

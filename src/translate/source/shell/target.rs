@@ -20,7 +20,8 @@ const READERS: &str = ": [ basename break cat cloudhsm-cli cmp continue cut date
     fgrep getopts grep head hostname id jq logger ls md5sum nc pgrep ping printf ps pwd read readlink realpath return seq \
     set sha256sum shift shopt sleep stat stty tail test tput tr true type umask uname wait wc which whoami";
 
-/// The commands that change only the files in their arguments. A program in neither list could do anything.
+/// The commands that change only the files in their arguments. A program that is neither here nor in [`READERS`] could
+/// change any file.
 const WRITERS: &str = "awk aws base64 chgrp chmod chown cp curl dd gzip install ln mkdir mktemp mv od openssl rm rmdir sed \
     service shred sort systemctl tar tee touch trap uniq unzip wget xxd zip";
 
@@ -37,8 +38,8 @@ const DEFAULT_NAMES: [&str; 5] = [
 const SYSTEM_DIRECTORIES: [&str; 7] =
     ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/local/bin", "/usr/local/sbin", "/opt/cloudhsm/bin"];
 
-/// The commands, other than the tools, that a call or its translation runs. A function with such a name would replace
-/// the command.
+/// The commands, other than the tools, that a call or its translation runs. If the script defines a function with one
+/// of these names, that function would run instead.
 const HELPER_COMMANDS: [&str; 7] = ["cat", "cli_guard", "cli_quote", "echo", "printf", "sed", "sudo"];
 
 /// The things that determine what a script's calls reach.
@@ -50,13 +51,15 @@ struct Dependencies<'c> {
 }
 
 impl<'t> ShellScript<'t> {
-    /// Returns the nodes outside these calls that may change what one of them reaches.
+    /// Returns the nodes outside these calls that may change the target of a call. `position` says whether another
+    /// script runs after this one.
     pub(super) fn changes_of_target(
         &self,
         calls: &[(Node<'t>, Session)],
         position: Position,
     ) -> Vec<Node<'t>> {
         let Some((last, _)) = calls.last() else { return Vec::new() };
+        // `do_group` is the body of a loop, and `while_statement` includes the condition.
         let repeats =
             |node: Node<'_>| matches!(node.kind(), "do_group" | "while_statement" | "function_definition");
         // A node after the last call matters only if a call may still follow: in a loop, a function or a later script.
@@ -86,7 +89,8 @@ impl<'t> ShellScript<'t> {
                 "function_definition" => self
                     .field(node, "name")
                     .is_none_or(|name| HELPER_COMMANDS.contains(&name) || Tool::named(name).is_some()),
-                // `export $(cat .env)` and `declare -n` set variables that they do not name.
+                // `export $(cat .env)` and `declare -n` set variables that they do not name. So a declaration may have
+                // only names, assignments, and these harmless options.
                 "declaration_command" => children(node).into_iter().skip(1).any(|child| {
                     !child.kind().starts_with("variable_")
                         && !["-a", "-i", "-r", "-x"].contains(&self.text(child))
@@ -116,7 +120,7 @@ impl<'t> ShellScript<'t> {
 
     /// Returns whether the file that a word names is only read.
     fn is_only_read(&self, word: Node<'t>) -> bool {
-        // The nearest ancestor that has a verdict decides.
+        // The innermost command, redirection or assignment around the word decides. Other nodes give `None`.
         let verdict = |node: Node<'t>| match node.kind() {
             "command" => Some(self.program(node).is_some_and(|program| {
                 let name = system_name(&program);
@@ -145,7 +149,7 @@ impl Dependencies<'_> {
 /// Returns the file name of a path, and the names of its variables. For `$DIR/a.cfg`, these are `DIR` and `a.cfg`.
 fn names_in(path: &str) -> impl Iterator<Item = &str> {
     let file = path.rsplit(|character| !is_name_character(character) && !".-".contains(character)).next();
-    // The name of each variable stands between two `MARKS`, so every second piece is such a name.
+    // In a parsed path, the name of each variable stands between two `MARKS`, so every second piece is such a name.
     path.split(MARKS).skip(1).step_by(2).chain(file).filter(|name| !name.is_empty())
 }
 

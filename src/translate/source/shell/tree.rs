@@ -91,7 +91,8 @@ fn is_pipe(node: &Node<'_>) -> bool {
 pub(super) fn lines(node: Node<'_>) -> std::ops::RangeInclusive<usize> {
     let start = node.start_position();
     let end = node.end_position();
-    // Rows count from 0. A node that ends in column 0 has only taken the line break of the row before.
+    // Rows count from 0. A node whose last character is a line break ends in column 0 of the next row, which does not
+    // count as one of its lines.
     let last = if end.column == 0 { end.row } else { end.row.saturating_add(1) };
     start.row.saturating_add(1)..=last.max(start.row.saturating_add(1))
 }

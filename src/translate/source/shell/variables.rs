@@ -81,8 +81,8 @@ impl<'t> ShellScript<'t> {
         self.resolved(&word(value?)?).filter(|value| value.len() <= MAX_VALUE)
     }
 
-    /// Returns the earliest offset at which each variable may be read. For a use in a function, that is the first call
-    /// of any function.
+    /// Returns the earliest offset at which each variable may be read. A function runs when it is called, perhaps
+    /// through another function. So a use in a function gets the offset of the first call of any function.
     fn first_uses(&self) -> BTreeMap<&'t str, usize> {
         let is_in_function =
             |node: Node<'_>| ancestors(node).any(|item| item.kind() == "function_definition");

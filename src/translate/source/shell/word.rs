@@ -18,6 +18,7 @@ pub(super) fn word(text: &str) -> Option<String> {
             '\'' => value.extend(chars.by_ref().take_while(|character| *character != '\'')),
             '"' => value.push_str(&expanded(&mut chars, IN_DOUBLE_QUOTES)?),
             '\\' => value.extend(chars.next().filter(|next| *next != '\n')),
+            // Bash's `$'…'` and `$"…"` have rules of their own, which are not supported.
             '$' if matches!(chars.peek(), Some('\'' | '"')) => return None,
             '$' => value.push_str(&variable(&mut chars)?),
             '`' | '*' | '?' | '[' | '{' | '(' | '<' | '>' | '~' => return None,
