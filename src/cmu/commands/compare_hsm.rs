@@ -95,16 +95,7 @@ impl Action for CompareHsm {
         let mut inventories = fetch_inventories(session, &scope, source)?;
         let settings = others::compare_settings(session, &mut inventories)?;
 
-        // The differences are summarized if they need more space than this, and so is the plan. `None` sets no limit.
-        let screen = session.console.screen().filter(|_| !self.is_full).map(|screen| Screen {
-            // With a source, the differences and the plan get half of the screen each.
-            rows: if source.is_some() {
-                screen.rows / 2
-            } else {
-                screen.rows.saturating_sub(ROWS_FOR_MESSAGES)
-            },
-            ..screen
-        });
+        let screen = self.available_screen(session);
         let differences = find_differences(&Vec::from_iter(&inventories.compared));
         let labels =
             Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
@@ -160,6 +151,21 @@ impl Action for CompareHsm {
 }
 
 impl CompareHsm {
+    /// Returns the space beyond which the differences are summarized, and so is the plan. `None` sets no limit.
+    fn available_screen(&self, session: &Session<'_>) -> Option<Screen> {
+        if self.is_full {
+            return None;
+        }
+        let screen = session.console.screen()?;
+        // With a source, the differences and the plan get half of the screen each.
+        let rows = if self.source.is_some() {
+            screen.rows / 2
+        } else {
+            screen.rows.saturating_sub(ROWS_FOR_MESSAGES)
+        };
+        Some(Screen { rows, ..screen })
+    }
+
     /// In `compareHSM 0 full`, the last word names the output file. Returns a hint at the other word order.
     fn misplaced_full_hint(&self, source: usize) -> Option<String> {
         let is_misplaced = !self.is_full && self.file.as_ref()?.path().eq_ignore_ascii_case("full");
