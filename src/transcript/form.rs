@@ -7,10 +7,10 @@ use super::line::AS_SCRIPT;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Form {
     /// A transcript of a whole session, with all the prompts that AWS's tool shows.
-    Session,
+    AllPrompts,
     /// A transcript of a whole session that has the comment [`AS_SCRIPT`]. The tools then show fewer prompts, as they
     /// do for a script.
-    Script,
+    FewerPrompts,
     /// The parts of a session that a Markdown page shows.
     Page,
 }
@@ -29,7 +29,11 @@ pub(crate) enum Guess {
 impl Form {
     /// Returns the form of a text that is known not to be a page.
     pub(super) fn of(transcript: &str) -> Self {
-        if transcript.lines().any(|line| line.trim() == AS_SCRIPT) { Self::Script } else { Self::Session }
+        if transcript.lines().any(|line| line.trim() == AS_SCRIPT) {
+            Self::FewerPrompts
+        } else {
+            Self::AllPrompts
+        }
     }
 
     /// Returns whether a prompt, or its answer, may be left to the reader.
@@ -88,8 +92,8 @@ impl Form {
     /// page shows a `Retry/…` prompt for the current command, which a script would not get.
     pub(super) fn has_all_prompts(self, shows_retry: impl FnOnce() -> bool) -> bool {
         match self {
-            Self::Session => true,
-            Self::Script => false,
+            Self::AllPrompts => true,
+            Self::FewerPrompts => false,
             Self::Page => shows_retry(),
         }
     }

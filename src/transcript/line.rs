@@ -85,11 +85,11 @@ impl LineKind {
 
     /// Returns whether the line is typed into a session.
     pub(super) fn is_typed(self) -> bool {
-        matches!(self, Self::Command(_) | Self::Continuation | Self::Answer) || self.is_scripted_input()
+        matches!(self, Self::Command(_) | Self::Continuation | Self::Answer) || self.is_run_input()
     }
 
     /// Returns whether this is a line of a page's script that is no command, and so may be a password.
-    pub(super) fn is_scripted_input(self) -> bool {
+    pub(super) fn is_run_input(self) -> bool {
         matches!(self, Self::Input | Self::Unrecognized)
     }
 

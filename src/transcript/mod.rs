@@ -8,7 +8,7 @@
 //!
 //! `check` works in four stages, each a directory. The other files of this module have what the stages share.
 //!
-//! 1. **`read`.** A `Runbook` is a transcript or a [`markdown`] page, read once. Each line becomes a `Step`, and the
+//! 1. **`read`.** A `Runbook` is a transcript or a [`markdown`] page, read once. Each line becomes a `ParsedLine`, and the
 //!    steps are divided into turns. A turn is a run of consecutive lines that one session reads.
 //! 2. **`play`.** One loop runs the turns. A [`Player`] types the lines, and writes the session into a [`Journal`], along
 //!    with the result of each command.
@@ -28,6 +28,7 @@ mod gap;
 mod journal;
 pub(crate) mod line;
 pub mod markdown;
+mod parsed;
 mod password;
 mod play;
 mod read;
@@ -35,7 +36,6 @@ mod report;
 mod runbook;
 mod severity;
 mod stage;
-mod step;
 
 pub use crate::deprecated::transcript::*;
 pub(crate) use compare::evaluation::OnWarning;
@@ -45,6 +45,7 @@ pub use compare::whole::{as_saved, with_wildcards};
 pub use failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 pub(crate) use finding::{Finding, FindingKind};
 pub use journal::Journal;
+pub(crate) use parsed::ClusterKind;
 pub(crate) use password::has_secrets;
 pub use password::{masked_passwords, typed_passwords};
 pub(crate) use play::library::record_sessions;
@@ -59,4 +60,3 @@ pub use report::playback::Playback;
 pub(crate) use runbook::{Prepared, Runbook, first_test_step, refuse_standard_streams};
 pub(crate) use severity::Severity;
 pub use stage::Stage;
-pub(crate) use step::ClusterKind;

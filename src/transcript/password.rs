@@ -4,8 +4,8 @@
 use hsm::FIRST_PASSWORD;
 
 use super::line::{LineKind, is_password_prompt};
+use super::parsed::ParsedLine;
 use super::read::turns::sections;
-use super::step::Step;
 use crate::cli;
 use crate::command::PROMPTED;
 use crate::shell::Tool;
@@ -17,9 +17,9 @@ use crate::testbed::PinUse;
 /// Replaying such a line would send a wrong password, and five wrong passwords lock the user.
 #[must_use]
 pub fn masked_passwords(transcript: &str) -> Vec<usize> {
-    let steps = Step::of_lines(transcript.lines());
-    let next_prompt = |at: usize| steps.get(at + 1)?.answer().map(|(prompt, _)| prompt);
-    let is_masked = |(at, step): &(usize, &Step)| match (step.command(), step.answer()) {
+    let parsed_lines = ParsedLine::of_lines(transcript.lines());
+    let next_prompt = |at: usize| parsed_lines.get(at + 1)?.answer().map(|(prompt, _)| prompt);
+    let is_masked = |(at, parsed): &(usize, &ParsedLine)| match (parsed.command(), parsed.answer()) {
         (Some((tool, typed)), _) => has_stars(tool, typed),
         // An empty answer may also be an accidental Enter. The same prompt then follows, and the line is not reported.
         (None, Some((prompt, typed))) if is_password_prompt(prompt) => {
@@ -27,7 +27,7 @@ pub fn masked_passwords(transcript: &str) -> Vec<usize> {
         }
         (None, _) => false,
     };
-    numbers(steps.iter().enumerate().filter(is_masked))
+    numbers(parsed_lines.iter().enumerate().filter(is_masked))
 }
 
 /// Returns the numbers of a script's lines that contain a password or read one from the next line, counted from 1.
@@ -53,7 +53,7 @@ fn lines_with_passwords(script: &str) -> Vec<PasswordLine> {
     for section in sections(&lines) {
         let (tool, _) = section.target;
         let body = section.body();
-        let pin = pin_use(tool, &Step::of_script(tool, &body));
+        let pin = pin_use(tool, &ParsedLine::of_script(tool, &body));
         let mut lines = tool.whole_lines(&body).peekable();
         while let Some((index, line)) = lines.next() {
             // A login that takes its password from `CLOUDHSM_PIN` reads no password from the script.
@@ -90,27 +90,28 @@ fn is_factory_login(tool: Tool, line: &str, next_line: &str) -> bool {
 /// If the session has `login` commands, the variable supplies their password, unless the file types a password below
 /// one of them. If the session has no `login`, the variable logs in at the start, unless the file shows that nobody is
 /// logged in even before any `logout`.
-pub(super) fn pin_use(tool: Tool, steps: &[Step]) -> PinUse {
+pub(super) fn pin_use(tool: Tool, parsed_lines: &[ParsedLine]) -> PinUse {
     if tool != Tool::Cli {
         return PinUse::Ignored;
     }
-    let is_named = |step: &Step, name| {
-        step.command().is_some_and(|(_, typed)| typed.split_whitespace().next() == Some(name))
+    let is_named = |parsed: &ParsedLine, name| {
+        parsed.command().is_some_and(|(_, typed)| typed.split_whitespace().next() == Some(name))
     };
     let has_answer_below = |at: usize| {
-        let mut below = steps.iter().skip(at + 1);
-        let next = below.find(|step| step.kind != LineKind::Continuation && !step.kind.is_remark());
+        let mut below = parsed_lines.iter().skip(at + 1);
+        let next = below.find(|parsed| parsed.kind != LineKind::Continuation && !parsed.kind.is_remark());
         next.is_some_and(|next| next.kind == LineKind::Input || next.answer().is_some())
     };
-    let mut logins = steps.iter().enumerate().filter(|(_, step)| is_named(step, "login")).peekable();
+    let mut logins =
+        parsed_lines.iter().enumerate().filter(|(_, parsed)| is_named(parsed, "login")).peekable();
     if logins.peek().is_some() {
         let types_password =
-            logins.any(|(at, step)| !step.text.contains("--password") && has_answer_below(at));
+            logins.any(|(at, parsed)| !parsed.text.contains("--password") && has_answer_below(at));
         return if types_password { PinUse::Ignored } else { PinUse::ForLogin };
     }
-    let mut before_logout = steps.iter().take_while(|step| !is_named(step, "logout"));
+    let mut before_logout = parsed_lines.iter().take_while(|parsed| !is_named(parsed, "logout"));
     // A transcript has no structured results, so search its text for the error message of `cloudhsm-cli`.
-    if before_logout.any(|step| step.text.contains("Nobody is logged in")) {
+    if before_logout.any(|parsed| parsed.text.contains("Nobody is logged in")) {
         PinUse::Ignored
     } else {
         PinUse::AtStart

@@ -1,7 +1,7 @@
 //! A *runbook* is a transcript or a Markdown page as `check` has read it. The file is read only once.
 //! [`Runbook::prepare`] then validates the runbook for a cluster, and [`Prepared::replay`] plays it.
 //!
-//! Each line of the file is a [`Step`], and a [`Turn`] is a run of lines that one session reads. A page may have
+//! Each line of the file is a [`ParsedLine`], and a [`Turn`] is a run of lines that one session reads. A page may have
 //! *placeholders*, such as `<password>`, which get their values before the page is played.
 
 use super::compare::evaluation::OnWarning;
@@ -11,12 +11,12 @@ use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
 use super::markdown::{self, Page, Values};
+use super::parsed::{ClusterKind, ParsedLine, Source, Turn};
 use super::password::{has_stars, masked_passwords};
 use super::play::player::PlayedAs;
 use super::play::sessions;
 use super::read::layout::Layout;
 use super::read::{conflict, turns};
-use super::step::{ClusterKind, Source, Step, Turn};
 use super::{Playback, Player, Strictness};
 use crate::testbed::{Directive, Testbed};
 use files::Protection;
@@ -75,7 +75,7 @@ impl Runbook {
     /// Returns whether the file has the comment that `record` writes if it has skipped prompts. A file with that
     /// comment cannot be a session that was copied from a terminal.
     pub(crate) fn is_recording(&self) -> bool {
-        Form::of(&self.sessions()) == Form::Script
+        Form::of(&self.sessions()) == Form::FewerPrompts
     }
 
     /// Fills in the placeholders, or returns all errors that can be known before anything runs. `given` has the
@@ -96,8 +96,8 @@ impl Runbook {
         let mut values = Values::default();
         if let Some(page) = &self.page {
             errors.extend(page.errors.iter().cloned());
-            for (number, step) in (1..).zip(self.layout.steps()) {
-                if step.command().is_some_and(|(tool, typed)| has_stars(tool, typed)) {
+            for (number, parsed) in (1..).zip(self.layout.parsed_lines()) {
+                if parsed.command().is_some_and(|(tool, typed)| has_stars(tool, typed)) {
                     errors.push(FindingKind::MaskedInPage.at(number));
                 }
             }
@@ -106,9 +106,9 @@ impl Runbook {
             let masked = masked_passwords(&self.sessions());
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
-        errors.extend(first_standard_stream(filled.steps()));
-        if cluster == ClusterKind::Other {
-            errors.extend(first_test_only_step(filled.steps()));
+        errors.extend(first_standard_stream(filled.parsed_lines()));
+        if cluster == ClusterKind::Lasting {
+            errors.extend(first_test_only_step(filled.parsed_lines()));
         }
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
@@ -121,11 +121,11 @@ impl Runbook {
         if let Some(page) = &self.page {
             Values::fill(&mut filled, &page.variables, given, ClusterKind::Test, &mut Vec::new());
         }
-        let path_in = |step: &Step| {
-            let Directive::SetupFile(path) = step.directive()? else { return None };
+        let path_in = |parsed: &ParsedLine| {
+            let Directive::SetupFile(path) = parsed.directive()? else { return None };
             Some(path.to_owned())
         };
-        filled.steps().filter_map(path_in).collect()
+        filled.parsed_lines().filter_map(path_in).collect()
     }
 
     /// Reports a page's first lost step, such as a valid command that does not run, if a deletion follows. The deletion
@@ -140,7 +140,7 @@ impl Runbook {
     pub(crate) fn warnings(&self, cluster: ClusterKind) -> Vec<Finding> {
         let Some(page) = &self.page else { return Vec::new() };
         let deletions: Vec<usize> =
-            if cluster == ClusterKind::Other { self.deletions().collect() } else { Vec::new() };
+            if cluster == ClusterKind::Lasting { self.deletions().collect() } else { Vec::new() };
         // A gap is a part of the page that does not run. On a cluster that keeps its changes, warn of each gap that a
         // deletion follows, and name the nearest such deletion.
         let above_deletion = |&(number, gap)| {
@@ -153,10 +153,10 @@ impl Runbook {
     /// Returns the numbers of the lines that delete a key or a user.
     fn deletions(&self) -> impl Iterator<Item = usize> {
         // Line numbers count from 1, so skipping `number` lines leaves the lines below that line.
-        let below = |number: usize| self.layout.lines.iter().skip(number).map(|line| &line.step);
+        let below = |number: usize| self.layout.lines.iter().skip(number).map(|line| &line.parsed);
         (1..)
-            .zip(self.layout.steps())
-            .filter(move |(number, step)| step.deletes(below(*number)))
+            .zip(self.layout.parsed_lines())
+            .filter(move |(number, parsed)| parsed.deletes(below(*number)))
             .map(|(number, _)| number)
     }
 
@@ -175,16 +175,16 @@ impl Runbook {
 
 /// Fails if a script has `#! file` with a standard stream.
 pub(crate) fn refuse_standard_streams(script: &str) -> Result<(), Finding> {
-    match first_standard_stream(Step::of_lines(script.lines()).iter()) {
+    match first_standard_stream(ParsedLine::of_lines(script.lines()).iter()) {
         Some(error) => Err(error),
         None => Ok(()),
     }
 }
 
 /// Reports the first `#! file` that names a standard stream, such as `/dev/stdout`.
-fn first_standard_stream<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Finding> {
-    for (number, step) in (1..).zip(steps) {
-        if let Some(Directive::File(path)) = step.directive()
+fn first_standard_stream<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) -> Option<Finding> {
+    for (number, parsed) in (1..).zip(parsed_lines) {
+        if let Some(Directive::File(path)) = parsed.directive()
             && files::is_standard_stream(path)
         {
             return Some(FindingKind::FileIsStandardStream.at(number));
@@ -195,17 +195,17 @@ fn first_standard_stream<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Fi
 
 /// Reports the first line of a script that may run only on a test cluster, such as `#! setup` or an injected fault.
 pub(crate) fn first_test_step(script: &str) -> Option<Finding> {
-    first_test_only_step(Step::of_lines(script.lines()).iter())
+    first_test_only_step(ParsedLine::of_lines(script.lines()).iter())
 }
 
-fn first_test_only_step<'s>(steps: impl Iterator<Item = &'s Step>) -> Option<Finding> {
-    (1..).zip(steps).find_map(|(number, step)| {
-        let kind = if step.source == Source::Hidden {
+fn first_test_only_step<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) -> Option<Finding> {
+    (1..).zip(parsed_lines).find_map(|(number, parsed)| {
+        let kind = if parsed.source == Source::Hidden {
             FindingKind::NeedsTestCluster("a hidden line")
-        } else if let Directive::Fault(_) = step.directive()? {
+        } else if let Directive::Fault(_) = parsed.directive()? {
             FindingKind::FaultOnLastingCluster
         } else {
-            FindingKind::NeedsTestCluster(step.directive()?.only_for_tests()?)
+            FindingKind::NeedsTestCluster(parsed.directive()?.only_for_tests()?)
         };
         Some(kind.at(number))
     })
@@ -223,13 +223,17 @@ impl Prepared<'_> {
     ) -> Result<Playback, Finding> {
         let Runbook { layout, turns, page } = self.runbook;
         let form = if page.is_some() { Form::Page } else { Form::of(&self.filled.transcript()) };
-        let mut player =
-            Player::of_steps(self.filled.steps().cloned().collect(), form, Strictness::AsSaved, testbed);
+        let mut player = Player::of_parsed_lines(
+            self.filled.parsed_lines().cloned().collect(),
+            form,
+            Strictness::AsSaved,
+            testbed,
+        );
         player.played_as = played_as;
         player.evaluation.on_warning = on_warning;
         Protection::assume_directories(form.assumes_directories());
 
-        let mut played = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
+        let mut playback = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);
                 *reason = self.values.hide(reason);
@@ -238,39 +242,39 @@ impl Prepared<'_> {
         })?;
 
         let Some(Page { captions, spellings, .. }) = page else {
-            layout.restore(&mut played, |_, line| line.to_owned());
-            return Ok(played);
+            layout.apply_to_file(&mut playback, |_, line| line.to_owned());
+            return Ok(playback);
         };
 
         // A caption is a line above a block's first prompt, and counts as output of the block above. A caption that was
         // not printed may really be a shell command, so give a hint.
-        let mut removed = removed_lines(1, &played.changes).into_iter().map(|(number, _)| number);
+        let mut removed = removed_lines(1, &playback.changes).into_iter().map(|(number, _)| number);
         if let Some(number) = removed.find(|number| captions.binary_search(number).is_ok()) {
-            played.findings.push(FindingKind::MayBeShell("output of the block above").at(number));
+            playback.findings.push(FindingKind::MayBeShell("output of the block above").at(number));
         }
         // In each new line of output, escape the text that the page would misread, and put the placeholders back in
         // place of their values, spelt as the page spells them.
-        layout.restore(&mut played, |index, line| {
+        layout.apply_to_file(&mut playback, |index, line| {
             spellings.own(self.values.write_back(index, &spellings.escaped(&markdown::escaped(line))))
         });
-        self.conceal(&mut played);
-        Ok(played)
+        self.conceal(&mut playback);
+        Ok(playback)
     }
 
     /// Hides a page's passwords and the values of its placeholders in all that a report shows of a run.
-    fn conceal(&self, played: &mut Playback) {
-        played.mask.treat_as_words(&self.values.placeholders);
+    fn conceal(&self, playback: &mut Playback) {
+        playback.mask.treat_as_words(&self.values.placeholders);
         for password in &self.values.passwords {
-            played.mask.add_answer(password.expose());
+            playback.mask.add_answer(password.expose());
         }
         for input in &self.values.inputs {
-            played.mask.add_line(input.expose());
+            playback.mask.add_line(input.expose());
         }
-        for unplayed in &mut played.unplayed {
-            unplayed.line = played.mask.message(&self.values.hide(&unplayed.line));
+        for unplayed in &mut playback.unplayed {
+            unplayed.line = playback.mask.message(&self.values.hide(&unplayed.line));
         }
-        for failure in &mut played.failures {
-            failure.reason = played.mask.message(&self.values.hide(&failure.reason));
+        for failure in &mut playback.failures {
+            failure.reason = playback.mask.message(&self.values.hide(&failure.reason));
         }
     }
 }

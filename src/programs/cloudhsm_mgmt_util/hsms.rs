@@ -85,7 +85,7 @@ impl Hsms {
     /// is in the directory that `CLOUDHSM_CLUSTER_DIR` names, as under `hsmd exec`.
     pub(super) fn kind(&self) -> ClusterKind {
         match &self.source {
-            Source::Configured(config) if !config.testbed().supports_directives() => ClusterKind::Other,
+            Source::Configured(config) if !config.testbed().supports_directives() => ClusterKind::Lasting,
             Source::Configured(_) | Source::Development(..) => ClusterKind::Test,
         }
     }
@@ -93,7 +93,7 @@ impl Hsms {
     /// Returns whether a run must stop where going on could do harm. That is so on a cluster that keeps its changes,
     /// unless the operator has passed `--on-error continue`.
     pub(super) fn has_safety_stops(&self) -> bool {
-        self.kind() == ClusterKind::Other && self.arguments.on_error != Some(OnError::Continue)
+        self.kind() == ClusterKind::Lasting && self.arguments.on_error != Some(OnError::Continue)
     }
 
     /// Returns the `#! cluster` line that describes the test cluster of a file with this text, or `None` for configured

@@ -150,7 +150,7 @@ impl Recording<'_> {
     /// the output.
     pub(super) fn run(&self, hsms: &Hsms, worker: &Worker, stop_rule: StopRule) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
-        if hsms.kind() == ClusterKind::Other
+        if hsms.kind() == ClusterKind::Lasting
             && let Some(error) = transcript::first_test_step(script)
         {
             return Err(error);

@@ -100,7 +100,7 @@ fn add_row(costs: &mut [u64], weight: Weight, fits: &[Option<Fit>]) -> Vec<Move>
     *at_end += unpaired_shown;
     let mut cost_after_printed = *at_end;
 
-    for ((cost, fit), step) in costs.iter_mut().zip(fits).zip(&mut moves).rev() {
+    for ((cost, fit), best_move) in costs.iter_mut().zip(fits).zip(&mut moves).rev() {
         let pair = match fit {
             Some(Fit::Exact) => cost_after_pair,
             Some(Fit::Loose) => cost_after_pair + LOOSE_PAIR,
@@ -111,7 +111,7 @@ fn add_row(costs: &mut [u64], weight: Weight, fits: &[Option<Fit>]) -> Vec<Move>
         cost_after_pair = *cost;
 
         // The first of equal choices wins, which pairs each line as early as possible.
-        (*cost, *step) = if pair <= skip_shown && pair <= skip_printed {
+        (*cost, *best_move) = if pair <= skip_shown && pair <= skip_printed {
             (pair, Move::Pair)
         } else if skip_shown <= skip_printed {
             (skip_shown, Move::SkipShown)

@@ -25,12 +25,12 @@ const MAX_CANDIDATES: usize = 50;
 /// its prompt, or shows another handle than a new key has.
 pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &[Change]) -> Option<usize> {
     // The broad guess applies even to a transcript, because somebody may have added a command to it by hand.
-    let is_doubtful = |line: &str| {
+    let leaves_doubt = |line: &str| {
         is_promptless(line, output, Guess::Broad) || command.is_some_and(|it| has_other_handle(line, it))
     };
     removed_lines(output.number, changes)
         .into_iter()
-        .find(|(_, line)| is_doubtful(line))
+        .find(|(_, line)| leaves_doubt(line))
         .map(|(number, _)| number)
 }
 

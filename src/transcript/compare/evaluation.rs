@@ -10,7 +10,7 @@ use super::doubt::{changed_name, first_doubt, has_other_handle, is_promptless};
 use super::excerpt::{Excerpt, Omissions, is_whole_banner};
 use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
-use super::reason::{reason, remedy, shell_hint};
+use super::reason::{reason, remedy, shell_explanation};
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::{advice, handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
@@ -23,7 +23,7 @@ use crate::transcript::form::{Form, Guess};
 use crate::transcript::gap::Gap;
 use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation};
-use crate::transcript::step::{Source, Step};
+use crate::transcript::parsed::{ParsedLine, Source};
 
 /// What a warning does to a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub(crate) struct Evaluation {
     /// its output.
     pub(crate) has_command: bool,
     /// The kinds of hints that are not to be given any more, because they were given already, or would mislead.
-    hinted: Vec<Discriminant<FindingKind>>,
+    withheld_explanations: Vec<Discriminant<FindingKind>>,
     /// The number of the first line that makes later deletions unsafe, as the module `doubt` explains.
     pub(super) first_doubt: Option<usize>,
     /// The line number of the first command or banner whose output differs.
@@ -70,15 +70,15 @@ pub(crate) struct Evaluation {
 }
 
 impl Evaluation {
-    pub(crate) fn new(steps: &[Step], form: Form, strictness: Strictness) -> Self {
+    pub(crate) fn new(parsed_lines: &[ParsedLine], form: Form, strictness: Strictness) -> Self {
         let mut after_banner =
-            steps.iter().skip_while(|step| step.command().is_none() && !step.compares_file());
-        let text: String = steps.iter().flat_map(|step| [&step.text, "\n"]).collect();
+            parsed_lines.iter().skip_while(|parsed| parsed.command().is_none() && !parsed.compares_file());
+        let text: String = parsed_lines.iter().flat_map(|parsed| [&parsed.text, "\n"]).collect();
         Self {
             form,
             comparison: Comparison::new(&text, strictness),
             hsms: Vec::new(),
-            expects_output: after_banner.any(|step| step.kind == LineKind::Output),
+            expects_output: after_banner.any(|parsed| parsed.kind == LineKind::Output),
             compared: Vec::new(),
             judged: 0,
             failures: Vec::new(),
@@ -86,7 +86,7 @@ impl Evaluation {
             has_whole_banner: false,
             is_on_test_cluster: false,
             has_command: false,
-            hinted: Vec::new(),
+            withheld_explanations: Vec::new(),
             first_doubt: None,
             first_difference: None,
             first_regression: None,
@@ -170,7 +170,7 @@ impl Evaluation {
             self.findings.push(FindingKind::OtherHandle.at(command.number));
             // The commands below will not find the key under the page's handle. A hint to generate the key in a setup
             // would mislead.
-            self.hinted.push(discriminant(&FindingKind::NeedsKey));
+            self.withheld_explanations.push(discriminant(&FindingKind::NeedsKey));
         }
     }
 
@@ -193,7 +193,7 @@ impl Evaluation {
         let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
 
         let mut compared = Vec::new();
-        for output @ Output { expected, printed, hints: advice, .. } in outputs {
+        for output @ Output { expected, printed, hints: given_hints, .. } in outputs {
             if self.strictness() == Strictness::Exact {
                 compared.push(self.comparison.changes(expected, printed, unstable));
                 continue;
@@ -202,7 +202,7 @@ impl Evaluation {
             let hsms = if self.form.shows_excerpts() { self.hsms.as_slice() } else { &[] };
             // A copied session may have the hints that a terminal shows. They are blanked for the comparison, and put
             // back afterwards.
-            let without_hints = hints::blanked(expected, printed, advice, hsms);
+            let without_hints = hints::blanked(expected, printed, given_hints, hsms);
             let changes = if !self.form.shows_excerpts() {
                 self.comparison.changes(&without_hints, printed, unstable)
             } else if command.is_some_and(|command| self.omits_output(command, output, omissions)) {
@@ -319,9 +319,9 @@ impl Evaluation {
         }
         if kind == FailureKind::Regression {
             self.first_regression.get_or_insert(command.number);
-            self.findings.extend(shell_hint(command));
+            self.findings.extend(shell_explanation(command));
             if self.form.hides_directives() && self.is_on_test_cluster {
-                self.hint(command, &printed);
+                self.explain(command, &printed);
             }
         }
         self.failures.push(Failure { number: command.number, reason: reason(command, &printed), kind });
@@ -329,14 +329,15 @@ impl Evaluation {
 
     /// Adds a hint about the directive that would have prevented this failure. Each kind of hint is given only once. If
     /// the failed command is itself a login, the page does not lack a login, so that hint is not given from then on.
-    fn hint(&mut self, command: &Command, printed: &str) {
+    fn explain(&mut self, command: &Command, printed: &str) {
         if command.typed.as_ref().is_some_and(|(tool, line)| login_name(*tool, line.expose()).is_some()) {
-            self.hinted.push(discriminant(&FindingKind::NeedsLogin("")));
+            self.withheld_explanations.push(discriminant(&FindingKind::NeedsLogin("")));
         }
-        if let Some(hint) = remedy(command, printed).filter(|hint| !self.hinted.contains(&discriminant(hint)))
+        if let Some(kind) =
+            remedy(command, printed).filter(|kind| !self.withheld_explanations.contains(&discriminant(kind)))
         {
-            self.hinted.push(discriminant(&hint));
-            self.findings.push(hint.at(command.number));
+            self.withheld_explanations.push(discriminant(&kind));
+            self.findings.push(kind.at(command.number));
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Command, Log};
 use crate::transcript::line::{named_tool, prompt_of};
-use crate::transcript::step::Source;
+use crate::transcript::parsed::Source;
 
 /// The directive that activates a test cluster, as a transcript has it.
 const ACTIVATION: &str = "#! setup loginHSM CO admin password1";
@@ -74,14 +74,14 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
 
 /// Returns a hint if a line below `#! run` was taken for an abbreviated command, which the tool then could not parse.
 /// The line may be meant for a shell, as `find .` is.
-pub(super) fn shell_hint(command: &Command) -> Option<Finding> {
+pub(super) fn shell_explanation(command: &Command) -> Option<Finding> {
     let is_misread = command.result.error.as_ref()?.kind != ErrorKind::Execution;
-    (is_misread && command.source == Source::Script && named_tool(command.line()).is_none())
+    (is_misread && command.source == Source::RunBlock && named_tool(command.line()).is_none())
         .then(|| FindingKind::MayBeShell("an abbreviated command").at(command.number))
 }
 
 /// Returns the hint for the first login that has failed because the cluster is not activated.
-pub(crate) fn activation_hint(log: &Log, form: Form) -> Option<Finding> {
+pub(crate) fn activation_explanation(log: &Log, form: Form) -> Option<Finding> {
     let directive = if form.hides_directives() { HIDDEN_ACTIVATION } else { ACTIVATION };
     Some(FindingKind::NotActivated(directive).at(log.login_before_activation?))
 }

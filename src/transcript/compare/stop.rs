@@ -2,7 +2,7 @@
 //! later commands can do harm. On any cluster, a directive that has failed ends the run.
 
 use super::evaluation::{Evaluation, OnWarning};
-use super::reason::activation_hint;
+use super::reason::activation_explanation;
 use crate::shell::{OnError, redact_for_any_tool};
 use crate::testbed::{SessionOptions, Testbed};
 use crate::transcript::failure::FailureKind;
@@ -105,9 +105,9 @@ impl Evaluation {
                 cause.number,
                 redact_for_any_tool(&cause.reason)
             ));
-            for hint in self.findings.iter().cloned().chain(activation_hint(&log, self.form)) {
-                if hint.kind.severity() == Severity::Explanation && hint.line <= Some(cause.number) {
-                    reason.push_str(&format!("\n{}", hint.message()));
+            for finding in self.findings.iter().cloned().chain(activation_explanation(&log, self.form)) {
+                if finding.kind.severity() == Severity::Explanation && finding.line <= Some(cause.number) {
+                    reason.push_str(&format!("\n{}", finding.message()));
                 }
             }
         }

@@ -156,16 +156,16 @@ impl Comparison {
         let new = printed_parts(printed, self.strictness);
         let deadline = Instant::now().checked_add(DIFF_TIMEOUT);
         let mut changes = Vec::new();
-        for step in capture_diff_slices_deadline(Algorithm::Myers, &keys(old), &keys(&new), deadline) {
-            let expected = old.get(step.old_range()).unwrap_or_default();
-            match step {
+        for operation in capture_diff_slices_deadline(Algorithm::Myers, &keys(old), &keys(&new), deadline) {
+            let expected = old.get(operation.old_range()).unwrap_or_default();
+            match operation {
                 DiffOp::Equal { .. } => {
                     changes.extend(expected.iter().map(|part| Change::Same(part.text.to_owned())));
                 }
                 DiffOp::Delete { .. } | DiffOp::Insert { .. } | DiffOp::Replace { .. } => {
                     self.align_wildcards(
                         expected,
-                        new.get(step.new_range()).unwrap_or_default(),
+                        new.get(operation.new_range()).unwrap_or_default(),
                         &mut changes,
                     );
                 }

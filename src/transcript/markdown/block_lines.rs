@@ -15,9 +15,9 @@ use crate::transcript::line::{
     CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_help, is_open_confirmation,
     is_password_prompt, is_quit, prompt_of,
 };
+use crate::transcript::parsed::{ParsedLine, Source};
 use crate::transcript::password::is_masked_answer;
 use crate::transcript::read::layout::{Role, dedented, indentation};
-use crate::transcript::step::{Source, Step};
 
 /// A block while it is read.
 struct Block<'b> {
@@ -45,7 +45,7 @@ impl Reader {
         for span in &code.lines {
             self.page.running_lines.insert(span.index);
             let Some(line) = self.layout.lines.get_mut(span.index) else { continue };
-            line.is_doubtful = code.is_doubtful || code.place() == Place::Yaml;
+            line.may_be_prose = code.may_be_prose || code.place() == Place::Yaml;
             if let Some((margin, text)) = line.saved.split_at_checked(span.margin) {
                 lines.push((span.index, margin.to_owned(), text.to_owned()));
             }
@@ -73,7 +73,7 @@ impl Reader {
             // `#! shell` applies only in a block below `#! run`, and above a block's first prompt. Elsewhere a line may
             // be output, so it is a shell command only if it has a shell's prompt.
             if let Some(whole) = joined.next_if(|it| it.indices.start == *index)
-                && (mode == Mode::Script || block.is_above_prompts(*index))
+                && (mode == Mode::RunBlock || block.is_above_prompts(*index))
                 && self.page.is_declared_shell_command(index + 1, &whole.text)
             {
                 shell_lines = whole.indices;
@@ -83,8 +83,8 @@ impl Reader {
                 continue;
             }
 
-            if mode == Mode::Script {
-                self.read_script_line(*index, text, Source::Script);
+            if mode == Mode::RunBlock {
+                self.read_run_line(*index, text, Source::RunBlock);
             } else {
                 self.read_line(*index, dedented(text, indent), &mut block);
             }
@@ -95,21 +95,21 @@ impl Reader {
         }
 
         self.continued = None;
-        self.end_script();
+        self.end_run_block();
     }
 
     /// Records a line that stands above its block's first prompt. The line is compared as more output of the block
     /// above, but it may be a caption or a shell command, so no update may remove it.
     fn note_caption(&mut self, index: usize) {
-        let command_above = self.last_command.and_then(|at| self.layout.lines.get(at)?.step.command());
+        let command_above = self.last_command.and_then(|at| self.layout.lines.get(at)?.parsed.command());
         // The output of a help command is not compared, so below help the line is simply left out.
         let is_uncompared = command_above.is_some_and(|(tool, typed)| is_help(tool, typed));
         let Some(line) = self.layout.lines.get_mut(index) else { return };
         if self.turns.is_in_banner || self.is_in_file {
             return;
         }
-        line.is_doubtful = true;
-        if line.step.kind == LineKind::Output {
+        line.may_be_prose = true;
+        if line.parsed.kind == LineKind::Output {
             self.page.captions.push(index + 1);
             if is_uncompared {
                 self.page.gaps.push((index + 1, Gap::LINE));
@@ -134,19 +134,21 @@ impl Reader {
         // Below `#! output`, the block's first line of input or output continues the block above.
         let continues_above = block.mode == Mode::Output && block.is_at_start && !kind.is_lead();
         let margin = block.margin.clone();
-        let role = if continues_above { Role::Sequel(margin) } else { Role::Session(margin) };
+        let role = if continues_above { Role::Sequel { margin } } else { Role::Session { margin } };
 
         match kind {
             LineKind::Directive => return self.read_directive(index, &text, role),
-            LineKind::Comment => return self.set(index, Step::new(kind, text), role),
-            LineKind::Blank if self.is_in_session => return self.set(index, Step::new(kind, text), role),
+            LineKind::Comment => return self.set(index, ParsedLine::new(kind, text), role),
+            LineKind::Blank if self.is_in_session => {
+                return self.set(index, ParsedLine::new(kind, text), role);
+            }
             LineKind::Blank => return,
             LineKind::Shell => {
                 self.leave_out_shell_command(index, block);
                 return self.report_stray(index, line, Place::Code);
             }
             LineKind::Command(tool) => {
-                self.script.command = None;
+                self.run_state.command = None;
                 self.begin_command(index, tool, command(&text).map_or("", |(_, typed)| typed));
             }
             LineKind::Answer if is_open_confirmation(&text) => kind = LineKind::Unanswered,
@@ -170,7 +172,7 @@ impl Reader {
         self.continued = is_continued(kind, &text).then_some(Continued::Prompt);
         self.lacks_output = kind != LineKind::Output;
         self.turns.include(index);
-        self.set(index, Step::new(kind, text), role);
+        self.set(index, ParsedLine::new(kind, text), role);
     }
 
     /// Returns a line in the form that a transcript would have, and its kind. A page is laxer than a transcript: it may
@@ -263,13 +265,13 @@ impl Reader {
     /// prompt follows right below, the tool has asked again, so the upper prompt counts as answered with Enter alone.
     pub(super) fn mark_open_password_prompts(&mut self) {
         let mut prompt_below = None;
-        for line in self.layout.lines.iter_mut().rev().filter(|line| line.step.kind != LineKind::Blank) {
-            let prompt = line.step.answer().map(|(prompt, _)| prompt);
-            if line.step.kind == LineKind::Answer
-                && is_open_password_prompt(&line.step.text)
+        for line in self.layout.lines.iter_mut().rev().filter(|line| line.parsed.kind != LineKind::Blank) {
+            let prompt = line.parsed.answer().map(|(prompt, _)| prompt);
+            if line.parsed.kind == LineKind::Answer
+                && is_open_password_prompt(&line.parsed.text)
                 && prompt != prompt_below
             {
-                line.step.kind = LineKind::Unanswered;
+                line.parsed.kind = LineKind::Unanswered;
             }
             prompt_below = prompt;
         }

@@ -160,7 +160,7 @@ impl<'t> Region<'t> {
                     .find(|it| !it.is_empty());
                 // An indented block below a note's header is that note's body, and so may hold prose.
                 if block.info.is_none() && line_above.is_some_and(is_header) {
-                    block.is_doubtful = true;
+                    block.may_be_prose = true;
                 }
                 elements.push(Element::Code(block));
             }
@@ -231,7 +231,7 @@ impl<'t> Region<'t> {
                         text: String::new(),
                         start,
                         lines: Vec::new(),
-                        is_doubtful: false,
+                        may_be_prose: false,
                     });
                 }
                 (Event::Text(content), Some(block)) => {
@@ -249,7 +249,7 @@ impl<'t> Region<'t> {
                     // A closing fence takes up a line below the last line of the content.
                     let is_closed =
                         block.lines.last().is_none_or(|last| last.index < self.index(lines.end - 1));
-                    block.is_doubtful = block.info.is_some() && !is_closed;
+                    block.may_be_prose = block.info.is_some() && !is_closed;
                     parsed.blocks.extend(open.take().map(|block| (lines, block)));
                 }
                 (Event::Start(Tag::HtmlBlock), _) => {

@@ -17,7 +17,7 @@ pub struct CodeBlock {
     pub(super) lines: Vec<Span>,
     /// Whether the block may hold prose, although CommonMark takes it for code. That is so if its fence is not closed,
     /// or if it is the indented body of a MkDocs note, such as `!!! warning`.
-    pub(super) is_doubtful: bool,
+    pub(super) may_be_prose: bool,
 }
 
 /// A line of the file without its margin, which is the indentation and the markers of lists and quotations.

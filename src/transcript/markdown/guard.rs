@@ -13,7 +13,7 @@ use crate::console::LineRules;
 use crate::shell::Tool;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, shell_command};
-use crate::transcript::step::{Source, Step};
+use crate::transcript::parsed::{ParsedLine, Source};
 
 /// The configuration of a tool that is started without naming one, in the form of [`Invocation::configuration`].
 const DEFAULT_CONFIGURATION: &str = "/opt/cloudhsm/etc/";
@@ -22,7 +22,8 @@ impl Reader {
     /// Returns the numbers of a block's lines that are left out, and not known to be harmless. If a line may switch to
     /// another cluster, this records that in the page.
     pub(super) fn gaps_in(&mut self, block: &CodeBlock) -> Vec<(usize, Gap)> {
-        let is_played = |step: &Step| !matches!(step.kind, LineKind::Blank | LineKind::Comment);
+        let is_run_or_compared =
+            |parsed: &ParsedLine| !matches!(parsed.kind, LineKind::Blank | LineKind::Comment);
         let mut gaps = Vec::new();
         // If a shell command has its prompt, the lines below it are its output, which is harmless. Without the prompt,
         // they may be further commands.
@@ -34,7 +35,7 @@ impl Reader {
             let lines = self.layout.lines.get(indices.clone()).unwrap_or_default();
             let after_shell_prompt = shell_command(text.trim_start());
             let line = after_shell_prompt.unwrap_or(&text).trim();
-            if lines.iter().any(|line| is_played(&line.step)) {
+            if lines.iter().any(|line| is_run_or_compared(&line.parsed)) {
                 is_below_shell_prompt = false;
                 continue;
             }
@@ -53,9 +54,9 @@ impl Reader {
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
                 self.page.note_lost(number, Gap::OTHER_CLUSTER);
             }
-            // A line that is not played has `Source::Script` only if it stands below `#! run`, and exports or unsets
+            // A line that is not played has `Source::RunBlock` only if it stands below `#! run`, and exports or unsets
             // the login variables of `cloudhsm-cli`.
-            let is_login = lines.iter().any(|line| line.step.source == Source::Script);
+            let is_login = lines.iter().any(|line| line.parsed.source == Source::RunBlock);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
                 self.page.note_start(number, start.tool, start.configuration());
             } else if !(line.is_empty()

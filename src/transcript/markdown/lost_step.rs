@@ -24,9 +24,9 @@ impl Reader {
     /// Warns of the commands in a block that have not become steps.
     pub(super) fn find_lost_steps(&mut self, block: &CodeBlock) {
         for lines in joined_lines(block) {
-            let steps = self.layout.lines.get(lines.indices.clone()).unwrap_or_default();
+            let file_lines = self.layout.lines.get(lines.indices.clone()).unwrap_or_default();
             let is_unread =
-                steps.iter().all(|line| matches!(line.step.kind, LineKind::Blank | LineKind::Comment));
+                file_lines.iter().all(|line| matches!(line.parsed.kind, LineKind::Blank | LineKind::Comment));
             if is_unread && is_command_in_any_form(&lines.text, block.place()) {
                 self.lose_step(lines.indices.start, block.start, Gap::LOST_STEP);
             }

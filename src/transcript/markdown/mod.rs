@@ -1,6 +1,6 @@
 //! Reads a *page*: a Markdown file whose code blocks show sessions of the tools, and which `check` runs as a test.
 //!
-//! The result has one `Step` for each line of the page, so that line numbers agree. A line that does not run, such as
+//! The result has one `ParsedLine` for each line of the page, so that line numbers agree. A line that does not run, such as
 //! prose, becomes a blank step. The steps are divided into *turns*, which are runs of lines that one tool's session
 //! reads. Lines that begin with `#!` are *directives* to `check`, and usually stand in HTML comments.
 //!
@@ -21,8 +21,8 @@ mod lost_step;
 mod placeholders;
 mod prose;
 mod reader;
-mod script;
-mod script_lines;
+mod run_block;
+mod run_line;
 mod shell_line;
 mod shell_words;
 mod skip;
@@ -36,7 +36,7 @@ use super::compare::pattern::ESCAPE;
 use super::finding::Finding;
 use super::gap::Gap;
 use super::line::{LineKind, answer, command, is_fence};
-use super::step::Assignment;
+use super::parsed::Assignment;
 use crate::shell::Tool;
 use spellings::Spellings;
 use stray::Place;

@@ -19,9 +19,9 @@ use crate::testbed::Directive;
 use crate::transcript::compare::pattern::{ANY, ESCAPE, literal, split_wildcard};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::line::LineKind;
+use crate::transcript::parsed::{Assignment, ClusterKind};
 use crate::transcript::password::login_name;
 use crate::transcript::read::layout::{Layout, Line};
-use crate::transcript::step::{Assignment, ClusterKind};
 
 /// The beginning of the variables' names. Without a prefix, `<user>` and `<path>` would silently get the values of
 /// `USER` and `PATH`.
@@ -117,18 +117,19 @@ impl Values {
 
         let mut values = Self::default();
         let mut typed = String::new();
-        for (index, line) in layout.lines.iter_mut().enumerate().filter(|(_, line)| line.step.kind.is_step())
+        for (index, line) in
+            layout.lines.iter_mut().enumerate().filter(|(_, line)| line.parsed.kind.is_step())
         {
-            if line.step.kind != LineKind::Continuation {
+            if line.parsed.kind != LineKind::Continuation {
                 typed.clear();
             }
             values.fill_input(index, line, &mut typed, &sources, errors);
         }
 
         for (index, line) in
-            layout.lines.iter_mut().enumerate().filter(|(_, it)| it.step.kind == LineKind::Output)
+            layout.lines.iter_mut().enumerate().filter(|(_, it)| it.parsed.kind == LineKind::Output)
         {
-            line.step.text = replaced(&line.step.text, |placeholder, _| {
+            line.parsed.text = replaced(&line.parsed.text, |placeholder, _| {
                 let is_used = values.variables.contains(&variable(placeholder))
                     || sources.stated.contains_key(&variable(placeholder));
                 let (value, _) = sources.value(placeholder, index)?;
@@ -153,21 +154,21 @@ impl Values {
         sources: &Sources<'_>,
         errors: &mut Vec<Finding>,
     ) {
-        let is_cli = match (line.step.kind, line.step.directive()) {
+        let is_cli = match (line.parsed.kind, line.parsed.directive()) {
             (LineKind::Command(Tool::Cli) | LineKind::Continuation, _) => true,
             (LineKind::Directive, Some(Directive::Setup(command))) => {
                 Tool::intended(&with_sample_values(command)) == Some(Tool::Cli)
             }
             _ => false,
         };
-        line.step.text =
-            self.filled(index, &line.step.text, is_cli.then_some(typed.as_str()), sources, errors);
-        typed.push_str(line.step.text.trim_start_matches('>').trim_end_matches('\\'));
-        if line.step.kind.is_scripted_input() {
-            self.inputs.push(Secret::new(line.step.text.clone()));
+        line.parsed.text =
+            self.filled(index, &line.parsed.text, is_cli.then_some(typed.as_str()), sources, errors);
+        typed.push_str(line.parsed.text.trim_start_matches('>').trim_end_matches('\\'));
+        if line.parsed.kind.is_run_input() {
+            self.inputs.push(Secret::new(line.parsed.text.clone()));
         }
         // Of the login variables, `CLOUDHSM_PIN` has the form `USER:PASSWORD`.
-        for Assignment { index, value, .. } in &mut line.step.variables {
+        for Assignment { index, value, .. } in &mut line.parsed.variables {
             *value = self.filled(*index, value, None, sources, errors);
             self.passwords
                 .extend(value.split_once(':').map(|(_, password)| Secret::new(password.to_owned())));
@@ -229,14 +230,14 @@ impl Values {
         let mut rest = layout.lines.as_mut_slice();
         let mut index = 0;
         while let Some((line, below)) = std::mem::take(&mut rest).split_first_mut() {
-            if let Some((tool, typed)) = line.step.whole_command(below.iter().map(|it| &it.step)) {
+            if let Some((tool, typed)) = line.parsed.whole_command(below.iter().map(|it| &it.parsed)) {
                 let lines_of_command = || {
                     (index + 1..)
                         .zip(below.iter())
-                        .take_while(|(_, it)| !matches!(it.step.kind, LineKind::Command(_)))
+                        .take_while(|(_, it)| !matches!(it.parsed.kind, LineKind::Command(_)))
                 };
                 let open_prompt =
-                    lines_of_command().find(|(_, it)| it.step.leaves_password_open()).map(|(at, _)| at);
+                    lines_of_command().find(|(_, it)| it.parsed.leaves_password_open()).map(|(at, _)| at);
                 let password = match (pin.expose().split_once(':'), login_name(tool, &typed)) {
                     (Some((user, password)), Some(name)) if user.eq_ignore_ascii_case(name) => {
                         Some(password.to_owned())
@@ -249,13 +250,13 @@ impl Values {
 
                 // Below `#! run`, a line without a command may answer the prompt instead.
                 if password.is_none()
-                    && !lines_of_command().any(|(_, it)| it.step.kind == LineKind::Input)
+                    && !lines_of_command().any(|(_, it)| it.parsed.kind == LineKind::Input)
                     && let Some(at) = open_prompt
                 {
                     errors.push(FindingKind::NoPassword.at(at + 1));
                 }
-                line.step.password = password.map(Secret::new);
-                self.passwords.extend(line.step.password.clone());
+                line.parsed.password = password.map(Secret::new);
+                self.passwords.extend(line.parsed.password.clone());
             }
 
             rest = below;

@@ -7,7 +7,7 @@ use super::blocks::elements;
 use super::directive::PageDirective;
 use super::element::{CodeBlock, Element, Stray};
 use super::placeholders::{MARKS, has_placeholder, unused_variables};
-use super::script::ScriptState;
+use super::run_line::RunState;
 use super::shell_line;
 use super::spellings::placeholder_for;
 use super::stray::{self, Place};
@@ -20,8 +20,8 @@ use crate::transcript::failure::UnplayedReason;
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT};
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, answer, command, is_password_prompt, redacted, tool_of};
+use crate::transcript::parsed::{Assignment, ParsedLine, Source, Turn};
 use crate::transcript::read::layout::{Layout, Line, Role};
-use crate::transcript::step::{Assignment, Source, Step, Turn};
 
 /// Phrases that are typical of the tools' output, and rare elsewhere.
 const OUTPUT_PHRASES: [&str; 15] = [
@@ -68,7 +68,7 @@ pub(super) struct Reader {
     pub(super) lacks_output: bool,
     /// How the last line was written, if it ends with a backslash and so continues in the next line.
     pub(super) continued: Option<Continued>,
-    pub(super) script: ScriptState,
+    pub(super) run_state: RunState,
     /// Whether the current output is the content of a file, below `#! file`. There, only `$ ` begins a shell command.
     pub(super) is_in_file: bool,
 }
@@ -79,7 +79,7 @@ pub(super) enum Mode {
     /// Below `#! skip`: the block does not run.
     Skip,
     /// Below `#! run`: the block has commands without prompts.
-    Script,
+    RunBlock,
     /// Below `#! output`: the block continues the output of the last block that ran.
     Output,
     /// Without a directive: the block's prompts show which lines are input.
@@ -125,7 +125,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         is_in_session: false,
         lacks_output: false,
         continued: None,
-        script: ScriptState::default(),
+        run_state: RunState::default(),
         is_in_file: false,
     };
 
@@ -146,7 +146,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     // A line of `#! run` that is no command and answers no prompt is usually reported while its session is played. If
     // the page has no session, the line must be reported here.
     if let Some(index) =
-        layout.lines.iter().position(|line| !page.has_session && line.step.kind.is_scripted_input())
+        layout.lines.iter().position(|line| !page.has_session && line.parsed.kind.is_run_input())
     {
         let unused =
             FindingKind::Unplayed { reason: UnplayedReason::NotPlayed, line: UNUSED_INPUT.to_owned() };
@@ -215,9 +215,9 @@ impl Reader {
         self.page.directive_lines.insert(index);
         match PageDirective::parse(line) {
             Some(PageDirective::Skip) => self.set_pending(index, Mode::Skip),
-            Some(PageDirective::RunBlock) => self.set_pending(index, Mode::Script),
+            Some(PageDirective::RunBlock) => self.set_pending(index, Mode::RunBlock),
             Some(PageDirective::Output) => self.set_pending(index, Mode::Output),
-            Some(PageDirective::Run(typed)) => self.read_script_line(index, typed, Source::Hidden),
+            Some(PageDirective::Run(typed)) => self.read_run_line(index, typed, Source::Hidden),
             Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::Malformed("var NAME=VALUE")),
             Some(PageDirective::Shell(words)) => self.page.add_shell_words(index + 1, words),
             Some(PageDirective::Variable(Some((name, _))))
@@ -237,7 +237,7 @@ impl Reader {
                 if role != Role::Hidden && matches!(Directive::in_line(line), Some(Directive::Cluster(..))) {
                     self.page.has_cluster_in_block = true;
                 }
-                self.set(index, Step::new(LineKind::Directive, line), role);
+                self.set(index, ParsedLine::new(LineKind::Directive, line), role);
             }
         }
     }
@@ -287,7 +287,7 @@ impl Reader {
     /// Forgets the pending directive. If that is `#! run` or `#! output`, it has found no block, which is an error.
     fn drop_pending(&mut self) {
         match self.pending.take() {
-            Some((index, Mode::Script)) => self.fail(index, FindingKind::NoBlock("run")),
+            Some((index, Mode::RunBlock)) => self.fail(index, FindingKind::NoBlock("run")),
             Some((index, Mode::Output)) => self.fail(index, FindingKind::NoBlock("output")),
             Some((_, Mode::Skip | Mode::Session)) | None => {}
         }
@@ -354,7 +354,7 @@ impl Reader {
         self.page.left_out.push((block.start + 1, LeftOut::Block(language)));
         // An indented block that is doubtful is the body of a note, and so is prose. It is no gap, because `#! skip`
         // passes over prose, and the author could not mark it.
-        if !self.gaps_in(block).is_empty() && (block.info.is_some() || !block.is_doubtful) {
+        if !self.gaps_in(block).is_empty() && (block.info.is_some() || !block.may_be_prose) {
             self.page.gaps.push((block.start + 1, Gap::BLOCK));
         }
         for (span, line) in block.lines.iter().zip(block.text.lines()) {
@@ -372,9 +372,9 @@ impl Reader {
         }
     }
 
-    pub(super) fn set(&mut self, index: usize, step: Step, role: Role) {
+    pub(super) fn set(&mut self, index: usize, parsed: ParsedLine, role: Role) {
         if let Some(line) = self.layout.lines.get_mut(index) {
-            line.step = step;
+            line.parsed = parsed;
             line.role = role;
         }
     }

@@ -44,7 +44,7 @@ impl Reader {
     /// Reports an error if a `#! skip` within a block stands above input, which is the line with this index. The
     /// directive cannot skip a part of a block, and would skip the next block instead.
     pub(super) fn refuse_skip_in_block(&mut self, index: usize) {
-        if self.layout.lines.get(index).is_some_and(|line| line.step.kind.is_typed())
+        if self.layout.lines.get(index).is_some_and(|line| line.parsed.kind.is_typed())
             && let Some((skip, _)) = self.pending.take_if(|(_, mode)| *mode == Mode::Skip)
         {
             self.fail(skip, FindingKind::SkipInBlock);
@@ -57,7 +57,7 @@ fn has_code_or_step(element: &Element) -> bool {
     match element {
         // If a note stands in a quotation, CommonMark takes its indented body for code. Such a doubtful block counts
         // only if it has a command.
-        Element::Code(block) => block.info.is_some() || !block.is_doubtful || has_command_to_skip(element),
+        Element::Code(block) => block.info.is_some() || !block.may_be_prose || has_command_to_skip(element),
         Element::Preformatted(..) => true,
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),
         Element::Container(_, elements) => {

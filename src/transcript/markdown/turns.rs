@@ -3,7 +3,7 @@
 
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
-use crate::transcript::step::Turn;
+use crate::transcript::parsed::Turn;
 
 /// The turns so far.
 #[derive(Default)]

@@ -17,10 +17,10 @@ use crate::transcript::finding::Finding;
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Mark};
 use crate::transcript::line::{AS_SCRIPT, directive};
+use crate::transcript::parsed::ParsedLine;
 use crate::transcript::password::pin_use;
 use crate::transcript::read::layout::Layout;
 use crate::transcript::read::turns::{Section, sections, turns};
-use crate::transcript::step::Step;
 use crate::transcript::{Playback, Player, Stage, Strictness};
 
 /// Replays a transcript. Its sessions may be indented, and have text above and below them.
@@ -30,9 +30,9 @@ use crate::transcript::{Playback, Player, Stage, Strictness};
 /// If a directive fails.
 pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Playback, String> {
     let layout = Layout::of_transcript(transcript);
-    let mut played = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
-    layout.restore(&mut played, |_, line| line.to_owned());
-    Ok(played)
+    let mut playback = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
+    layout.apply_to_file(&mut playback, |_, line| line.to_owned());
+    Ok(playback)
 }
 
 /// Replays sessions that have no text around them, with a custom stage for the directives.
@@ -64,10 +64,10 @@ pub fn replay_with<S: Stage>(
     mut session: impl FnMut(&mut Player<S>, (Tool, Option<Site>)) -> Result<(), String>,
 ) -> Result<Playback, String> {
     let player = RefCell::new(Player::of_transcript(transcript, strictness, stage));
-    let played = sessions::run_turns(&player, &turns(transcript), testbed, |turn, _| {
+    let playback = sessions::run_turns(&player, &turns(transcript), testbed, |turn, _| {
         session(&mut player.borrow_mut(), turn.target).map_err(Finding::unusable)
     });
-    played.map_err(Finding::message)
+    playback.map_err(Finding::message)
 }
 
 /// Runs a script as if it were piped into the tool, and returns its transcript.
@@ -89,7 +89,7 @@ pub(crate) fn record_sessions(
     record_with(script, testbed, testbed, stop_rule, |console, journal, section, head| {
         let banner_start = journal.mark();
         let (tool, _) = section.target;
-        let pin = pin_use(tool, &Step::of_script(tool, &section.body()));
+        let pin = pin_use(tool, &ParsedLine::of_script(tool, &section.body()));
         let options = testbed.options(options);
         let work = |shell: Option<&mut dyn Shell>| {
             let banner = head.map(|head| (banner_start, head));
@@ -114,7 +114,7 @@ pub(super) fn record_with(
     let journal = Journal::default();
     journal.log().origins = testbed.origins.clone();
     let check_directives =
-        || Evaluation::new(&[], Form::Session, Strictness::Exact).check_directives(&journal);
+        || Evaluation::new(&[], Form::AllPrompts, Strictness::Exact).check_directives(&journal);
     let mut has_skipped_prompts = false;
 
     for mut section in sections(&lines) {
@@ -149,13 +149,13 @@ pub(super) fn record_with(
         journal.log().entries.insert(0, Entry::Kept(format!("{AS_SCRIPT}\n")));
     }
 
-    let form = if has_skipped_prompts { Form::Script } else { Form::Session };
+    let form = if has_skipped_prompts { Form::FewerPrompts } else { Form::AllPrompts };
     let mut evaluation = Evaluation::new(&[], form, Strictness::Exact);
-    let mut played = Playback::of_run(&journal, &mut evaluation, testbed);
+    let mut playback = Playback::of_run(&journal, &mut evaluation, testbed);
     // The whole transcript is new text, so the diff shows all of it.
-    played.changes = vec![Change::Added(played.text.clone())];
-    played.output_starts = None;
-    Ok(played)
+    playback.changes = vec![Change::Added(playback.text.clone())];
+    playback.output_starts = None;
+    Ok(playback)
 }
 
 /// Trims a tool's startup banner, and runs its commands. `shell` is `None` if the tool failed at startup.

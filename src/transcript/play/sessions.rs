@@ -17,7 +17,7 @@ use crate::transcript::finding::Finding;
 use crate::transcript::journal::Journal;
 use crate::transcript::password::pin_use;
 
-use crate::transcript::step::Turn;
+use crate::transcript::parsed::Turn;
 use crate::transcript::{Playback, Player, Stage, banner};
 
 /// The sessions that have not ended.
@@ -44,12 +44,12 @@ pub(crate) fn play<S: Stage>(
     let mut consoles: Vec<SharedPlayer<'_, S>> = turns.iter().map(|_| SharedPlayer(&player)).collect();
     let mut unused_consoles = consoles.iter_mut();
     let mut sessions = Sessions { open: Vec::new(), player: &player, journal, testbed, stop_rule };
-    let played = run_turns(&player, turns, testbed, |turn, next| match unused_consoles.next() {
+    let playback = run_turns(&player, turns, testbed, |turn, next| match unused_consoles.next() {
         Some(console) => sessions.take_turn(turn, next, console),
         None => Ok(()),
     });
     sessions.close(|_| true);
-    played
+    playback
 }
 
 /// Runs the directives above each turn, and then calls `session` with the turn and the next one.
@@ -153,7 +153,7 @@ impl<'s, S: Stage> Sessions<'s, S> {
     ) -> Result<Option<ToolSession<'s>>, Finding> {
         let form = self.player.borrow().form;
         let head = self.player.borrow().head();
-        let pin = match pin_use(turn.target.0, self.player.borrow().remaining_steps()) {
+        let pin = match pin_use(turn.target.0, self.player.borrow().remaining_lines()) {
             _ if is_single_command => PinUse::Ignored,
             // A page may show the password prompt of `login`, which `CLOUDHSM_PIN` would suppress. So the tool ignores
             // the variable, and the player answers the prompt.

@@ -27,7 +27,7 @@ pub(crate) fn in_runbook(layout: &Layout, page: Option<&Page>) -> Vec<Finding> {
     let is_step = |index: usize| {
         let Some(line) = layout.lines.get(index) else { return false };
         let may_run = page.is_none_or(|page| page.running_lines.contains(&index));
-        line.step.kind.is_step()
+        line.parsed.kind.is_step()
             || page.is_some_and(|page| page.directive_lines.contains(&index))
             || (may_run && is_step_in_diff(&line.saved))
     };

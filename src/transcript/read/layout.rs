@@ -8,7 +8,7 @@ use std::mem;
 use crate::testbed::Directive;
 use crate::transcript::banner;
 use crate::transcript::line::{LineKind, command, is_quit, lacks_prompt};
-use crate::transcript::step::Step;
+use crate::transcript::parsed::ParsedLine;
 
 /// The lines of a file.
 #[derive(Clone)]
@@ -23,11 +23,11 @@ pub(crate) struct Line {
     pub(crate) ending: &'static str,
 
     /// The line as the player sees it.
-    pub(crate) step: Step,
+    pub(crate) parsed: ParsedLine,
     pub(crate) role: Role,
     /// Whether the line is played, but may really be prose, as in a Markdown block whose fence is not closed. An update
     /// must not remove such a line.
-    pub(crate) is_doubtful: bool,
+    pub(crate) may_be_prose: bool,
 }
 
 /// What a line is to an update, which writes new output into the file.
@@ -38,10 +38,10 @@ pub(crate) enum Role {
     /// A directive or a command below which no output can be written, such as a directive in a Markdown comment.
     Hidden,
     /// A line of a session. New lines below it get this margin.
-    Session(String),
+    Session { margin: String },
     /// The first line of a Markdown block that continues the output of a command in an earlier block. New lines above
     /// it get this margin.
-    Sequel(String),
+    Sequel { margin: String },
 }
 
 impl Layout {
@@ -53,9 +53,9 @@ impl Layout {
             Line {
                 saved: line.strip_suffix(ending).unwrap_or(line).to_owned(),
                 ending,
-                step: Step::new(LineKind::Blank, ""),
+                parsed: ParsedLine::new(LineKind::Blank, ""),
                 role: Role::Prose,
-                is_doubtful: false,
+                may_be_prose: false,
             }
         };
         Self { lines: text.split_inclusive(separator).map(line).collect() }
@@ -71,14 +71,15 @@ impl Layout {
         // The margin is the indentation of the least indented command.
         let prompts = text.lines().filter(|line| command(line.trim_start()).is_some());
         let margin = prompts.map(indentation).min_by_key(|margin| margin.len()).unwrap_or_default();
-        let steps = Step::of_lines(layout.lines.iter().map(|line| dedented(&line.saved, margin)));
-        let ends = session_ends(&steps);
+        let parsed_lines =
+            ParsedLine::of_lines(layout.lines.iter().map(|line| dedented(&line.saved, margin)));
+        let ends = session_ends(&parsed_lines);
 
         let mut is_in_session = false;
-        for ((line, step), is_end) in layout.lines.iter_mut().zip(steps).zip(ends) {
+        for ((line, parsed), is_end) in layout.lines.iter_mut().zip(parsed_lines).zip(ends) {
             let text = dedented(&line.saved, margin);
-            let kind = step.kind;
-            if kind.is_typed() || banner::tool(text).is_some() || step.compares_file() {
+            let kind = parsed.kind;
+            if kind.is_typed() || banner::tool(text).is_some() || parsed.compares_file() {
                 is_in_session = true;
             }
 
@@ -102,8 +103,8 @@ impl Layout {
             };
 
             if is_played {
-                line.step = step;
-                line.role = Role::Session(margin.to_owned());
+                line.parsed = parsed;
+                line.role = Role::Session { margin: margin.to_owned() };
             }
             if is_end {
                 is_in_session = false;
@@ -115,13 +116,13 @@ impl Layout {
         layout
     }
 
-    pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
-        self.lines.iter().map(|line| &line.step)
+    pub(crate) fn parsed_lines(&self) -> impl Iterator<Item = &ParsedLine> {
+        self.lines.iter().map(|line| &line.parsed)
     }
 
     /// Returns the transcript that the player sees.
     pub(crate) fn transcript(&self) -> String {
-        self.lines.iter().flat_map(|line| [&line.step.text, "\n"]).collect()
+        self.lines.iter().flat_map(|line| [&line.parsed.text, "\n"]).collect()
     }
 }
 
@@ -138,24 +139,24 @@ fn extend_prose<'l>(lines: impl Iterator<Item = &'l mut Line>) {
 
 /// Returns for each line whether it ends a session. That is true of a session's last command if the command quits, and
 /// of the directive that begins the next session.
-fn session_ends(steps: &[Step]) -> Vec<bool> {
+fn session_ends(parsed_lines: &[ParsedLine]) -> Vec<bool> {
     // A key's label may look like a prompt with `quit`. More commands follow such a label, so only the last command of
     // a session counts. The search runs backward, and so meets that command first.
     let mut is_last_command = true;
-    let is_end = |step: &Step| match step.command() {
+    let is_end = |parsed: &ParsedLine| match parsed.command() {
         Some((tool, typed)) if !typed.trim().is_empty() => {
             mem::take(&mut is_last_command) && is_quit(tool, typed)
         }
         Some(_) => false,
         None => {
-            let is_start = step.kind == LineKind::Directive && Directive::is_session_start(&step.text);
+            let is_start = parsed.kind == LineKind::Directive && Directive::is_session_start(&parsed.text);
             if is_start {
                 is_last_command = true;
             }
             is_start
         }
     };
-    let mut ends: Vec<bool> = steps.iter().rev().map(is_end).collect();
+    let mut ends: Vec<bool> = parsed_lines.iter().rev().map(is_end).collect();
     ends.reverse();
     ends
 }

@@ -6,7 +6,7 @@
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
 use crate::transcript::line::{LineKind, command, tool_of};
-use crate::transcript::step::Turn;
+use crate::transcript::parsed::Turn;
 
 /// The lines of one session.
 pub(crate) struct Section<'a> {

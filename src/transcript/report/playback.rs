@@ -13,7 +13,7 @@ use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::words;
 use crate::transcript::compare::pattern::{ANY, Bindings};
-use crate::transcript::compare::reason::activation_hint;
+use crate::transcript::compare::reason::activation_explanation;
 use crate::transcript::compare::tolerance::addresses::first_foreign_address;
 use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines};
 use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
@@ -21,7 +21,7 @@ use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis};
-use crate::transcript::step::Source;
+use crate::transcript::parsed::Source;
 
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
@@ -66,10 +66,10 @@ impl Playback {
         let mut findings = mem::take(&mut log.findings);
         findings.append(&mut evaluation.findings);
         findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
-        findings.extend(activation_hint(&log, form));
+        findings.extend(activation_explanation(&log, form));
         if !form.shows_excerpts() {
-            findings.extend(address_hint(&log, &compared, &evaluation.hsms));
-            findings.extend(ellipsis_hint(&log, &compared));
+            findings.extend(address_explanation(&log, &compared, &evaluation.hsms));
+            findings.extend(ellipsis_explanation(&log, &compared));
         }
 
         // A wildcard such as `[=kcv-1]` names a value. Choose the wildcards only after all comparisons, so that a new
@@ -96,7 +96,7 @@ impl Playback {
         let text = new_text(&changes);
         // The search for passwords takes longer than the run, and a clean run quotes no line.
         let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();
-        let mut played = Self {
+        let mut playback = Self {
             mask: if is_clean { Mask::default() } else { Mask::of(&text) },
             text,
             unplayed,
@@ -109,8 +109,8 @@ impl Playback {
             changes,
             output_starts,
         };
-        played.mask_messages(&log.answers);
-        played
+        playback.mask_messages(&log.answers);
+        playback
     }
 
     /// Removes the file's passwords from the unplayed lines and the reasons of failures. `answers` are the lines that
@@ -176,7 +176,7 @@ impl Playback {
 
     /// Counts how much of the file disagrees with the run: expected text that was not printed, lines that were not
     /// played, and commands that have newly failed.
-    pub(crate) fn unconfirmed_lines(&self) -> usize {
+    pub(crate) fn mismatch_count(&self) -> usize {
         let is_lost = |change: &&Change| matches!(change, Change::Removed(text) if !text.trim().is_empty());
         let regressions = self.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
         self.changes.iter().filter(is_lost).count() + self.unplayed.len() + regressions.count()
@@ -185,7 +185,7 @@ impl Playback {
 
 /// A transcript that was saved on another cluster has that cluster's addresses, which an update would overwrite.
 /// Returns the hint to put such a session into a Markdown page, which may show other addresses.
-fn address_hint(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<Finding> {
+fn address_explanation(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<Finding> {
     log.entries.iter().zip(compared).find_map(|(entry, changes)| {
         let Entry::Output(output) = entry else { return None };
         Some(FindingKind::OtherAddress.at(first_foreign_address(output.number, changes, hsms)?))
@@ -193,7 +193,7 @@ fn address_hint(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<
 }
 
 /// Returns a hint for the first outdated line of a transcript in which `...` seems to be meant as a wildcard.
-fn ellipsis_hint(log: &Log, compared: &[Vec<Change>]) -> Option<Finding> {
+fn ellipsis_explanation(log: &Log, compared: &[Vec<Change>]) -> Option<Finding> {
     log.entries.iter().zip(compared).find_map(|(entry, changes)| {
         let Entry::Output(output) = entry else { return None };
         let (number, line) = removed_lines(output.number, changes)

@@ -15,12 +15,12 @@ impl Layout {
     /// `played` is the result of playing [`transcript`](Self::transcript). Rewrites its text and its changes so that
     /// they describe the whole file. `new_line` edits each added line, given the index of the file's line that it
     /// precedes.
-    pub(crate) fn restore(&self, played: &mut Playback, new_line: impl Fn(usize, &str) -> String) {
+    pub(crate) fn apply_to_file(&self, playback: &mut Playback, new_line: impl Fn(usize, &str) -> String) {
         let ending = self.lines.first().map(|line| line.ending).filter(|ending| !ending.is_empty());
-        let mut file = Restored { ending: ending.unwrap_or("\n"), ..Restored::default() };
+        let mut file = UpdatedFile { ending: ending.unwrap_or("\n"), ..UpdatedFile::default() };
         let mut lines = self.lines.iter();
 
-        for change in mem::take(&mut played.changes) {
+        for change in mem::take(&mut playback.changes) {
             match &change {
                 Change::Added(text) => {
                     let index = self.lines.len() - lines.len();
@@ -40,8 +40,8 @@ impl Layout {
             file.push(line, false);
         }
         file.flush(None);
-        played.changes = file.changes;
-        played.text = file.text;
+        playback.changes = file.changes;
+        playback.text = file.text;
     }
 
     /// Verifies that `updated` still has all the lines that the author wrote, and reads them in the same way. Returns
@@ -53,11 +53,11 @@ impl Layout {
     pub(crate) fn first_loss(&self, updated: &Self) -> Option<usize> {
         let first_loss_among = |comments: bool| {
             let is_compared = |(_, line): &(usize, &Line)| {
-                line.is_authored() && (line.step.kind == LineKind::Comment) == comments
+                line.is_authored() && (line.parsed.kind == LineKind::Comment) == comments
             };
             let mut new = (1..).zip(&updated.lines).filter(is_compared).map(|(_, line)| line);
             for (number, old) in (1..).zip(&self.lines).filter(is_compared) {
-                let is_same = |line: &Line| line.step.kind == old.step.kind && line.text() == old.text();
+                let is_same = |line: &Line| line.parsed.kind == old.parsed.kind && line.text() == old.text();
                 // Skip the lines that an update may have added. The next line after those must be the old line.
                 let counterpart = new.find(|line| is_same(line) || !line.may_be_new());
                 if !counterpart.is_some_and(is_same) {
@@ -76,30 +76,30 @@ impl Line {
     /// Returns whether the line is the author's, and not the output of a tool.
     fn is_authored(&self) -> bool {
         let text = self.saved.trim();
-        let is_markup = is_fence(&self.step.text)
-            || ["<!--", "{/*"].iter().any(|mark| self.step.text.trim_start().starts_with(mark));
+        let is_markup = is_fence(&self.parsed.text)
+            || ["<!--", "{/*"].iter().any(|mark| self.parsed.text.trim_start().starts_with(mark));
         !text.is_empty()
-            && (self.step.kind != LineKind::Output
-                || self.is_doubtful
+            && (self.parsed.kind != LineKind::Output
+                || self.may_be_prose
                 || is_markup
-                || resembles_input(&self.step.text))
+                || resembles_input(&self.parsed.text))
     }
 
     /// Returns whether an update may add a line of this kind. It must add no directive, and no input except an answer.
     fn may_be_new(&self) -> bool {
-        !self.step.kind.is_step() || self.step.kind == LineKind::Answer
+        !self.parsed.kind.is_step() || self.parsed.kind == LineKind::Answer
     }
 
     /// Returns the text by which lines are compared. For a comment, that excludes the margin, which may change when the
     /// comment moves.
     fn text(&self) -> &str {
-        if self.step.kind == LineKind::Comment { self.step.text.trim() } else { self.saved.trim_end() }
+        if self.parsed.kind == LineKind::Comment { self.parsed.text.trim() } else { self.saved.trim_end() }
     }
 }
 
 /// The new file so far. Added lines go right below the last line of a session, and so never into prose.
 #[derive(Default)]
-struct Restored<'l> {
+struct UpdatedFile<'l> {
     changes: Vec<Change>,
     text: String,
     ending: &'static str,
@@ -114,14 +114,14 @@ struct Restored<'l> {
     prose: Vec<&'l Line>,
 }
 
-impl<'l> Restored<'l> {
+impl<'l> UpdatedFile<'l> {
     /// Takes the next line of the old file. Only a line of a session can be removed.
     fn push(&mut self, line: &'l Line, is_removed: bool) {
         let margin = match &line.role {
             Role::Prose => return self.prose.push(line),
             Role::Hidden => None,
-            Role::Session(margin) => Some(margin.as_str()),
-            Role::Sequel(margin) => {
+            Role::Session { margin } => Some(margin.as_str()),
+            Role::Sequel { margin } => {
                 // This line begins a separate block for the command's output. If the command has no output in its own
                 // block, new lines go into the separate block, too.
                 if self.is_after_input {
@@ -132,8 +132,8 @@ impl<'l> Restored<'l> {
         };
         self.flush(margin);
         self.margin = margin;
-        if line.step.kind != LineKind::Blank {
-            self.is_after_input = line.step.kind.is_typed() || line.step.kind == LineKind::Unanswered;
+        if line.parsed.kind != LineKind::Blank {
+            self.is_after_input = line.parsed.kind.is_typed() || line.parsed.kind == LineKind::Unanswered;
         }
         if is_removed && margin.is_some() {
             self.changes.push(Change::Removed(format!("{}\n", line.saved)));

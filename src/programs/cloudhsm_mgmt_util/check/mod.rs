@@ -353,11 +353,11 @@ impl CheckArguments {
         let accesses = AccessLog::start();
         let played = self.replay(hsms, file, prepared, PlayedAs::Program, worker)?;
         // A pipe cannot be read twice.
-        if played.unconfirmed_lines() == 0 || played.has_used_stream || accesses.take().has_stream {
+        if played.mismatch_count() == 0 || played.has_used_stream || accesses.take().has_stream {
             return Ok(played);
         }
         match console::capture_reports(|| self.replay(hsms, file, prepared, PlayedAs::Person, worker)) {
-            (Ok(again), _) if again.unconfirmed_lines() < played.unconfirmed_lines() => Ok(again),
+            (Ok(again), _) if again.mismatch_count() < played.mismatch_count() => Ok(again),
             (Ok(_) | Err(_), _) => Ok(played),
         }
     }

@@ -40,7 +40,7 @@ impl Alignment<'_> {
         let mut next_shown = 0;
         let mut next_printed = 0;
         for (shown, printed) in pairs {
-            self.correct_gap(next_shown..shown, next_printed..printed);
+            self.correct_unpaired(next_shown..shown, next_printed..printed);
             next_shown = shown + 1;
             next_printed = printed + 1;
         }
@@ -62,7 +62,7 @@ impl Alignment<'_> {
     }
 
     /// Corrects the unpaired lines between two pairs. The ranges are indices into `self.shown` and `self.printed`.
-    fn correct_gap(&mut self, shown: Range<usize>, mut printed: Range<usize>) {
+    fn correct_unpaired(&mut self, shown: Range<usize>, mut printed: Range<usize>) {
         let is_ellipsis = |at: &usize| self.shown.get(*at).is_some_and(|line| line.is_ellipsis);
         // Entry 0 only stands for the beginning of the output, and is no line of the page.
         let stale: Vec<usize> = shown.clone().filter(|at| *at > 0 && !is_ellipsis(at)).collect();

@@ -169,7 +169,7 @@ pub(crate) fn without_numbers(line: &str, label: &str) -> String {
         let after_number = from_number.trim_start_matches(|character: char| character.is_ascii_digit());
         let has_number = after_number != from_number;
         match piece.strip_suffix(from_number) {
-            Some(gap) if has_number => line + label + gap + ANY + after_number,
+            Some(separator) if has_number => line + label + separator + ANY + after_number,
             Some(_) | None => line + label + piece,
         }
     })

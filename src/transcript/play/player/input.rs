@@ -19,7 +19,7 @@ use crate::transcript::line::{
     CONTINUATION_PROMPT, LineKind, is_command_input, is_confirmation, is_password_prompt, option_answer,
     strip_prompt, tool_of,
 };
-use crate::transcript::step::Source;
+use crate::transcript::parsed::Source;
 
 /// The screen of a session that is played as a human's. The real size is not known, so this screen is large enough that
 /// nothing is condensed to fit it.
@@ -37,11 +37,11 @@ impl<S: Stage> Player<S> {
     fn find(&self, prompt: &str, wanted: LineKind) -> Option<(usize, String)> {
         let mut lookalikes = self.lookalikes();
         for at in self.next..self.end {
-            let step = self.steps.get(at)?;
-            let line = step.text.as_str();
-            let looks_like = step.kind;
+            let parsed = self.parsed_lines.get(at)?;
+            let line = parsed.text.as_str();
+            let looks_like = parsed.kind;
             let kind = lookalikes.kind(line, looks_like);
-            let is_unprompted = step.source != Source::Prompted;
+            let is_unprompted = parsed.source != Source::Prompted;
             let typed = match kind {
                 // The command has printed this line, which only looks like input, as a key's label can.
                 _ if kind != looks_like => None,
@@ -49,7 +49,7 @@ impl<S: Stage> Player<S> {
                 // A script's command has no prompt of its own, so it matches any command prompt of its tool: `server0>`
                 // as well as `aws-cloudhsm>`.
                 LineKind::Command(_) if is_unprompted && kind == wanted => {
-                    step.prompted().map(|(_, typed)| typed)
+                    parsed.prompted().map(|(_, typed)| typed)
                 }
                 LineKind::Unanswered | LineKind::Input | LineKind::Unrecognized => None,
                 _ => strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end())),
@@ -140,12 +140,12 @@ impl<S: Stage> Player<S> {
     /// Answers a prompt in a page, which may show the prompt with its answer, show it without an answer, or omit it.
     /// The answer that the page shows comes first, then the next line of a script, and then a default.
     fn respond_in_page(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
-        let scripted = self.take_scripted(is_answer);
+        let run_input = self.take_run_input(is_answer);
         // If the script declines where the shown answer accepts, or the reverse, then the script's answer counts.
-        let contradicts_script = |(_, shown): (usize, String)| {
-            scripted.as_ref().is_some_and(|(line, _)| declines(prompt, line) != declines(prompt, &shown))
+        let contradicts_run_input = |(_, shown): (usize, String)| {
+            run_input.as_ref().is_some_and(|(line, _)| declines(prompt, line) != declines(prompt, &shown))
         };
-        if !self.find(prompt, LineKind::Answer).is_some_and(contradicts_script)
+        if !self.find(prompt, LineKind::Answer).is_some_and(contradicts_run_input)
             && let Some(input) = self.read_input(prompt, LineKind::Answer)
         {
             return self.noting_refusal(prompt, input);
@@ -161,11 +161,13 @@ impl<S: Stage> Player<S> {
             self.keep(at..at + 1);
         }
 
-        match scripted {
+        match run_input {
             _ if self.journal.log().has_error() => Input::Ended,
             // Readers do not see a hidden answer, so it does not count as showing that the command was declined.
             Some((line, Source::Hidden)) => self.input(&line),
-            Some((line, Source::Script | Source::Prompted)) => self.noting_refusal(prompt, self.input(&line)),
+            Some((line, Source::RunBlock | Source::Prompted)) => {
+                self.noting_refusal(prompt, self.input(&line))
+            }
             None => self.default_answer(prompt),
         }
     }
@@ -182,7 +184,7 @@ impl<S: Stage> Player<S> {
 
     /// Takes the next line of a script, if `is_answer` accepts it, and returns the line with its source. The directives
     /// above the line run first.
-    fn take_scripted(&mut self, is_answer: &dyn Fn(&str) -> bool) -> Option<(String, Source)> {
+    fn take_run_input(&mut self, is_answer: &dyn Fn(&str) -> bool) -> Option<(String, Source)> {
         let at = self.before_next_command().find(|at| self.kind(*at) == LineKind::Input)?;
         let line = self.line_at(at).to_owned();
         if !is_answer(&line) {
@@ -196,14 +198,15 @@ impl<S: Stage> Player<S> {
         if let Some(directive) = last_directive {
             self.consume(directive + 1, Timing::InSession);
         }
-        Some((line, self.steps.get(at)?.source))
+        Some((line, self.parsed_lines.get(at)?.source))
     }
 
     /// Answers a prompt for which the page has no answer, with the password that is known for the command, or by an
     /// option such as `--yes`. Without either, cancels the prompt and records why.
     fn default_answer(&mut self, prompt: &str) -> Input<String> {
         let (answer, problem) = if is_password_prompt(prompt) {
-            let password = self.steps.get(self.last_command).and_then(|step| step.password.as_ref());
+            let password =
+                self.parsed_lines.get(self.last_command).and_then(|parsed| parsed.password.as_ref());
             (password.map(Secret::expose), Some(NO_PASSWORD))
         } else {
             (option_answer(prompt, self.options), is_confirmation(prompt).then_some(NO_CONFIRMATION))
@@ -248,7 +251,8 @@ impl<S: Stage> Console for Player<S> {
             && is_command_input(prompt, line)
         {
             self.last_command = self.next - 1;
-            let source = self.steps.get(self.last_command).map_or(Source::Prompted, |step| step.source);
+            let source =
+                self.parsed_lines.get(self.last_command).map_or(Source::Prompted, |parsed| parsed.source);
             if self.form.assumes_directories() {
                 // A page's command may write to a directory that the reader is meant to create, so a missing directory
                 // is tolerated. But if the page shows the command failing, the missing directory may be the point.
@@ -277,8 +281,8 @@ impl<S: Stage> Console for Player<S> {
         is_answer: &dyn Fn(&str) -> bool,
         is_leftover: &dyn Fn(&str) -> bool,
     ) -> Option<Input<String>> {
-        let scripted = self.before_next_command().filter(|at| self.kind(*at) == LineKind::Input);
-        let leftovers: Vec<usize> = scripted.take_while(|at| is_leftover(self.line_at(*at))).collect();
+        let run_input = self.before_next_command().filter(|at| self.kind(*at) == LineKind::Input);
+        let leftovers: Vec<usize> = run_input.take_while(|at| is_leftover(self.line_at(*at))).collect();
         leftovers.into_iter().for_each(|at| self.erase(at));
 
         self.choose(prompt, is_answer)

@@ -31,8 +31,8 @@ use crate::transcript::journal::{Journal, Mark};
 use crate::transcript::line::{
     LineKind, command, is_confirmation, is_open_confirmation, lacks_prompt, redacted, shell_command,
 };
+use crate::transcript::parsed::ParsedLine;
 use crate::transcript::stage::Stage;
-use crate::transcript::step::Step;
 use lookalikes::Lookalikes;
 
 pub(super) use input::SharedPlayer;
@@ -40,7 +40,7 @@ pub(super) use input::SharedPlayer;
 /// Plays a transcript.
 pub struct Player<S> {
     /// One entry for each line of the file, including comments and output.
-    steps: Vec<Step>,
+    parsed_lines: Vec<ParsedLine>,
     /// The text of each step, for [`rest`](Self::rest).
     lines: Vec<String>,
     pub(crate) form: Form,
@@ -92,24 +92,34 @@ impl<S: Stage> Player<S> {
     }
 
     pub(crate) fn of_transcript(transcript: &str, strictness: Strictness, stage: S) -> Self {
-        Self::of_steps(Step::of_lines(transcript.lines()), Form::of(transcript), strictness, stage)
+        Self::of_parsed_lines(
+            ParsedLine::of_lines(transcript.lines()),
+            Form::of(transcript),
+            strictness,
+            stage,
+        )
     }
 
     /// Returns a player for a text whose lines are classified already.
-    pub(crate) fn of_steps(steps: Vec<Step>, form: Form, strictness: Strictness, stage: S) -> Self {
+    pub(crate) fn of_parsed_lines(
+        parsed_lines: Vec<ParsedLine>,
+        form: Form,
+        strictness: Strictness,
+        stage: S,
+    ) -> Self {
         Self {
-            lines: steps.iter().map(|step| step.text.clone()).collect(),
+            lines: parsed_lines.iter().map(|parsed| parsed.text.clone()).collect(),
             form,
             played_as: PlayedAs::Program,
             next: 0,
-            end: steps.len(),
+            end: parsed_lines.len(),
             last_command: 0,
             last_prompt: None,
             exhausted_at: None,
             options: SessionOptions::default(),
-            evaluation: Evaluation::new(&steps, form, strictness),
+            evaluation: Evaluation::new(&parsed_lines, form, strictness),
             stop_rule: StopRule::Never,
-            steps,
+            parsed_lines,
             journal: Journal::default(),
             stage,
         }
@@ -150,15 +160,15 @@ impl<S: Stage> Player<S> {
         self.lines.get(self.next..self.end).unwrap_or_default()
     }
 
-    pub(crate) fn remaining_steps(&self) -> &[Step] {
-        self.steps.get(self.next..self.end).unwrap_or_default()
+    pub(crate) fn remaining_lines(&self) -> &[ParsedLine] {
+        self.parsed_lines.get(self.next..self.end).unwrap_or_default()
     }
 
     /// Returns the environment variables with which the turn's first command logs in. Only a single command of
     /// `cloudhsm-cli` in a page can have any.
     pub(crate) fn login_variables(&self) -> Vec<(String, Secret)> {
-        let command = self.remaining_steps().iter().find(|step| step.command().is_some());
-        let variables = command.iter().flat_map(|step| &step.variables);
+        let command = self.remaining_lines().iter().find(|parsed| parsed.command().is_some());
+        let variables = command.iter().flat_map(|parsed| &parsed.variables);
         variables.map(|it| (it.name.clone(), Secret::new(it.value.clone()))).collect()
     }
 
@@ -211,7 +221,7 @@ impl<S: Stage> Player<S> {
     }
 
     fn is_deletion(&self, at: usize) -> bool {
-        matches!(self.steps.get(at..), Some([step, below @ ..]) if step.deletes(below))
+        matches!(self.parsed_lines.get(at..), Some([step, below @ ..]) if step.deletes(below))
     }
 
     /// Consumes the rest of a turn. In a transcript, text below the goodbye is the author's, so it is kept and not
@@ -279,8 +289,9 @@ impl<S: Stage> Player<S> {
     /// Returns whether the line at the index `step` is a page's directive between a command and the block with that
     /// command's output. What the command has printed must then wait, to be compared with that block.
     fn stands_above_output(&self, step: usize, end: usize) -> bool {
-        let may_stand_between =
-            |at: &usize| self.kind(*at).is_lead() && !self.steps.get(*at).is_some_and(Step::compares_file);
+        let may_stand_between = |at: &usize| {
+            self.kind(*at).is_lead() && !self.parsed_lines.get(*at).is_some_and(ParsedLine::compares_file)
+        };
         self.form.hides_directives()
             && (self.next..end)
                 .find(|at| !may_stand_between(at))
@@ -363,17 +374,16 @@ impl<S: Stage> Player<S> {
 
     /// Runs a directive, or records that a line of input was not played.
     fn consume_step(&mut self, timing: Timing) {
-        let Some(step @ Step { text: line, kind, .. }) = self.steps.get(self.next) else { return };
+        let Some(step @ ParsedLine { text: line, kind, .. }) = self.parsed_lines.get(self.next) else {
+            return;
+        };
         self.next += 1;
         if *kind == LineKind::Directive && (timing == Timing::InSession || step.compares_file()) {
             return self.journal.comment(self.next, line, &mut self.stage);
         }
         let mut log = self.journal.log();
         log.keep(line);
-        log.not_played(
-            self.next,
-            if kind.is_scripted_input() { UNUSED_INPUT.to_owned() } else { redacted(line) },
-        );
+        log.not_played(self.next, if kind.is_run_input() { UNUSED_INPUT.to_owned() } else { redacted(line) });
         // Two hints can explain why the line was not played. First, a page may answer a confirmation that its command
         // does not ask for.
         if self.form.is_written_by_hand()
@@ -393,10 +403,10 @@ impl<S: Stage> Player<S> {
     /// Turns a script's answer into a blank line. A line of input would split the expected output around it in two,
     /// whereas a blank line does not.
     fn erase(&mut self, at: usize) {
-        if let (Some(line), Some(step)) = (self.lines.get_mut(at), self.steps.get_mut(at)) {
+        if let (Some(line), Some(parsed)) = (self.lines.get_mut(at), self.parsed_lines.get_mut(at)) {
             line.clear();
-            step.text.clear();
-            step.kind = LineKind::Blank;
+            parsed.text.clear();
+            parsed.kind = LineKind::Blank;
         }
     }
 
@@ -414,6 +424,6 @@ impl<S: Stage> Player<S> {
     }
 
     fn kind(&self, at: usize) -> LineKind {
-        self.steps.get(at).map_or(LineKind::Blank, |step| step.kind)
+        self.parsed_lines.get(at).map_or(LineKind::Blank, |parsed| parsed.kind)
     }
 }

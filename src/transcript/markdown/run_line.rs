@@ -10,7 +10,7 @@ use super::shell_line::{Invocation, assignment, first_word, is_subcommand, needs
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, shell_command, tool_of};
-use crate::transcript::step::{Assignment, Source};
+use crate::transcript::parsed::{Assignment, Source};
 
 /// The environment variables by which `cloudhsm-cli` logs in when a shell runs it for a single command.
 const LOGIN_VARIABLES: [&str; 4] =
@@ -21,7 +21,7 @@ type Assignments<'a> = Vec<(&'a str, String)>;
 
 /// What a line without a prompt means.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum ScriptLine<'a> {
+pub(super) enum RunLine<'a> {
     /// A command for a tool. `typed` has no prompt, and `is_for_shell` tells whether the line had a shell's prompt.
     Command { tool: Tool, typed: &'a str, is_for_shell: bool },
     /// A shell's call of `cloudhsm-cli` for a single command, as in `CLOUDHSM_ROLE=admin cloudhsm-cli user list`.
@@ -39,7 +39,7 @@ pub(super) enum ScriptLine<'a> {
 
 /// What the lines of scripts so far mean for the next one.
 #[derive(Default)]
-pub(super) struct ScriptState {
+pub(super) struct RunState {
     /// How many of the next lines may be a password, because the last command may prompt for one.
     pub(super) passwords_due: usize,
     /// The arguments of `cloudhsm-cli` so far, while a line for a shell is continued.
@@ -54,10 +54,10 @@ pub(super) struct ScriptState {
 }
 
 /// Reads a line that is no comment. If several tools accept the line, the `current` tool gets it.
-pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, FindingKind> {
+pub(super) fn read(line: &str, current: Option<Tool>) -> Result<RunLine<'_>, FindingKind> {
     let line = line.trim();
     if let Some((prompt, typed)) = command(line) {
-        return Ok(ScriptLine::Command {
+        return Ok(RunLine::Command {
             tool: tool_of(prompt),
             typed: typed.trim_start(),
             is_for_shell: false,
@@ -75,7 +75,7 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
         words(text).iter().any(|word| LOGIN_VARIABLES.contains(&word.split('=').next().unwrap_or(word)));
     match first_word(text) {
         ("export" | "unset", _) if names_login => return read_export(text).ok_or(FindingKind::NeedsShell),
-        ("export" | "sudo", arguments) if !arguments.is_empty() => return Ok(ScriptLine::Shell),
+        ("export" | "sudo", arguments) if !arguments.is_empty() => return Ok(RunLine::Shell),
         _ if names_login && Tool::intended(text).is_none() => return Err(FindingKind::NeedsShell),
         _ if is_for_shell && needs_shell(text) => return Err(FindingKind::NeedsShell),
         _ => {}
@@ -92,11 +92,11 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<ScriptLine<'_>, 
         return Err(FindingKind::NeedsShell);
     }
     let tool = current.filter(|tool| tool.accepts(&sample)).or_else(|| Tool::intended(&sample));
-    Ok(tool.map_or(ScriptLine::Input, |tool| ScriptLine::Command { tool, typed: text, is_for_shell }))
+    Ok(tool.map_or(RunLine::Input, |tool| RunLine::Command { tool, typed: text, is_for_shell }))
 }
 
 /// Reads a line that runs a tool's program. Only login variables may be assigned before the program's name.
-fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<ScriptLine<'a>, FindingKind> {
+fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<RunLine<'a>, FindingKind> {
     let &Invocation { tool, arguments: typed, .. } = invocation;
     let login_assignment =
         |word: &&'a str| assignment(word).filter(|(name, _)| LOGIN_VARIABLES.contains(name));
@@ -107,23 +107,23 @@ fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<Script
         .collect::<Option<_>>()
         .ok_or(FindingKind::NeedsShell)?;
     match (tool, invocation.start_options()) {
-        (_, Some(options)) if options.is_empty() => Ok(ScriptLine::Start(tool)),
+        (_, Some(options)) if options.is_empty() => Ok(RunLine::Start(tool)),
         _ if needs_shell(line) => Err(FindingKind::NeedsShell),
         (Tool::Cli, Some(_)) => Err(FindingKind::InteractiveOptions),
         (Tool::Cli, None) if is_login(typed) => Err(FindingKind::OneShotLogin),
-        (Tool::Cli, None) => Ok(ScriptLine::Single { typed, prefix }),
+        (Tool::Cli, None) => Ok(RunLine::Single { typed, prefix }),
         (Tool::Console | Tool::Keys, _) => Err(FindingKind::NeedsShell),
     }
 }
 
 /// Reads an `export` or `unset` of login variables. `unset` gives a variable the empty value, which counts as not set.
 /// Returns `None` if a value is not known without a shell.
-fn read_export(line: &str) -> Option<ScriptLine<'_>> {
+fn read_export(line: &str) -> Option<RunLine<'_>> {
     let (command, arguments) = first_word(line);
     let set = |word| if command == "unset" { Some((word, String::new())) } else { assignment(word) };
     let mut assignments: Assignments<'_> = words(arguments).into_iter().map(set).collect::<Option<_>>()?;
     assignments.retain(|(name, _)| LOGIN_VARIABLES.contains(name));
-    (!needs_shell(line)).then_some(ScriptLine::Export(assignments))
+    (!needs_shell(line)).then_some(RunLine::Export(assignments))
 }
 
 /// Returns whether a line for a shell goes on in the next one before it has named a tool.
@@ -143,13 +143,13 @@ pub(super) fn is_login(arguments: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{FindingKind, ScriptLine, Tool, read};
+    use super::{FindingKind, RunLine, Tool, read};
 
     #[test]
     fn the_tool_follows_from_the_line_and_the_current_one_is_preferred() {
         let tool = |line, current| match read(line, current) {
-            Ok(ScriptLine::Command { tool, .. }) => Some(tool),
-            Ok(ScriptLine::Single { .. }) => Some(Tool::Cli),
+            Ok(RunLine::Command { tool, .. }) => Some(tool),
+            Ok(RunLine::Single { .. }) => Some(Tool::Cli),
             other => other.map(|_| None).unwrap(),
         };
         assert_eq!(tool("listUsers", None), Some(Tool::Console));
@@ -179,7 +179,7 @@ mod tests {
             read("cloudhsm-cli --cluster-id a login --username a", None),
             Err(FindingKind::OneShotLogin)
         );
-        assert_eq!(read("cloudhsm-cli interactive # Start it.", None), Ok(ScriptLine::Start(Tool::Cli)));
+        assert_eq!(read("cloudhsm-cli interactive # Start it.", None), Ok(RunLine::Start(Tool::Cli)));
         assert!(read("cloudhsm-cli login --help", None).is_ok());
     }
 }

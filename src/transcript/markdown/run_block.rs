@@ -6,22 +6,22 @@ use std::mem;
 use super::LeftOut;
 use super::block_lines::{continuation, without_blanks_after_backslash};
 use super::reader::{Continued, Reader};
-use super::script::{self, ScriptLine, ScriptState};
+use super::run_line::{self, RunLine, RunState};
 use super::shell_line;
 use crate::cmu;
 use crate::shell::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{LineKind, is_continued, is_spaced_comment, prompt_of};
+use crate::transcript::parsed::{Assignment, ParsedLine, Source};
 use crate::transcript::password::may_prompt;
 use crate::transcript::read::layout::Role;
-use crate::transcript::step::{Assignment, Source, Step};
 
 /// The most password prompts that one command shows. A new password is typed twice.
 const MAX_PASSWORD_PROMPTS: usize = 2;
 
 impl Reader {
-    pub(super) fn read_script_line(&mut self, index: usize, line: &str, source: Source) {
-        let line = &(mem::take(&mut self.script.unfinished) + without_blanks_after_backslash(line));
+    pub(super) fn read_run_line(&mut self, index: usize, line: &str, source: Source) {
+        let line = &(mem::take(&mut self.run_state.unfinished) + without_blanks_after_backslash(line));
         let step = match (LineKind::of(line), self.continued) {
             (LineKind::Blank, _) => None,
             (LineKind::Directive, _) => return self.read_directive(index, line.trim(), Role::Hidden),
@@ -30,15 +30,15 @@ impl Reader {
                 if continued == Continued::Shell {
                     self.continue_for_shell(index, text.trim_start_matches('>'));
                 }
-                Some(Step::new(LineKind::Continuation, text))
+                Some(ParsedLine::new(LineKind::Continuation, text))
             }
             _ if self.may_be_password(line) || cmu::is_answer(line) => Some(self.input_step(line, source)),
             (LineKind::Comment, None) => None,
-            _ if script::is_unfinished(line) => {
-                line.trim_end_matches('\\').clone_into(&mut self.script.unfinished);
+            _ if run_line::is_unfinished(line) => {
+                line.trim_end_matches('\\').clone_into(&mut self.run_state.unfinished);
                 None
             }
-            (_, None) => self.script_step(index, line, source),
+            (_, None) => self.run_line_step(index, line, source),
         };
 
         let Some(step) = step else { return };
@@ -47,21 +47,21 @@ impl Reader {
         }
         // The lines below a script's command are not its output. Only a block below `#! output` is.
         self.is_in_session = false;
-        self.lacks_output = source == Source::Script;
+        self.lacks_output = source == Source::RunBlock;
         self.turns.include(index);
-        self.set(index, Step { source, ..step }, Role::Hidden);
+        self.set(index, ParsedLine { source, ..step }, Role::Hidden);
     }
 
     /// Forgets the state of the script at the end of a block. Only the exported login variables last beyond the block.
-    pub(super) fn end_script(&mut self) {
-        self.script =
-            ScriptState { exported: mem::take(&mut self.script.exported), ..ScriptState::default() };
+    pub(super) fn end_run_block(&mut self) {
+        self.run_state =
+            RunState { exported: mem::take(&mut self.run_state.exported), ..RunState::default() };
     }
 
     /// Returns whether a line may be the password for which the last command prompts. This is asked before the line is
     /// taken for a comment or a command, because a password may begin with `#`, or look like an abbreviated command.
     fn may_be_password(&self, line: &str) -> bool {
-        self.script.passwords_due > 0
+        self.run_state.passwords_due > 0
             && !is_spaced_comment(line)
             && !line.trim().contains(' ')
             && !shell_line::is_for_shell(line)
@@ -70,24 +70,24 @@ impl Reader {
 
     /// Returns the step of a line that is neither a comment nor a password. Returns `None` if the line types nothing
     /// into a tool, as with `export`.
-    fn script_step(&mut self, index: usize, line: &str, source: Source) -> Option<Step> {
-        match script::read(line, self.turns.current) {
-            Ok(ScriptLine::Command { tool, typed, is_for_shell }) => {
+    fn run_line_step(&mut self, index: usize, line: &str, source: Source) -> Option<ParsedLine> {
+        match run_line::read(line, self.turns.current) {
+            Ok(RunLine::Command { tool, typed, is_for_shell }) => {
                 let continued = if is_for_shell { Continued::Shell } else { Continued::Prompt };
                 return Some(self.command_step(index, (tool, typed), continued, source));
             }
-            Ok(ScriptLine::Single { typed, prefix }) => {
+            Ok(RunLine::Single { typed, prefix }) => {
                 return Some(self.single_command_step(index, typed, prefix, source));
             }
-            Ok(ScriptLine::Input) => return Some(self.input_step(line, source)),
-            Ok(ScriptLine::Start(tool)) => self.turns.current = Some(tool),
-            Ok(ScriptLine::Export(assignments)) => {
-                assign(&mut self.script.exported, index, assignments);
+            Ok(RunLine::Input) => return Some(self.input_step(line, source)),
+            Ok(RunLine::Start(tool)) => self.turns.current = Some(tool),
+            Ok(RunLine::Export(assignments)) => {
+                assign(&mut self.run_state.exported, index, assignments);
                 // The step is blank, but keeps its source. So `#! run export …` is allowed only on a test cluster, like
                 // any other line that readers do not see.
-                self.set(index, Step { source, ..Step::new(LineKind::Blank, "") }, Role::Prose);
+                self.set(index, ParsedLine { source, ..ParsedLine::new(LineKind::Blank, "") }, Role::Prose);
             }
-            Ok(ScriptLine::Shell) => self.page.left_out.push((index + 1, LeftOut::ShellCommand)),
+            Ok(RunLine::Shell) => self.page.left_out.push((index + 1, LeftOut::ShellCommand)),
             Err(error) => self.fail(index, error),
         }
         None
@@ -99,13 +99,13 @@ impl Reader {
         (tool, typed): (Tool, &str),
         continued: Continued,
         source: Source,
-    ) -> Step {
+    ) -> ParsedLine {
         self.begin_command(index, tool, typed);
         self.continued = Some(continued);
-        self.script.command = Some(source);
-        typed.clone_into(&mut self.script.arguments);
-        self.script.passwords_due = if may_prompt(tool, typed) { MAX_PASSWORD_PROMPTS } else { 0 };
-        Step::new(LineKind::Command(tool), format!("{}{typed}", prompt_of(tool)))
+        self.run_state.command = Some(source);
+        typed.clone_into(&mut self.run_state.arguments);
+        self.run_state.passwords_due = if may_prompt(tool, typed) { MAX_PASSWORD_PROMPTS } else { 0 };
+        ParsedLine::new(LineKind::Command(tool), format!("{}{typed}", prompt_of(tool)))
     }
 
     /// Returns the step for a shell's call of `cloudhsm-cli`, such as `cloudhsm-cli user list`. `prefix` has the login
@@ -117,8 +117,8 @@ impl Reader {
         typed: &str,
         prefix: Vec<(&str, String)>,
         source: Source,
-    ) -> Step {
-        let mut variables = self.script.exported.clone();
+    ) -> ParsedLine {
+        let mut variables = self.run_state.exported.clone();
         assign(&mut variables, index, prefix);
         if variables.is_empty() {
             return self.command_step(index, (Tool::Cli, typed), Continued::Shell, source);
@@ -126,24 +126,24 @@ impl Reader {
         self.turns.end_turn();
         let step = self.command_step(index, (Tool::Cli, typed), Continued::Shell, source);
         self.turns.end_turn();
-        Step { variables, ..step }
+        ParsedLine { variables, ..step }
     }
 
     /// Returns the step of a line that is no command, and so can only answer a prompt. A line of several words is more
     /// likely a mistake than a password. So it may answer a prompt only if the last command has the same `source`.
-    fn input_step(&mut self, line: &str, source: Source) -> Step {
-        self.script.passwords_due = self.script.passwords_due.saturating_sub(1);
-        let may_answer = self.script.command == Some(source) || !line.trim().contains(char::is_whitespace);
-        Step::new(if may_answer { LineKind::Input } else { LineKind::Unrecognized }, line.trim())
+    fn input_step(&mut self, line: &str, source: Source) -> ParsedLine {
+        self.run_state.passwords_due = self.run_state.passwords_due.saturating_sub(1);
+        let may_answer = self.run_state.command == Some(source) || !line.trim().contains(char::is_whitespace);
+        ParsedLine::new(if may_answer { LineKind::Input } else { LineKind::Unrecognized }, line.trim())
     }
 
     /// Adds a continued line to a command that is written for a shell, and reports an error if `check` cannot run the
     /// result.
     fn continue_for_shell(&mut self, index: usize, line: &str) {
-        self.script.arguments = format!("{} {line}", self.script.arguments.trim_end_matches('\\'));
+        self.run_state.arguments = format!("{} {line}", self.run_state.arguments.trim_end_matches('\\'));
         if shell_line::needs_shell(line) {
             self.fail(index, FindingKind::NeedsShell);
-        } else if !line.ends_with('\\') && script::is_login(&self.script.arguments) {
+        } else if !line.ends_with('\\') && run_line::is_login(&self.run_state.arguments) {
             self.fail(index, FindingKind::OneShotLogin);
         }
     }

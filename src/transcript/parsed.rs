@@ -1,4 +1,4 @@
-//! What is known of a transcript or a Markdown page before it runs. Each line is a [`Step`], even a line of output, and
+//! What is known of a transcript or a Markdown page before it runs. Each line is a [`ParsedLine`], even a line of output, and
 //! the lines are divided into [`Turn`]s.
 
 use protocol::Secret;
@@ -13,7 +13,7 @@ use crate::testbed::{Directive, Site};
 /// A line of the file, as the player sees it. Use the methods to find out what the line types. They go by `kind`, and
 /// so never take a line of output for input, even if the line looks like input.
 #[derive(Clone)]
-pub(crate) struct Step {
+pub(crate) struct ParsedLine {
     /// The line with its prompt, but without the margin of its block, such as indentation or the `>` of a block quote.
     /// For a line of prose, the text is empty.
     pub(super) text: String,
@@ -41,7 +41,7 @@ pub(crate) enum Source {
     /// After its prompt, which must be the one that the tool shows.
     Prompted,
     /// In the block below `#! run`, which has no prompts and no output.
-    Script,
+    RunBlock,
     /// In `#! run COMMAND`, which readers do not see.
     Hidden,
 }
@@ -63,17 +63,17 @@ pub(crate) struct Turn {
 pub(crate) enum ClusterKind {
     Test,
     /// A cluster whose users and keys last.
-    Other,
+    Lasting,
 }
 
-impl Step {
+impl ParsedLine {
     pub(super) fn new(kind: LineKind, text: impl Into<String>) -> Self {
         Self { text: text.into(), kind, source: Source::Prompted, password: None, variables: Vec::new() }
     }
 
     /// Classifies the lines of a transcript.
     pub(super) fn of_lines<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<Self> {
-        let mut steps = Vec::new();
+        let mut parsed_lines = Vec::new();
         let mut expects_continuation = false;
         for line in lines {
             let continues = expects_continuation && line.starts_with(CONTINUATION_PROMPT.trim_end());
@@ -81,20 +81,20 @@ impl Step {
             // Blank lines, comments and directives may stand between a line that ends with a backslash and its
             // continuation.
             expects_continuation = is_continued(kind, line) || (expects_continuation && kind.is_lead());
-            steps.push(Self::new(kind, line));
+            parsed_lines.push(Self::new(kind, line));
         }
-        steps
+        parsed_lines
     }
 
     /// Classifies the lines of a tool's script, which has neither prompts nor output. A continued command is one step.
     pub(super) fn of_script(tool: Tool, script: &str) -> Vec<Self> {
-        let step = |line: &str| match LineKind::of(line) {
+        let parse = |line: &str| match LineKind::of(line) {
             kind @ (LineKind::Blank | LineKind::Directive) => Self::new(kind, line),
             _ if is_spaced_comment(line) => Self::new(LineKind::Comment, line),
             _ if Tool::intended(line).is_none() => Self::new(LineKind::Input, line),
             _ => Self::new(LineKind::Command(tool), format!("{}{line}", prompt_of(tool))),
         };
-        tool.whole_lines(script).map(|(_, line)| step(&line)).collect()
+        tool.whole_lines(script).map(|(_, line)| parse(&line)).collect()
     }
 
     /// Returns a command's prompt, and what was typed there.
@@ -116,11 +116,12 @@ impl Step {
     ) -> Option<(Tool, String)> {
         let (tool, typed) = self.command()?;
         let mut whole = typed.trim_end_matches('\\').to_owned();
-        for step in
-            below.into_iter().take_while(|step| step.kind == LineKind::Continuation || step.kind.is_lead())
+        for parsed in below
+            .into_iter()
+            .take_while(|parsed| parsed.kind == LineKind::Continuation || parsed.kind.is_lead())
         {
-            if step.kind == LineKind::Continuation {
-                whole.push_str(step.text.trim_start_matches('>').trim_end_matches('\\'));
+            if parsed.kind == LineKind::Continuation {
+                whole.push_str(parsed.text.trim_start_matches('>').trim_end_matches('\\'));
             }
         }
         Some((tool, whole))
