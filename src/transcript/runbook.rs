@@ -16,7 +16,7 @@ use super::password::{has_stars, masked_passwords};
 use super::play::player::PlayedAs;
 use super::play::sessions;
 use super::read::layout::Layout;
-use super::read::{conflict, turns};
+use super::read::{conflict, plain, turns};
 use super::{Playback, Player, Strictness};
 use crate::testbed::{Directive, Testbed};
 use files::Protection;
@@ -39,7 +39,7 @@ pub(crate) struct Prepared<'r> {
 
 impl Runbook {
     pub(crate) fn of_transcript(text: &str) -> Self {
-        let layout = Layout::of_transcript(text);
+        let layout = plain::read(text);
         Self { turns: turns::turns(&layout.transcript()), layout, page: None }
     }
 
@@ -167,7 +167,7 @@ impl Runbook {
             let (layout, ..) = markdown::read(updated);
             layout
         } else {
-            Layout::of_transcript(updated)
+            plain::read(updated)
         };
         Some(FindingKind::WouldLose.at(self.layout.first_loss(&updated)?))
     }

@@ -19,7 +19,7 @@ use crate::transcript::journal::{Entry, Journal, Mark};
 use crate::transcript::line::{AS_SCRIPT, directive};
 use crate::transcript::parsed::ParsedLine;
 use crate::transcript::password::pin_use;
-use crate::transcript::read::layout::Layout;
+use crate::transcript::read::plain;
 use crate::transcript::read::turns::{Section, sections, turns};
 use crate::transcript::{Playback, Player, Stage, Strictness};
 
@@ -29,7 +29,7 @@ use crate::transcript::{Playback, Player, Stage, Strictness};
 ///
 /// If a directive fails.
 pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Playback, String> {
-    let layout = Layout::of_transcript(transcript);
+    let layout = plain::read(transcript);
     let mut playback = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
     layout.apply_to_file(&mut playback, |_, line| line.to_owned());
     Ok(playback)

@@ -3,5 +3,6 @@
 
 pub(super) mod conflict;
 pub(super) mod layout;
+pub(super) mod plain;
 pub(super) mod saved_text;
 pub(super) mod turns;
