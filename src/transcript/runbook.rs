@@ -233,7 +233,7 @@ impl Prepared<'_> {
         player.evaluation.on_warning = on_warning;
         Protection::assume_directories(form.assumes_directories());
 
-        let mut playback = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
+        let mut bare = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);
                 *reason = self.values.hide(reason);
@@ -242,19 +242,18 @@ impl Prepared<'_> {
         })?;
 
         let Some(Page { captions, spellings, .. }) = page else {
-            layout.apply_to_file(&mut playback, |_, line| line.to_owned());
-            return Ok(playback);
+            return Ok(layout.apply_to_file(bare, |_, line| line.to_owned()));
         };
 
         // A caption is a line above a block's first prompt, and counts as output of the block above. A caption that was
         // not printed may really be a shell command, so give a hint.
-        let mut removed = removed_lines(1, &playback.changes).into_iter().map(|(number, _)| number);
+        let mut removed = removed_lines(1, &bare.changes).into_iter().map(|(number, _)| number);
         if let Some(number) = removed.find(|number| captions.binary_search(number).is_ok()) {
-            playback.findings.push(FindingKind::MayBeShell("output of the block above").at(number));
+            bare.findings.push(FindingKind::MayBeShell("output of the block above").at(number));
         }
         // In each new line of output, escape the text that the page would misread, and put the placeholders back in
         // place of their values, spelt as the page spells them.
-        layout.apply_to_file(&mut playback, |index, line| {
+        let mut playback = layout.apply_to_file(bare, |index, line| {
             spellings.own(self.values.write_back(index, &spellings.escaped(&markdown::escaped(line))))
         });
         self.conceal(&mut playback);

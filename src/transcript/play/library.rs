@@ -30,9 +30,8 @@ use crate::transcript::{Playback, Player, Stage, Strictness};
 /// If a directive fails.
 pub fn replay(transcript: &str, testbed: &Testbed) -> Result<Playback, String> {
     let layout = plain::read(transcript);
-    let mut playback = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
-    layout.apply_to_file(&mut playback, |_, line| line.to_owned());
-    Ok(playback)
+    let bare = replay_staged(&layout.transcript(), testbed, testbed, Strictness::AsSaved)?;
+    Ok(layout.apply_to_file(bare, |_, line| line.to_owned()))
 }
 
 /// Replays sessions that have no text around them, with a custom stage for the directives.

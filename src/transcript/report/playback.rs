@@ -61,34 +61,9 @@ impl Playback {
         let output_starts = Some(OutputStarts::of(&log.entries, &compared));
         let form = evaluation.form;
 
-        let mut unplayed = mem::take(&mut log.unplayed);
-        unplayed.extend(never_fired(&log));
-        let mut findings = mem::take(&mut log.findings);
-        findings.append(&mut evaluation.findings);
-        findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
-        findings.extend(activation_explanation(&log, form));
-        if !form.shows_excerpts() {
-            findings.extend(address_explanation(&log, &compared, &evaluation.hsms));
-            findings.extend(ellipsis_explanation(&log, &compared));
-        }
-
-        // A wildcard such as `[=kcv-1]` names a value. Choose the wildcards only after all comparisons, so that a new
-        // line can reuse the name that a later line has given to the same value.
-        let bindings = &evaluation.comparison.bindings;
-        let mut wildcards = Wildcards::new(bindings, &log.origins.stable());
-        let mut changes = Vec::new();
-        for (entry, compared) in log.entries.iter().zip(compared) {
-            if let Entry::Output(output) = entry {
-                for (number, text) in removed_lines(output.number, &compared) {
-                    unplayed.extend(command_without_prompt(number, text, output, form));
-                }
-                if let Some(command) = output.command.and_then(|index| log.commands.get(index)) {
-                    wildcards.begin(&unstable(&command.result, testbed));
-                }
-            }
-            changes.extend(stabilized(compared, &mut wildcards));
-        }
-        unplayed.sort_by_key(|line| line.number);
+        let findings = take_findings(&mut log, evaluation, &compared);
+        let unplayed = take_unplayed_lines(&mut log, &compared, form);
+        let changes = changes_with_wildcards(&log, compared, &evaluation.comparison.bindings, testbed);
 
         // Even without a command, a run may have checked something: a transcript its setup, or a Markdown page the
         // whole startup banner of a tool.
@@ -181,6 +156,58 @@ impl Playback {
         let regressions = self.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
         self.changes.iter().filter(is_lost).count() + self.unplayed.len() + regressions.count()
     }
+}
+
+/// Takes the findings out of the log and the evaluation, and adds those that concern the run as a whole. Here and below,
+/// `compared[i]` has the changes for `log.entries[i]`.
+fn take_findings(log: &mut Log, evaluation: &mut Evaluation, compared: &[Vec<Change>]) -> Vec<Finding> {
+    let mut findings = mem::take(&mut log.findings);
+    findings.append(&mut evaluation.findings);
+    findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
+    findings.extend(activation_explanation(log, evaluation.form));
+    if !evaluation.form.shows_excerpts() {
+        findings.extend(address_explanation(log, compared, &evaluation.hsms));
+        findings.extend(ellipsis_explanation(log, compared));
+    }
+    findings
+}
+
+/// Takes the unplayed lines out of the log, and adds those that are known only after the run: directives that had no
+/// effect, and commands that were read as output. The result is in the order of the file.
+fn take_unplayed_lines(log: &mut Log, compared: &[Vec<Change>], form: Form) -> Vec<UnplayedLine> {
+    let mut unplayed = mem::take(&mut log.unplayed);
+    unplayed.extend(never_fired(log));
+    for (entry, changes) in log.entries.iter().zip(compared) {
+        let Entry::Output(output) = entry else { continue };
+        for (number, text) in removed_lines(output.number, changes) {
+            unplayed.extend(command_without_prompt(number, text, output, form));
+        }
+    }
+    unplayed.sort_by_key(|line| line.number);
+    unplayed
+}
+
+/// Joins the changes of all entries. In the new lines, wildcards replace the values that may differ in the next run.
+///
+/// A wildcard such as `[=kcv-1]` names a value. Call this only after all comparisons, so that a new line can reuse the
+/// name that a later line has given to the same value.
+fn changes_with_wildcards(
+    log: &Log,
+    compared: Vec<Vec<Change>>,
+    bindings: &Bindings,
+    testbed: &Testbed,
+) -> Vec<Change> {
+    let mut wildcards = Wildcards::new(bindings, &log.origins.stable());
+    let mut all_changes = Vec::new();
+    for (entry, changes) in log.entries.iter().zip(compared) {
+        if let Entry::Output(output) = entry
+            && let Some(command) = output.command.and_then(|index| log.commands.get(index))
+        {
+            wildcards.begin(&unstable(&command.result, testbed));
+        }
+        all_changes.extend(stabilized(changes, &mut wildcards));
+    }
+    all_changes
 }
 
 /// A transcript that was saved on another cluster has that cluster's addresses, which an update would overwrite.

@@ -12,15 +12,15 @@ use crate::transcript::line::{LineKind, is_fence, resembles_input};
 use crate::transcript::read::layout::{Layout, Line, Role};
 
 impl Layout {
-    /// `played` is the result of playing [`transcript`](Self::transcript). Rewrites its text and its changes so that
-    /// they describe the whole file. `new_line` edits each added line, given the index of the file's line that it
-    /// precedes.
-    pub(crate) fn apply_to_file(&self, playback: &mut Playback, new_line: impl Fn(usize, &str) -> String) {
+    /// Takes the playback of the [bare transcript](Self::transcript), and returns the playback of the file, whose text
+    /// and changes include the prose and the margins. `new_line` edits each added line, given the index of the file's
+    /// line that it precedes.
+    pub(crate) fn apply_to_file(&self, bare: Playback, new_line: impl Fn(usize, &str) -> String) -> Playback {
         let ending = self.lines.first().map(|line| line.ending).filter(|ending| !ending.is_empty());
         let mut file = UpdatedFile { ending: ending.unwrap_or("\n"), ..UpdatedFile::default() };
         let mut lines = self.lines.iter();
 
-        for change in mem::take(&mut playback.changes) {
+        for change in bare.changes {
             match &change {
                 Change::Added(text) => {
                     let index = self.lines.len() - lines.len();
@@ -40,8 +40,7 @@ impl Layout {
             file.push(line, false);
         }
         file.flush(None);
-        playback.changes = file.changes;
-        playback.text = file.text;
+        Playback { text: file.text, changes: file.changes, ..bare }
     }
 
     /// Verifies that `updated` still has all the lines that the author wrote, and reads them in the same way. Returns
