@@ -370,7 +370,8 @@ impl Log {
     /// `number` on. If neither text exists, no entry is added.
     pub(super) fn close(&mut self, expected: String, number: usize) {
         let mut printed = mem::take(&mut self.printed);
-        if mem::take(&mut self.is_at_start) {
+        if self.is_at_start {
+            self.is_at_start = false;
             // Blank lines between two sessions belong to the author.
             printed = printed.trim_start_matches('\n').to_owned();
         }

@@ -99,14 +99,14 @@ impl LineKind {
     }
 
     /// Returns whether the line begins with `#`.
-    pub(super) fn is_remark(self) -> bool {
+    pub(super) fn is_comment_or_directive(self) -> bool {
         matches!(self, Self::Comment | Self::Directive)
     }
 
     /// Returns whether the line is blank, a comment or a directive. Only these lines can *lead* a session, that is,
     /// stand above its start.
-    pub(super) fn is_lead(self) -> bool {
-        self == Self::Blank || self.is_remark()
+    pub(super) fn is_blank_comment_or_directive(self) -> bool {
+        self == Self::Blank || self.is_comment_or_directive()
     }
 }
 
@@ -264,7 +264,7 @@ pub(super) fn is_fence(line: &str) -> bool {
 /// Returns whether a line that was read at this prompt begins a command, valid or not. Accepts `lsitUsers`; rejects
 /// `# listUsers`, and any line at the prompt of a continued command.
 pub(super) fn is_command_input(prompt: &str, typed: &str) -> bool {
-    prompt != CONTINUATION_PROMPT && !LineKind::of(typed).is_lead()
+    prompt != CONTINUATION_PROMPT && !LineKind::of(typed).is_blank_comment_or_directive()
 }
 
 /// Returns whether a line of a transcript is a valid command whose prompt is missing, indented or misspelt. Accepts

@@ -80,7 +80,8 @@ impl ParsedLine {
             let kind = if continues { LineKind::Continuation } else { LineKind::of(line) };
             // Blank lines, comments and directives may stand between a line that ends with a backslash and its
             // continuation.
-            expects_continuation = is_continued(kind, line) || (expects_continuation && kind.is_lead());
+            expects_continuation =
+                is_continued(kind, line) || (expects_continuation && kind.is_blank_comment_or_directive());
             parsed_lines.push(Self::new(kind, line));
         }
         parsed_lines
@@ -116,10 +117,9 @@ impl ParsedLine {
     ) -> Option<(Tool, String)> {
         let (tool, typed) = self.command()?;
         let mut whole = typed.trim_end_matches('\\').to_owned();
-        for parsed in below
-            .into_iter()
-            .take_while(|parsed| parsed.kind == LineKind::Continuation || parsed.kind.is_lead())
-        {
+        for parsed in below.into_iter().take_while(|parsed| {
+            parsed.kind == LineKind::Continuation || parsed.kind.is_blank_comment_or_directive()
+        }) {
             if parsed.kind == LineKind::Continuation {
                 whole.push_str(parsed.text.trim_start_matches('>').trim_end_matches('\\'));
             }

@@ -58,7 +58,7 @@ fn lines_with_passwords(script: &str) -> Vec<PasswordLine> {
         while let Some((index, line)) = lines.next() {
             // A login that takes its password from `CLOUDHSM_PIN` reads no password from the script.
             let uses_pin = pin == PinUse::ForLogin && cli::is_login_by_pin(&line);
-            if !uses_pin && !LineKind::of(&line).is_remark() && has_password(tool, &line) {
+            if !uses_pin && !LineKind::of(&line).is_comment_or_directive() && has_password(tool, &line) {
                 let next_line = lines.peek().map_or("", |(_, next)| next);
                 found.push(PasswordLine {
                     number: section.body_offset() + index + 1,
@@ -99,7 +99,8 @@ pub(super) fn pin_use(tool: Tool, parsed_lines: &[ParsedLine]) -> PinUse {
     };
     let has_answer_below = |at: usize| {
         let mut below = parsed_lines.iter().skip(at + 1);
-        let next = below.find(|parsed| parsed.kind != LineKind::Continuation && !parsed.kind.is_remark());
+        let next = below
+            .find(|parsed| parsed.kind != LineKind::Continuation && !parsed.kind.is_comment_or_directive());
         next.is_some_and(|next| next.kind == LineKind::Input || next.answer().is_some())
     };
     let mut logins =

@@ -131,7 +131,7 @@ impl Runbook {
     /// Reports a page's first lost step, such as a valid command that does not run, if a deletion follows. The deletion
     /// may rely on that step, for example on the export of the key.
     pub(crate) fn deletion_below_lost_step(&self) -> Option<Finding> {
-        let (lost, gap) = self.page.as_ref()?.first_lost?;
+        let (lost, gap) = self.page.as_ref()?.unsafe_below?;
         let line = self.deletions().find(|line| *line > lost)?;
         Some(FindingKind::DeletionBelowLostStep { gap, line }.at(lost))
     }

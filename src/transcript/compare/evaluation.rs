@@ -118,7 +118,7 @@ impl Evaluation {
         // group has the pieces of one command, or of a tool's banner.
         for group in outputs.chunk_by(|(_, one), (_, other)| one.command == other.command) {
             let command_index = group.first().and_then(|(_, output)| output.command);
-            self.judge_silent(log, command_index.unwrap_or_default());
+            self.judge_commands_without_output(log, command_index.unwrap_or_default());
             let command = command_index.and_then(|index| log.commands.get(index));
             let outputs: Vec<&Output> = group.iter().map(|(_, output)| *output).collect();
             let mut differs = false;
@@ -150,7 +150,7 @@ impl Evaluation {
             }
         }
 
-        self.judge_silent(log, log.commands.len());
+        self.judge_commands_without_output(log, log.commands.len());
     }
 
     /// Records that a piece of output differs, with the warnings and hints that the difference calls for.
@@ -176,7 +176,7 @@ impl Evaluation {
 
     /// Judges the commands before the index `end` that are not judged yet. Those have neither printed nor expected
     /// anything.
-    fn judge_silent(&mut self, log: &Log, end: usize) {
+    fn judge_commands_without_output(&mut self, log: &Log, end: usize) {
         for command in log.commands.get(self.judged..end).unwrap_or_default() {
             self.judge(command, &[], false);
         }
@@ -219,9 +219,10 @@ impl Evaluation {
     /// and where the page shows no output. But a command at a prompt that has failed may not omit its output, if the
     /// page then would not show the failure.
     fn omits_output(&mut self, command: &Command, output: &Output, omissions: Omissions) -> bool {
-        if !command.result.outcome.is_success() || !command.is_help() {
-            return shows_nothing(&output.expected)
-                && (omissions != Omissions::None || command.source != Source::Prompted);
+        let has_printed_help = command.result.outcome.is_success() && command.is_help();
+        if !has_printed_help {
+            let must_show_failure = omissions == Omissions::None && command.source == Source::Prompted;
+            return shows_nothing(&output.expected) && !must_show_failure;
         }
         // AWS's tools word their help differently, so help is not compared. But a command without its prompt among
         // those lines must still be reported.

@@ -12,7 +12,7 @@ use super::word_set::WordSet;
 pub(crate) const SHORTHAND: &str = "[caution]\n";
 
 /// The [`key`](Part::key) of every caution banner. No line has this key, because it has two line feeds.
-const BANNER_KEY: &str = "\n\n";
+const CAUTION_KEY: &str = "\n\n";
 
 /// The caution banner, including its trailing spaces and the blank line after it. This deliberately repeats the
 /// console's text and does not import it, so that an exact comparison notices a change to that text.
@@ -27,7 +27,7 @@ ensure this operation is executed on all nodes in the cluster.  \n\
 ";
 
 /// The most lines that the banner has in any build of the console, even with a blank line after each.
-const LONGEST_BANNER: usize = 16;
+const LONGEST_CAUTION: usize = 16;
 
 /// The prefixes of the messages that a terminal shows among a session's output, and that a copied session may therefore
 /// have. They come from standard error, or are about pasted input.
@@ -63,7 +63,7 @@ pub(crate) fn words(line: &str) -> String {
 /// Splits the text that a file expects. There, the line [`SHORTHAND`] counts as the banner.
 pub(super) fn expected_parts(text: &str, strictness: Strictness) -> Vec<Part<'_>> {
     let mut parts = printed_parts(text, strictness);
-    parts.iter_mut().filter(|part| part.is_shorthand()).for_each(|part| part.key = BANNER_KEY.into());
+    parts.iter_mut().filter(|part| part.is_shorthand()).for_each(|part| part.key = CAUTION_KEY.into());
     parts
 }
 
@@ -72,8 +72,8 @@ pub(super) fn printed_parts(text: &str, strictness: Strictness) -> Vec<Part<'_>>
     let mut parts = Vec::new();
     let mut rest = text;
     while let Some(line) = rest.split_inclusive('\n').next() {
-        let (length, key) = match (banner_length(rest, strictness), strictness) {
-            (Some(length), _) => (length, Cow::Borrowed(BANNER_KEY)),
+        let (length, key) = match (caution_length(rest, strictness), strictness) {
+            (Some(length), _) => (length, Cow::Borrowed(CAUTION_KEY)),
             (None, Strictness::Exact) => (line.len(), Cow::Borrowed(line)),
             (None, Strictness::AsSaved) => {
                 (line.len(), Cow::Owned(words(without_release(line).as_deref().unwrap_or(line))))
@@ -89,7 +89,7 @@ pub(super) fn printed_parts(text: &str, strictness: Strictness) -> Vec<Part<'_>>
 impl Part<'_> {
     /// Returns whether the printed part is this expected one, with some text for each wildcard.
     pub(crate) fn matches(&self, printed: &Part<'_>, bindings: &mut Bindings) -> bool {
-        if self.is_banner() || printed.is_banner() {
+        if self.is_caution() || printed.is_caution() {
             // A tool may print the very text `[caution]`, as part of a key's label. So equal texts match too.
             return self.key == printed.key || self.text == printed.text;
         }
@@ -98,8 +98,8 @@ impl Part<'_> {
             || bindings.matches(&self.key, &printed.key)
     }
 
-    pub(super) fn is_banner(&self) -> bool {
-        self.key == BANNER_KEY
+    pub(super) fn is_caution(&self) -> bool {
+        self.key == CAUTION_KEY
     }
 
     pub(super) fn is_shorthand(&self) -> bool {
@@ -118,7 +118,7 @@ impl Part<'_> {
 }
 
 /// Returns the length in bytes of the caution banner that the text begins with, or `None` if it begins with none.
-fn banner_length(text: &str, strictness: Strictness) -> Option<usize> {
+fn caution_length(text: &str, strictness: Strictness) -> Option<usize> {
     if !text.trim_start_matches([' ', '\t']).starts_with('*') {
         return None;
     }
@@ -135,9 +135,13 @@ fn banner_length(text: &str, strictness: Strictness) -> Option<usize> {
     let is_frame =
         |line: &str, title: &str| line.contains("***") && line.trim().trim_matches('*').trim() == title;
     let mut length = lines.next().filter(|line| is_frame(line, "CAUTION"))?.len();
-    lines.by_ref().take(LONGEST_BANNER).find(|line| {
+    for _ in 0..LONGEST_CAUTION {
+        let line = lines.next()?;
         length = length.saturating_add(line.len());
-        is_frame(line, "")
-    })?;
-    Some(length.saturating_add(lines.next().filter(|line| line.trim().is_empty()).map_or(0, str::len)))
+        if is_frame(line, "") {
+            let blank_below = lines.next().filter(|line| line.trim().is_empty());
+            return Some(length.saturating_add(blank_below.map_or(0, str::len)));
+        }
+    }
+    None
 }

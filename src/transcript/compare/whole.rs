@@ -34,7 +34,7 @@ pub(crate) enum Change {
     Added(String),
     /// A new line that is not output: a missing `...`, or a comment that stood inside a command's output and now goes
     /// below it.
-    Moved(String),
+    AddedNonOutput(String),
     /// A caution banner that was printed but not expected, in a transcript that uses the shorthand.
     AddedShorthand,
 }
@@ -89,7 +89,7 @@ pub(crate) fn new_text(changes: &[Change]) -> String {
     let mut text = String::new();
     for change in changes {
         let lines = match change {
-            Change::Same(lines) | Change::Added(lines) | Change::Moved(lines) => lines,
+            Change::Same(lines) | Change::Added(lines) | Change::AddedNonOutput(lines) => lines,
             Change::AddedShorthand => SHORTHAND,
             Change::Removed(_) => continue,
         };
@@ -176,7 +176,7 @@ impl Comparison {
 
     /// Returns the change that adds a printed part.
     pub(super) fn addition(&self, part: &Part<'_>) -> Change {
-        if self.abbreviates && part.is_banner() {
+        if self.abbreviates && part.is_caution() {
             Change::AddedShorthand
         } else {
             Change::Added(part.text.to_owned())

@@ -132,7 +132,8 @@ impl Reader {
             kind = LineKind::Shell;
         }
         // Below `#! output`, the block's first line of input or output continues the block above.
-        let continues_above = block.mode == Mode::Output && block.is_at_start && !kind.is_lead();
+        let continues_above =
+            block.mode == Mode::Output && block.is_at_start && !kind.is_blank_comment_or_directive();
         let margin = block.margin.clone();
         let role = if continues_above { Role::Sequel { margin } } else { Role::Session { margin } };
 
@@ -148,7 +149,7 @@ impl Reader {
                 return self.report_stray(index, line, Place::Code);
             }
             LineKind::Command(tool) => {
-                self.run_state.command = None;
+                self.run_state.command_source = None;
                 self.begin_command(index, tool, command(&text).map_or("", |(_, typed)| typed));
             }
             LineKind::Answer if is_open_confirmation(&text) => kind = LineKind::Unanswered,

@@ -80,7 +80,7 @@ pub(super) fn elements(file: &[&str]) -> Vec<Element> {
         if let Some(finding) = stray::find(line, Place::Yaml) {
             elements.push(Element::Strays(
                 index,
-                vec![Stray { index, finding: Some(stray::graded(line, finding)) }],
+                vec![Stray { index, finding: Some(stray::softened_unless_certain(line, finding)) }],
             ));
         } else if is_unread_directive(line) {
             elements.push(Element::UnreadDirective(index));
@@ -123,7 +123,8 @@ impl<'t> Region<'t> {
         let may_nest = depth < MAX_DEPTH;
         let mut elements = Vec::new();
         let mut outer = self.spans.clone();
-        for (header, body) in if may_nest { self.notes() } else { Vec::new() } {
+        let notes = if may_nest { self.notes() } else { Vec::new() };
+        for (header, body) in notes {
             if self.is_indented_session(body.clone()) {
                 continue;
             }

@@ -52,7 +52,7 @@ impl Reader {
 
             let number = indices.start + 1;
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
-                self.page.note_lost(number, Gap::OTHER_CLUSTER);
+                self.page.note_unsafe_below(number, Gap::OTHER_CLUSTER);
             }
             // A line that is not played has `Source::RunBlock` only if it stands below `#! run`, and exports or unsets
             // the login variables of `cloudhsm-cli`.
@@ -74,9 +74,9 @@ impl Reader {
 impl Page {
     /// Records that no deletion below the line with this number is safe. Only the topmost line is kept. The numbers are
     /// compared, because the lines of a block are not reported from top to bottom.
-    pub(super) fn note_lost(&mut self, number: usize, gap: Gap) {
-        if self.first_lost.is_none_or(|(first, _)| number < first) {
-            self.first_lost = Some((number, gap));
+    pub(super) fn note_unsafe_below(&mut self, number: usize, gap: Gap) {
+        if self.unsafe_below.is_none_or(|(first, _)| number < first) {
+            self.unsafe_below = Some((number, gap));
         }
     }
 
@@ -94,7 +94,7 @@ impl Page {
             earlier.is_some() && named.is_some() && !directories(old).eq(directories(new))
         };
         if self.starts.iter().any(differs) {
-            self.note_lost(number, Gap::OTHER_CLUSTER);
+            self.note_unsafe_below(number, Gap::OTHER_CLUSTER);
         } else if !self.starts.contains(&(tool, named.clone())) {
             self.starts.push((tool, named));
         }

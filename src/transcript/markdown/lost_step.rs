@@ -43,7 +43,7 @@ impl Reader {
             .get(index)
             .is_some_and(|line| is_command_in_any_form(&line.saved.replace('`', ""), Place::Prose))
         {
-            self.page.note_lost(index + 1, Gap::IN_PROSE);
+            self.page.note_unsafe_below(index + 1, Gap::IN_PROSE);
         }
     }
 
@@ -58,7 +58,7 @@ impl Reader {
             self.page.left_out.push((index + 1, LeftOut::Step));
         }
         self.page.warnings.push(FindingKind::LostStep(gap).at(index + 1));
-        self.page.note_lost(index + 1, gap);
+        self.page.note_unsafe_below(index + 1, gap);
         self.last_lost = Some(index);
     }
 }
@@ -153,7 +153,9 @@ fn is_valid_command(text: &str) -> bool {
 fn is_single_command(line: &str) -> bool {
     let mut rest = line;
     while let Some((word, arguments)) = rest.trim_start().split_once(char::is_whitespace) {
-        match tool_of_program(word.rsplit('(').next().unwrap_or(word)) {
+        // The name may follow a parenthesis, as in `USERS=$(cloudhsm-cli user list)`.
+        let program = word.rsplit('(').next().unwrap_or(word);
+        match tool_of_program(program) {
             Some(Tool::Cli) => return accepts_with_samples(Tool::Cli, before_operator(arguments)),
             Some(Tool::Keys) => return arguments.trim_start().starts_with("singlecmd "),
             Some(Tool::Console) => return arguments.split_whitespace().any(|word| word == "-c"),

@@ -59,7 +59,7 @@ pub(crate) struct Page {
     /// The number of the first line that makes every deletion below it unsafe, and the reason. An example is a valid
     /// command that does not run, which may be the export of the key. On a cluster that keeps its changes, `check`
     /// refuses a page that deletes a key or a user below this line.
-    pub(super) first_lost: Option<(usize, Gap)>,
+    pub(super) unsafe_below: Option<(usize, Gap)>,
     /// The other code that is left out although no `#! skip` or `#! shell` says so, with the number of its first line.
     /// On a cluster that keeps its changes, a gap above a deletion gets a warning.
     pub(super) gaps: Vec<(usize, Gap)>,

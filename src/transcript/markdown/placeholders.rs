@@ -70,9 +70,9 @@ struct Hidden {
 /// Where the values come from.
 struct Sources<'a> {
     /// The arguments of `--var`, by variable.
-    given: HashMap<String, &'a str>,
+    from_arguments: HashMap<String, &'a str>,
     /// The page's own values from `#! var`, by variable, from top to bottom. Only a test cluster uses them.
-    stated: HashMap<String, Vec<&'a Assignment>>,
+    from_page: HashMap<String, Vec<&'a Assignment>>,
     cluster: ClusterKind,
 }
 
@@ -81,8 +81,8 @@ impl Sources<'_> {
     /// value. A `#! var` holds until the next `#! var` for the same variable.
     fn value(&self, placeholder: &str, index: usize) -> Option<(String, Range<usize>)> {
         let variable = variable(placeholder);
-        let given = self.given.get(&variable).map(|value| (*value).to_owned());
-        if let Some(value) = given.or_else(|| env::var(&variable).ok())
+        let from_arguments = self.from_arguments.get(&variable).map(|value| (*value).to_owned());
+        if let Some(value) = from_arguments.or_else(|| env::var(&variable).ok())
             && !value.trim().is_empty()
         {
             return Some((value, 0..usize::MAX));
@@ -90,10 +90,13 @@ impl Sources<'_> {
         if self.cluster != ClusterKind::Test {
             return None;
         }
-        let stated = self.stated.get(&variable)?;
-        let next = stated.partition_point(|it| it.index < index);
-        let current = stated.get(next.checked_sub(1)?)?;
-        Some((current.value.clone(), current.index..stated.get(next).map_or(usize::MAX, |next| next.index)))
+        let from_page = self.from_page.get(&variable)?;
+        let next = from_page.partition_point(|it| it.index < index);
+        let current = from_page.get(next.checked_sub(1)?)?;
+        Some((
+            current.value.clone(),
+            current.index..from_page.get(next).map_or(usize::MAX, |next| next.index),
+        ))
     }
 }
 
@@ -103,16 +106,16 @@ impl Values {
     /// are `stated`.
     pub(crate) fn fill(
         layout: &mut Layout,
-        stated: &[Assignment],
-        given: &[String],
+        from_page: &[Assignment],
+        from_arguments: &[String],
         cluster: ClusterKind,
         errors: &mut Vec<Finding>,
     ) -> Self {
-        let given = given.iter().filter_map(|argument| argument.split_once('='));
-        let given = given.map(|(name, value)| (variable(name), value)).collect();
-        let mut sources = Sources { given, stated: HashMap::new(), cluster };
-        for it in stated {
-            sources.stated.entry(variable(&it.name)).or_default().push(it);
+        let from_arguments = from_arguments.iter().filter_map(|argument| argument.split_once('='));
+        let from_arguments = from_arguments.map(|(name, value)| (variable(name), value)).collect();
+        let mut sources = Sources { from_arguments, from_page: HashMap::new(), cluster };
+        for it in from_page {
+            sources.from_page.entry(variable(&it.name)).or_default().push(it);
         }
 
         let mut values = Self::default();
@@ -131,7 +134,7 @@ impl Values {
         {
             line.parsed.text = replaced(&line.parsed.text, |placeholder, _| {
                 let is_used = values.variables.contains(&variable(placeholder))
-                    || sources.stated.contains_key(&variable(placeholder));
+                    || sources.from_page.contains_key(&variable(placeholder));
                 let (value, _) = sources.value(placeholder, index)?;
                 is_used.then(|| literal(&value))
             });
@@ -183,7 +186,7 @@ impl Values {
         &mut self,
         index: usize,
         text: &str,
-        above: Option<&str>,
+        earlier_cli_lines: Option<&str>,
         sources: &Sources<'_>,
         errors: &mut Vec<Finding>,
     ) -> String {
@@ -211,8 +214,10 @@ impl Values {
                 errors.push(FindingKind::LineBreak(name).at(index + 1));
             }
 
-            let text = match above {
-                Some(above) => quoted(&value, &format!("{above}{}", before.trim_start_matches('>'))),
+            let text = match earlier_cli_lines {
+                Some(earlier_cli_lines) => {
+                    quoted(&value, &format!("{earlier_cli_lines}{}", before.trim_start_matches('>')))
+                }
                 None => value.clone(),
             };
             self.hide_value(&text, placeholder, lines.clone());
@@ -343,11 +348,11 @@ fn variable(name: &str) -> String {
 }
 
 /// Warns of each `#! var` whose name is in no placeholder of the page, and so is probably misspelt.
-pub(super) fn unused_variables(stated: &[Assignment], layout: &Layout) -> Vec<Finding> {
+pub(super) fn unused_variables(from_page: &[Assignment], layout: &Layout) -> Vec<Finding> {
     let lines = layout.lines.iter().map(|line| line.saved.as_str());
     let names = lines.flat_map(|line| placeholders(line).filter_map(|range| line.get(range)));
     let used: HashSet<String> = names.chain([PASSWORD]).map(variable).collect();
-    let unused = stated.iter().filter(|it| !used.contains(&variable(&it.name)));
+    let unused = from_page.iter().filter(|it| !used.contains(&variable(&it.name)));
     let shown = |name: &str| if name.starts_with(MARKS) { name.to_owned() } else { format!("<{name}>") };
     unused.map(|it| FindingKind::UnusedVariable(shown(&it.name)).at(it.index + 1)).collect()
 }

@@ -145,8 +145,8 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
 
     // A line of `#! run` that is no command and answers no prompt is usually reported while its session is played. If
     // the page has no session, the line must be reported here.
-    if let Some(index) =
-        layout.lines.iter().position(|line| !page.has_session && line.parsed.kind.is_run_input())
+    if !page.has_session
+        && let Some(index) = layout.lines.iter().position(|line| line.parsed.kind.is_run_input())
     {
         let unused =
             FindingKind::Unplayed { reason: UnplayedReason::NotPlayed, line: UNUSED_INPUT.to_owned() };
@@ -189,7 +189,9 @@ impl Reader {
             Element::ClusterComment(_) => self.page.has_cluster_comment = true,
             Element::Directive(index, line) => {
                 self.page.has_hidden_directive = true;
-                if self.last_directive.replace(index) == Some(index) {
+                let is_second_in_line = self.last_directive == Some(index);
+                self.last_directive = Some(index);
+                if is_second_in_line {
                     self.fail(index, FindingKind::Crowded);
                 }
                 self.read_directive(index, &line, Role::Hidden);
@@ -352,9 +354,10 @@ impl Reader {
     fn leave_out(&mut self, block: &CodeBlock) {
         let language = block.language().map(str::to_owned);
         self.page.left_out.push((block.start + 1, LeftOut::Block(language)));
-        // An indented block that is doubtful is the body of a note, and so is prose. It is no gap, because `#! skip`
-        // passes over prose, and the author could not mark it.
-        if !self.gaps_in(block).is_empty() && (block.info.is_some() || !block.may_be_prose) {
+        // The indented body of a note, such as `!!! warning`, is prose. It is no gap, because `#! skip` passes over
+        // prose, and so the author could not silence the warning.
+        let is_note_body = block.info.is_none() && block.may_be_prose;
+        if !self.gaps_in(block).is_empty() && !is_note_body {
             self.page.gaps.push((block.start + 1, Gap::BLOCK));
         }
         for (span, line) in block.lines.iter().zip(block.text.lines()) {
@@ -367,9 +370,10 @@ impl Reader {
         }
         // If the command above shows no output, and this block looks like output, the author has probably forgotten
         // `#! output`.
-        if std::mem::take(&mut self.lacks_output) && OUTPUT_PHRASES.iter().any(|it| block.text.contains(it)) {
+        if self.lacks_output && OUTPUT_PHRASES.iter().any(|it| block.text.contains(it)) {
             self.page.warnings.push(FindingKind::UncomparedOutput.at(block.start + 1));
         }
+        self.lacks_output = false;
     }
 
     pub(super) fn set(&mut self, index: usize, parsed: ParsedLine, role: Role) {
@@ -413,11 +417,13 @@ fn has_prompt_or_run(element: &Element) -> bool {
 fn begins_anew(block: &CodeBlock) -> bool {
     let mut lines = block.text.lines().map(str::trim);
     // Blank lines, comments and directives other than `#! file` may stand above the line that decides.
-    lines.find(|line| !LineKind::of(line).is_lead() || Directive::is_file(line)).is_some_and(|line| {
-        matches!(LineKind::of(line), LineKind::Command(_) | LineKind::Directive | LineKind::Shell)
-            || banner::is_opening(line)
-            || shell_line::is_for_shell(line)
-    })
+    lines
+        .find(|line| !LineKind::of(line).is_blank_comment_or_directive() || Directive::is_file(line))
+        .is_some_and(|line| {
+            matches!(LineKind::of(line), LineKind::Command(_) | LineKind::Directive | LineKind::Shell)
+                || banner::is_opening(line)
+                || shell_line::is_for_shell(line)
+        })
 }
 
 /// Returns whether a line of the block begins with a tool's prompt, whatever follows. Accepts `aws-cloudhsm>lsitUsers`;

@@ -102,7 +102,7 @@ impl Reader {
     ) -> ParsedLine {
         self.begin_command(index, tool, typed);
         self.continued = Some(continued);
-        self.run_state.command = Some(source);
+        self.run_state.command_source = Some(source);
         typed.clone_into(&mut self.run_state.arguments);
         self.run_state.passwords_due = if may_prompt(tool, typed) { MAX_PASSWORD_PROMPTS } else { 0 };
         ParsedLine::new(LineKind::Command(tool), format!("{}{typed}", prompt_of(tool)))
@@ -133,7 +133,8 @@ impl Reader {
     /// likely a mistake than a password. So it may answer a prompt only if the last command has the same `source`.
     fn input_step(&mut self, line: &str, source: Source) -> ParsedLine {
         self.run_state.passwords_due = self.run_state.passwords_due.saturating_sub(1);
-        let may_answer = self.run_state.command == Some(source) || !line.trim().contains(char::is_whitespace);
+        let may_answer =
+            self.run_state.command_source == Some(source) || !line.trim().contains(char::is_whitespace);
         ParsedLine::new(if may_answer { LineKind::Input } else { LineKind::Unrecognized }, line.trim())
     }
 

@@ -50,7 +50,7 @@ pub(super) struct RunState {
     pub(super) exported: Vec<Assignment>,
     /// Whether the last command came from a block below `#! run`, or from `#! run COMMAND`. This is `None` after the
     /// end of a block, and after a command in a block that is read by its prompts.
-    pub(super) command: Option<Source>,
+    pub(super) command_source: Option<Source>,
 }
 
 /// Reads a line that is no comment. If several tools accept the line, the `current` tool gets it.

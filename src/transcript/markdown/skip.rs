@@ -26,7 +26,7 @@ impl Reader {
         }
         if self.is_skip_distant {
             self.page.warnings.push(FindingKind::DistantSkip(element.start() + 1).at(index + 1));
-            self.page.note_lost(index + 1, Gap::DISTANT_SKIP);
+            self.page.note_unsafe_below(index + 1, Gap::DISTANT_SKIP);
         }
         self.pending = None;
         self.leave_out_skipped(element.start());

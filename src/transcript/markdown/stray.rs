@@ -54,7 +54,7 @@ pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
 /// Turns the error for a line of prose into a warning, unless the line is certainly a step. Sentences and menus can
 /// begin like a prompt, but do not go on with a whole valid command. `Command:` is so common in prose that it always
 /// gets only the warning.
-pub(super) fn graded(line: &str, error: FindingKind) -> FindingKind {
+pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> FindingKind {
     let line = without_markers(line);
     let is_whole = |text: &str| {
         let Some((prompt, typed)) = command(text.trim_end().trim_end_matches('.')) else { return false };

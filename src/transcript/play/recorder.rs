@@ -105,7 +105,7 @@ impl<'a> Recorder<'a> {
             if self.has_ended && kind == LineKind::Directive && !Directive::is_file(line) {
                 self.journal.log().keep(line);
                 self.journal.log().not_played(number, redacted(line));
-            } else if kind.is_remark() {
+            } else if kind.is_comment_or_directive() {
                 self.journal.comment(number, line, self.stage);
             } else if !line.is_empty() && !self.tool.is_answer()(line) {
                 self.journal.log().not_played(number, without_secrets(self.tool, line));

@@ -46,14 +46,14 @@ impl SavedText {
     /// Returns the lines that are not expected output, with their numbers.
     pub fn input_lines(&self) -> impl Iterator<Item = (usize, &str)> {
         let has_output = self.kind() == Kind::Transcript;
-        let is_input = |kind: LineKind| kind.is_typed() || kind.is_remark();
+        let is_input = |kind: LineKind| kind.is_typed() || kind.is_comment_or_directive();
         (1..).zip(self.text.lines()).filter(move |(_, line)| !has_output || is_input(LineKind::of(line)))
     }
 
     /// Returns the kind of the text.
     #[must_use]
     pub fn kind(&self) -> Kind {
-        let has_content = |line: &str| !LineKind::of(line).is_lead();
+        let has_content = |line: &str| !LineKind::of(line).is_blank_comment_or_directive();
         let mut lines = self.text.lines().filter(|line| has_content(line));
         let (_, first) =
             Tool::Cli.whole_lines(&self.text).find(|(_, line)| has_content(line)).unwrap_or_default();

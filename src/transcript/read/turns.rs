@@ -22,7 +22,7 @@ pub(crate) struct Section<'a> {
 /// Splits a transcript or a script into sessions. If no directive names a session's tool, its prompts or its commands
 /// identify the tool.
 pub(crate) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
-    let is_lead = |line: &&str| LineKind::of(line).is_lead();
+    let is_lead = |line: &&str| LineKind::of(line).is_blank_comment_or_directive();
     // A section does not start at its directive, such as `#! tool`, but at the first of the comments, directives and
     // blank lines around that directive.
     let mut starts = vec![0];

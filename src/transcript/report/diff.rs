@@ -141,7 +141,7 @@ fn lines<'c>(changes: &'c [Change], starts: Option<&OutputStarts>) -> Vec<DiffLi
         let (tag, text) = match change {
             Change::Same(text) => (ChangeTag::Equal, text.as_str()),
             Change::Removed(text) => (ChangeTag::Delete, text.as_str()),
-            Change::Added(text) | Change::Moved(text) => (ChangeTag::Insert, text.as_str()),
+            Change::Added(text) | Change::AddedNonOutput(text) => (ChangeTag::Insert, text.as_str()),
             Change::AddedShorthand => (ChangeTag::Insert, SHORTHAND),
         };
         for text in text.split_inclusive('\n') {

@@ -258,7 +258,7 @@ fn stabilized(changes: Vec<Change>, wildcards: &mut Wildcards) -> Vec<Change> {
             Change::Added(text.split_inclusive('\n').map(|line| wildcards.expected(line)).collect())
         }
         Change::Removed(line) if LineKind::of(&line) == LineKind::Comment => {
-            comments.push(Change::Moved(line.clone()));
+            comments.push(Change::AddedNonOutput(line.clone()));
             Change::Removed(line)
         }
         other => other,

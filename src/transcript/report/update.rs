@@ -26,7 +26,7 @@ impl Layout {
                     let index = self.lines.len() - lines.len();
                     file.added.extend(text.lines().map(|line| new_line(index, line)));
                 }
-                Change::Moved(comment) => file.added.push(comment.trim_end_matches('\n').to_owned()),
+                Change::AddedNonOutput(comment) => file.added.push(comment.trim_end_matches('\n').to_owned()),
                 Change::AddedShorthand => file.added.push(SHORTHAND.trim_end().to_owned()),
                 Change::Same(text) | Change::Removed(text) => {
                     for line in lines.by_ref().take(text.lines().count()) {
@@ -147,7 +147,9 @@ impl<'l> UpdatedFile<'l> {
         if let Some(margin) = self.margin {
             // A blank line at the end of an indented block would be outside it.
             let ends_indented_block = !self.prose.is_empty() && !margin.is_empty();
-            while self.added.pop_if(|line| ends_indented_block && line.trim().is_empty()).is_some() {}
+            while ends_indented_block && self.added.last().is_some_and(|line| line.trim().is_empty()) {
+                self.added.pop();
+            }
             self.write_added(margin);
         }
         for line in mem::take(&mut self.prose) {

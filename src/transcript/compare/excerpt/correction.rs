@@ -210,9 +210,9 @@ fn with_blank_lines<'a>(
         if parts.peek().is_none() {
             break;
         }
-        if parts.next_if(|next| std::ptr::eq(*next, part)).is_some()
-            || (part.is_optional() && !found.is_empty())
-        {
+        let is_selected = parts.next_if(|next| std::ptr::eq(*next, part)).is_some();
+        let is_blank_between = part.is_optional() && !found.is_empty();
+        if is_selected || is_blank_between {
             found.push(part);
         }
     }

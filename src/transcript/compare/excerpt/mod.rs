@@ -135,14 +135,14 @@ impl Excerpt<'_> {
         self.omit_success_lines(&mut alignment);
 
         let mut findings = Vec::new();
-        // The excerpt does not fit, but perhaps it only lacks a `...` at its end. `Marked` is the rule for a command
-        // that has failed. There, suggest a `...` only if a shown line names the failure, because the `...` would
-        // otherwise hide the failure.
-        let may_end_early = self.omissions != Omissions::Marked || shows_failure(self.expected, "");
-        if self.omissions != Omissions::None
-            && may_end_early
-            && alignment.is_beginning(&mut comparison.bindings)
-        {
+        // The excerpt does not fit, but perhaps it only lacks a `...` at its end.
+        let may_end_early = match self.omissions {
+            Omissions::None => false,
+            // The command has failed. Unless a shown line says so, a final `...` would hide the failure.
+            Omissions::Marked => shows_failure(self.expected, ""),
+            Omissions::Beginning | Omissions::SuccessLines => true,
+        };
+        if may_end_early && alignment.fits_with_final_ellipsis(&mut comparison.bindings) {
             let lines: Vec<&str> = self.expected.split_inclusive('\n').collect();
             let (shown, trailing_blanks) = lines.split_at(self.expected.trim_end().lines().count());
             let last = shown.len().saturating_sub(1);
@@ -153,7 +153,7 @@ impl Excerpt<'_> {
                 && !alignment.needs_only_additions(&mut comparison.bindings)
             {
                 findings.push((last, FindingKind::Incomplete));
-                let ellipsis = vec![Change::Moved("...\n".to_owned())];
+                let ellipsis = vec![Change::AddedNonOutput("...\n".to_owned())];
                 return (
                     [unchanged(&shown.concat()), ellipsis, unchanged(&trailing_blanks.concat())].concat(),
                     findings,
@@ -200,8 +200,9 @@ impl Excerpt<'_> {
             compared.map(|part| line(part, self.omissions != Omissions::None && is_ellipsis(part.text))),
         );
         // The caution banner is compared only if the page shows it.
-        let has_caution = expected.iter().any(Part::is_banner);
-        let printed = printed.iter().filter(|part| !part.is_optional() && (has_caution || !part.is_banner()));
+        let has_caution = expected.iter().any(Part::is_caution);
+        let printed =
+            printed.iter().filter(|part| !part.is_optional() && (has_caution || !part.is_caution()));
         let first = shown.iter().position(|line| line.is_ellipsis).unwrap_or_default();
         let end = shown.iter().rposition(|line| line.is_ellipsis).map_or(0, |last| last + 1);
         Alignment { shown, printed: printed.collect(), variations, floating: first..end }
@@ -239,7 +240,8 @@ impl Alignment<'_> {
     fn fits(&self, bindings: &mut Bindings) -> bool {
         let has_open_start = self.shown.first().is_some_and(|start| start.is_ellipsis);
         // Skip the extra first entry, unless it is an ellipsis.
-        let shown = self.shown.get(usize::from(!has_open_start)..).unwrap_or_default();
+        let shown =
+            if has_open_start { self.shown.as_slice() } else { self.shown.get(1..).unwrap_or_default() };
         let runs: Vec<&[Shown<'_>]> = shown.split(|line| line.is_ellipsis).collect();
         bindings.attempt(|bindings| {
             let mut rest = self.printed.as_slice();
@@ -261,7 +263,7 @@ impl Alignment<'_> {
     }
 
     /// Returns whether the excerpt has at least one line, and would fit with an ellipsis at its end.
-    fn is_beginning(&mut self, bindings: &mut Bindings) -> bool {
+    fn fits_with_final_ellipsis(&mut self, bindings: &mut Bindings) -> bool {
         let [_, .., last] = self.shown.as_slice() else { return false };
         self.shown.push(Shown { is_ellipsis: true, added_below: Vec::new(), ..*last });
         let fits = bindings.probe(|bindings| self.fits(bindings).then_some(()));

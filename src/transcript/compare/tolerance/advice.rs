@@ -84,7 +84,7 @@ fn pieces(mut text: &str) -> impl Iterator<Item = &str> {
             // Advice lists one repair command, between commands that change the mode or log in. Once the repair command
             // has been seen, any other line is therefore no longer part of the advice.
             let mut has_repair_command = false;
-            let is_output = |kind: LineKind| !kind.is_typed() && !kind.is_remark();
+            let is_output = |kind: LineKind| !kind.is_typed() && !kind.is_comment_or_directive();
             while let Some(line) = lines.next_if(|line| is_output(LineKind::of(line))) {
                 let is_mode_or_login =
                     matches!(line.split_whitespace().next(), Some("server" | "exit" | "loginHSM"));

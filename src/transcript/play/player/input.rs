@@ -193,7 +193,8 @@ impl<S: Stage> Player<S> {
         self.journal.log().answers.push(Secret::new(line.clone()));
         self.erase(at);
         // Stop at the first line that is not blank, a comment or a directive.
-        let lines_above = (self.next..at).take_while(|above| self.kind(*above).is_lead());
+        let lines_above =
+            (self.next..at).take_while(|above| self.kind(*above).is_blank_comment_or_directive());
         let last_directive = lines_above.filter(|above| self.kind(*above).is_step()).last();
         if let Some(directive) = last_directive {
             self.consume(directive + 1, Timing::InSession);

@@ -146,7 +146,7 @@ impl<S: Stage> Player<S> {
     /// Consumes the comments and blank lines before a session, and runs the directives among them.
     pub fn read_comments(&mut self) {
         self.journal.log().current = None;
-        while self.next < self.end && self.kind(self.next).is_lead() {
+        while self.next < self.end && self.kind(self.next).is_blank_comment_or_directive() {
             let Some(line) = self.lines.get(self.next) else { break };
             self.next += 1;
             self.journal.comment(self.next, line, &mut self.stage);
@@ -193,7 +193,7 @@ impl<S: Stage> Player<S> {
 
     /// Returns the lines of the session above its first prompt.
     pub(crate) fn head(&self) -> Vec<String> {
-        let head = self.before_next_command().filter(|at| !self.kind(*at).is_remark());
+        let head = self.before_next_command().filter(|at| !self.kind(*at).is_comment_or_directive());
         head.map(|at| self.line_at(at).to_owned()).collect()
     }
 
@@ -290,7 +290,8 @@ impl<S: Stage> Player<S> {
     /// command's output. What the command has printed must then wait, to be compared with that block.
     fn stands_above_output(&self, step: usize, end: usize) -> bool {
         let may_stand_between = |at: &usize| {
-            self.kind(*at).is_lead() && !self.parsed_lines.get(*at).is_some_and(ParsedLine::compares_file)
+            self.kind(*at).is_blank_comment_or_directive()
+                && !self.parsed_lines.get(*at).is_some_and(ParsedLine::compares_file)
         };
         self.form.hides_directives()
             && (self.next..end)
